@@ -4,6 +4,7 @@
 #include <bit>
 #include <random>
 
+#include "api/spare_room.h"
 #include "arena/attachment.h"
 #include "book/layout.h"
 #include "book/window_fill.h"
@@ -113,6 +114,8 @@ void plan_regions(arena::CreateRequest& request) {
   set(Region::block_states, (g.blocks + g.payment_blocks) * sizeof(base::AtomicU64));
   set(Region::blocks, (g.blocks + g.payment_blocks) * g.block_bytes);
   plan_cells(request);
+  for (uint32_t r = 0; r < arena::kRegionCount; ++r)
+    request.region_bytes[r] += spare_bytes(static_cast<Region>(r), g);
 }
 
 }  // namespace

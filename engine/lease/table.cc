@@ -107,7 +107,9 @@ std::string look_at_lease(const commit::Store& store, const commit::CellImage& i
   if (image.value[kNameBytes] > kLeaseNameBytesMax)
     return "a name of " + std::to_string(image.value[kNameBytes]) + " bytes";
   const uint64_t holder = image.value[kHolder];
-  const bool is_attached = holder != 0 && holder != kDetached;
+  // An earlier file of the book, or another host's, may have had more attachments.
+  const bool is_attached = holder != 0 && holder != kDetached &&
+                           image.value[kIncarnation] == store.mapping().header().incarnation;
   if (is_attached &&
       arena::AttachmentRef{holder}.index() >= store.mapping().geometry().attachments)
     return "held by attachment " + std::to_string(arena::AttachmentRef{holder}.index()) +

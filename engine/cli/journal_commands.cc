@@ -7,6 +7,7 @@
 #include "daemon/lock_file.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/resize_order.h"
 #include "journal/segment_records.h"
 #include "journal/state_file.h"
 #include "journal/tail_cut.h"
@@ -99,6 +100,7 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
   if (!storage) return refuse(common, storage.error());
   uint64_t bad_entries = 0;
   const auto walked = walk(**storage, 0, [&](const journal::Entry& entry) {
+    if (journal::is_of_consensus(entry.header)) return true;
     bad_entries += !journal::for_each_record(entry, [](std::span<const uint64_t>) {});
     return true;
   });
@@ -132,7 +134,9 @@ Json record_json(const log::Record& record) {
   }
   return {{"position", position_value(record.position)},
           {"time", format_time(record.time_ms)},
-          {"kind", record_kind_name(static_cast<RecordKind>(record.kind))},
+          {"kind", record.kind == journal::kResizeKind
+                       ? "resize"
+                       : record_kind_name(static_cast<RecordKind>(record.kind))},
           {"changes", std::move(changes)}};
 }
 

@@ -19,6 +19,11 @@ namespace casbook::journal {
 
 constexpr uint64_t kCheckpointMagic = 0x50434b4f4f4243;  // "CBOOKCP"
 constexpr uint32_t kCheckpointFormat = 1;
+// Returns the format for a book of that shape. Release 0.1 gives a copied checkpoint its own shape
+// without looking at the sender's, so it must not read one of a group that was resized.
+inline uint32_t checkpoint_format_for(const BookShape& shape) {
+  return shape.is_resized() ? kCheckpointFormat + 1 : kCheckpointFormat;
+}
 
 struct CheckpointHeader {
   uint64_t magic;
@@ -73,6 +78,8 @@ Result<CheckpointInfo> write_checkpoint(const commit::Store& store, Storage& sto
 Result<std::vector<std::string>> list_checkpoints(const Storage& storage);
 // The header, checked. Errors: foreign_file, format_older, format_newer, damaged, truncated.
 Result<CheckpointHeader> read_checkpoint_header(const Storage& storage, const std::string& name);
+// Returns whether any checkpoint is of a group's book that was resized.
+bool has_resized_checkpoint(const Storage& storage);
 // Reads and checks all of it, and stores nothing.
 Result<CheckpointInfo> verify_checkpoint(const Storage& storage, const std::string& name);
 // Puts its cells, and the records behind them, into a freshly formatted store of the same shape

@@ -1,5 +1,6 @@
 #include "journal/checkpoint_format.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/hash.h"
@@ -35,10 +36,10 @@ Result<void> check(const CheckpointHeader& header) {
   };
   if (header.magic != kCheckpointMagic)
     return error(Code::foreign_file, "it does not begin as a checkpoint does");
-  if (header.format != kCheckpointFormat)
-    return error(header.format > kCheckpointFormat ? Code::format_newer : Code::format_older,
+  if (const uint32_t known = checkpoint_format_for(header.shape); header.format != known)
+    return error(header.format > known ? Code::format_newer : Code::format_older,
                  "format " + std::to_string(header.format) + ", this program knows " +
-                     std::to_string(kCheckpointFormat));
+                     std::to_string(known));
   if (header.header_bytes != sizeof(CheckpointHeader) || header.checksum != checksum_of(header))
     return error(Code::damaged, "the checksum of the checkpoint's header does not fit");
   const Position position{header.position};
@@ -69,6 +70,14 @@ Result<std::vector<std::string>> list_checkpoints(const Storage& storage) {
   if (!names) return names.error();
   std::erase_if(*names, [](const std::string& name) { return !checkpoint_position(name); });
   return std::vector<std::string>(names->rbegin(), names->rend());
+}
+
+bool has_resized_checkpoint(const Storage& storage) {
+  const auto names = list_checkpoints(storage);
+  return names && std::ranges::any_of(*names, [&](const std::string& name) {
+           const auto header = read_checkpoint_header(storage, name);
+           return header && header->shape.is_resized();
+         });
 }
 
 }  // namespace casbook::journal

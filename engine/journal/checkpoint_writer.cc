@@ -183,7 +183,7 @@ Result<Position> CheckpointWriter::position_before(uint64_t end) {
 
 Result<void> CheckpointWriter::write_header() {
   CheckpointHeader header{};
-  header.magic = kCheckpointMagic, header.format = kCheckpointFormat;
+  header.magic = kCheckpointMagic, header.format = checkpoint_format_for(request_.shape);
   header.header_bytes = sizeof header;
   header.journal_id = request_.journal_id;
   header.position = position_.value, header.start_lsn = start_;

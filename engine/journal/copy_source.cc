@@ -45,6 +45,7 @@ Result<void> CopySource::find_checkpoint(uint64_t journal_id) {
     if (!header || header->journal_id != journal_id || header->index == 0) continue;
     auto file = storage_.open(name, Storage::Access::read);
     if (!file) continue;
+    is_resized_ = header->shape.is_resized();
     begin_.position = header->position;
     begin_.committed_index = header->index;
     begin_.checkpoint_bytes = (*file)->bytes();

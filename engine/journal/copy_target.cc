@@ -74,6 +74,8 @@ Result<void> CopyTarget::take_begin(const CopyBegin& begin) {
   if (phase_ != Phase::begin) return unsound("it begins twice");
   begin_ = begin;
   last_index_ = begin.base_index, last_term_ = begin.base_term;
+  if (begin.position == 0 && shape_.is_resized())
+    return unsound("it is from before the book was resized");
   if (begin.position == 0) return begin_entries();
   phase_ = Phase::checkpoint;
   auto file = received_.create(checkpoint_name(Position{begin.position}));
@@ -99,8 +101,11 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
   if (!header) return header.error();
   if (header->journal_id != begin_.journal_id || header->index != begin_.committed_index)
     return unsound("its checkpoint is another than it says");
-  auto restored =
-      restore_checkpoint(received_, name, incoming_, options_.journal_id, &options_.shape);
+  if (header->shape.is_resized() || shape_.is_resized()) {
+    shape_.header = header->shape.header;
+    shape_.founding_digest = header->shape.founding_digest;
+  }
+  auto restored = restore_checkpoint(received_, name, incoming_, options_.journal_id, &shape_);
   if (!restored) return restored.error();
   if (auto removed = received_.remove(name); !removed) return removed;
   return begin_entries();
@@ -119,7 +124,7 @@ Result<void> CopyTarget::begin_entries() {
   phase_ = Phase::entries;
   const JournalEnd base{
       .index = begin_.base_index, .term = begin_.base_term, .next_lsn = begin_.base_next_lsn};
-  auto appender = Appender::open(incoming_, options_.journal_id, options_.shape, base,
+  auto appender = Appender::open(incoming_, options_.journal_id, shape_, base,
                                  {.segment_bytes = options_.segment_bytes,
                                   .buffers = 2,
                                   .segments_before = options_.segments_before});

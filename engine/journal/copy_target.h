@@ -17,7 +17,7 @@ namespace casbook::journal {
 
 struct CopyTargetOptions {
   uint64_t journal_id = 0;       // of the journal that it is going to be
-  BookShape shape{};             // of its book; the same cells as the sender's
+  BookShape shape{};             // of its book; the sender's counts after a resize
   uint64_t segments_before = 0;  // the numbers of its segments come behind those that are there
   uint64_t segment_bytes = kSegmentBytesDefault;
   std::function<bool()> must_stop = [] { return false; };
@@ -55,6 +55,7 @@ class CopyTarget {
 
   Storage& storage_;
   const CopyTargetOptions options_;
+  BookShape shape_ = options_.shape;  // of the copy
   PrefixedStorage received_, incoming_;
   CopyBegin begin_;
   enum class Phase { begin, checkpoint, entries, over };

@@ -6,6 +6,7 @@
 
 #include "journal/pipeline.h"
 #include "journal/record_replay.h"
+#include "journal/resize_order.h"
 
 namespace casbook::journal {
 
@@ -62,7 +63,7 @@ class Replay {
   EntryReader reader_;
   const uint64_t from_lsn_, to_lsn_;
   const RebuiltCells cells_;
-  bool is_over_ = false;
+  bool is_over_ = false, has_met_resize_ = false;
 
   Pipeline<Batch> pipeline_;
   std::mutex mutex_;  // what follows
@@ -85,6 +86,7 @@ Result<Replayed> Replay::run() {
       pipeline_.run(kBatchesUnderWay, read, [this](const Batch& batch) { apply(batch); });
   if (!run) return run.error();
   std::sort(replayed_.terms.begin(), replayed_.terms.end());
+  replayed_.has_met_resize = has_met_resize_;
   if (to_lsn_ != UINT64_MAX) return std::move(replayed_);
   replayed_.end = reader_.end();
   replayed_.was_torn = reader_.was_torn();
@@ -106,6 +108,9 @@ void Replay::fill(Batch& batch) {
     if (header.first_lsn + header.count <= from_lsn_) continue;
     const char* fault = nullptr;
     if (is_of_consensus(header)) continue;
+    has_met_resize_ = to_lsn_ != UINT64_MAX && decode_resize_order((*entry)->body);
+    is_over_ = has_met_resize_;
+    if (is_over_) return;
     if (static_cast<EntryType>(header.type) != EntryType::records)
       fault = "an entry of a type that this program does not know";
     else if ((*entry)->body.size() % sizeof(uint64_t) != 0)

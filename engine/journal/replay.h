@@ -16,6 +16,7 @@ struct Replayed {
   JournalEnd end;  // of the journal
   uint64_t records = 0, entries = 0;
   bool was_torn = false;
+  bool has_met_resize = false;  // it ended before `to_lsn`, in front of a resize_order.h
   // Positions of the OPEN marks met, oldest first.
   std::vector<Position> terms;
   Position last;  // of the last record applied; {}: none was

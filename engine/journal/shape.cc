@@ -1,9 +1,11 @@
 #include "journal/shape.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
 #include "arena/header.h"
+#include "base/hash.h"
 #include "commit/payment_record.h"
 
 namespace casbook::journal {
@@ -30,6 +32,30 @@ Result<BookShape> shape_of(const arena::Mapping& mapping) {
                    .group = status.st_gid,
                    .mode = status.st_mode & 0777,
                    .reserved = {}};
+}
+
+Result<BookShape> shape_of(const arena::CreateRequest& request) {
+  const auto header = arena::lay_out(request, arena::kPageBytes);
+  if (!header) return header.error();
+  return BookShape{.header = as_journaled(*header),
+                   .owner = request.owner.value_or(geteuid()),
+                   .group = request.group.value_or(getegid()),
+                   .mode = request.mode.value_or(arena::kModeDefault)};
+}
+
+uint64_t digest_cell_layout(const arena::FixedHeader& header) {
+  struct {
+    arena::Geometry geometry;
+    arena::CellTableExtent tables[arena::kCellTableCount];
+    uint8_t name[kBookNameBytesMax];
+  } same{};
+  same.geometry = header.geometry;
+  // Each host's own: how many attach and what the ring holds.
+  same.geometry.sessions = same.geometry.attachments = same.geometry.records = 0;
+  same.geometry.blocks = same.geometry.block_bytes = same.geometry.payment_blocks = 0;
+  std::copy(std::begin(header.cell_tables), std::end(header.cell_tables), same.tables);
+  std::copy(std::begin(header.book_name), std::end(header.book_name), same.name);
+  return base::hash_bytes(&same, sizeof same);
 }
 
 Result<arena::CreateRequest> request_of(const BookShape& shape, const std::string& directory) {

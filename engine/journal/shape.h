@@ -11,14 +11,23 @@ namespace casbook::journal {
 struct BookShape {
   arena::FixedHeader header;  // of the arena that the journal was begun with, or rebuilt last
   uint32_t owner, group, mode;
-  uint32_t reserved[5];
+  uint32_t reserved[3];
+  // Of a group's book that was resized: digest_cell_layout() as the group was founded. Else 0.
+  uint64_t founding_digest;
+
+  bool is_resized() const { return founding_digest != 0; }
 };
 static_assert(sizeof(BookShape) == 512 && offsetof(BookShape, owner) == 480);
+static_assert(offsetof(BookShape, founding_digest) == 504);
 static_assert(std::is_standard_layout_v<BookShape> && std::is_trivially_copyable_v<BookShape> &&
               std::has_unique_object_representations_v<BookShape>);
 
 // Of a book that is there. io_error when its file cannot be looked at.
 Result<BookShape> shape_of(const arena::Mapping& mapping);
+// Returns the shape that this process would create the book with. Errors: bad_argument.
+Result<BookShape> shape_of(const arena::CreateRequest& request);
+// Returns a digest of what has to be equal in two arenas for the records of one to fit the other.
+uint64_t digest_cell_layout(const arena::FixedHeader& header);
 // To build such a book anew. Errors: format_older, format_newer, damaged: this program cannot.
 Result<arena::CreateRequest> request_of(const BookShape& shape, const std::string& directory);
 

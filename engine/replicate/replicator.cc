@@ -338,9 +338,13 @@ void Replicator::rebuilt(uint64_t index) {
   is_tasked_ = false;
   standing_ = Standing::following;
   applied_ = index;
+  decide_may_lead();
+  tell_book_again();
+}
+
+void Replicator::tell_book_again() {
   quorum_told_ = durable_told_ = {};
   leader_told_ = {}, leader_term_told_ = 0;
-  decide_may_lead();
   tell_leader();
   tell_progress();
 }

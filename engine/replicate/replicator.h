@@ -153,6 +153,8 @@ class Replicator {
   void applied(uint64_t index);
   void promoted(uint64_t term);
   void rebuilt(uint64_t index);
+  // Tells the book again who leads and what is reached: it is in a new arena.
+  void tell_book_again();
   void digested(const Digest& digest);
   void compared(const Comparison& comparison);
   // The book was found quarantined, or what was applied did not fit: `error`. It is so for good.

@@ -37,6 +37,7 @@ Transport::Impl::Impl(const TransportOptions& given, const ClusterKeys& keys, Ne
            .repeat_min_ns = given.nak_delay_ns}),
       plain(kDatagramBytesMax) {
   own_ciphers = bit_of(Cipher::chacha20_poly1305);
+  if (options.can_resize) own_ciphers |= kCanResize;
   if (can_use(Cipher::aes_256_gcm)) own_ciphers |= bit_of(Cipher::aes_256_gcm);
   CASBOOK_ASSERT(options.node != 0 && options.boot != 0 && given.peers.size() <= kPeersMax);
   options.peers.assign(kPeersMax, kNoPeer);
@@ -169,6 +170,7 @@ void Transport::Impl::choose_cipher() {
 
 void Transport::Impl::take_hello(uint32_t peer, const HelloFrame& frame) {
   if (frame.shape != options.shape) {
+    node_of_other_shape = sessions[peer].node();
     ++counts.dropped_foreign;
     return;
   }
@@ -315,6 +317,13 @@ std::string Transport::introduced_at(uint64_t node) const {
 int64_t Transport::heard_ns(uint64_t node) const {
   const auto found = impl_->peer_of.find(node);
   return found == impl_->peer_of.end() ? 0 : impl_->sessions[found->second].heard_ns();
+}
+
+uint64_t Transport::node_of_other_shape() const { return impl_->node_of_other_shape; }
+
+bool Transport::can_resize(uint64_t node) const {
+  const auto found = impl_->peer_of.find(node);
+  return found != impl_->peer_of.end() && impl_->sessions[found->second].ciphers() & kCanResize;
 }
 
 uint64_t Transport::boot_of(uint64_t node) const {

@@ -34,6 +34,7 @@ struct TransportOptions {
   int64_t nak_delay_ns = 1'000'000;
   uint64_t receive_bytes_max = 32ull << 20;  // entries that came and were not yet referred to
   uint64_t seed = 1;
+  bool can_resize = false;  // told to the peers
 };
 
 struct TransportCounts {
@@ -92,6 +93,10 @@ class Transport {
   uint64_t refused_by() const;
   // The node that came with another disk last; 0: none.
   uint64_t refused_node() const;
+  // Returns the node that greeted with another shape last; 0: none.
+  uint64_t node_of_other_shape() const;
+  // Returns whether that node's last handshake said that it can resize its book.
+  bool can_resize(uint64_t node) const;
   // Which peers hear no multicast of this node.
   std::vector<uint64_t> deaf_peers() const;
   // CLOCK of tick(); when anything sealed came from that node last. 0: never.

@@ -105,6 +105,7 @@ struct Transport::Impl {
   int64_t nak_jitter_ns = 0;
   uint64_t challenges = 0;
   uint64_t refused_by = 0, refused_node = 0;  // nodes, for their disks
+  uint64_t node_of_other_shape = 0;
   uint8_t own_ciphers = 0;
 
   std::vector<std::byte> plain;  // of the datagram at hand

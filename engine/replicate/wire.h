@@ -104,6 +104,8 @@ struct NakFrame {
 
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
+// Beside the ciphers of HELLO and WELCOME: the sender knows journal/resize_order.h.
+constexpr uint8_t kCanResize = 0x80;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n

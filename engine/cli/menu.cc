@@ -3,6 +3,7 @@
 #include "base/quote.h"
 #include "cli/command_tree.h"
 #include "cli/output.h"
+#include "daemon/resize.h"
 
 namespace casbook::cli {
 
@@ -25,6 +26,21 @@ constexpr const char* kRootFooter =
 const CLI::App* innermost(const CLI::App* app) {
   while (!app->get_subcommands().empty()) app = app->get_subcommands().front();
   return app;
+}
+
+// Tells of a book in the former format, unless the command is about to replace or remove its file.
+void tell_of_former_format(const CLI::App& command, const Common& common) {
+  const CLI::Option* const option = command.get_option_no_throw("BOOK");
+  const std::string& name = command.get_name();
+  if (!option || option->empty() || name == "upgrade" || name == "resize" || name == "destroy")
+    return;
+  const std::string& book = option->results().front();
+  const auto format = daemon::format_of(common.directory, book);
+  if (!format || format->old_format == format->format) return;
+  print_error("book " + book + " is in format " + std::to_string(format->old_format) +
+              ", of an earlier release; for format " + std::to_string(format->format) +
+              " run: casbook upgrade " + book +
+              (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
 }
 
 }  // namespace
@@ -84,6 +100,7 @@ ExitCode Menu::run(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     return explain(error);
   }
+  tell_of_former_format(*innermost(&app_), common_);
   return chosen_(common_);
 }
 

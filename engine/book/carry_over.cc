@@ -21,7 +21,7 @@ class CarryOver {
   CarryOver(const commit::Store& from, const commit::Store& to)
       : from_(from), to_(to), old_(from), new_(to), ids_(to, new_), executor_(from) {}
 
-  Result<void> run();
+  Result<CarryTime> run(const std::optional<CarryTime>& time);
 
  private:
   // An id with what stands under it.
@@ -36,6 +36,8 @@ class CarryOver {
     return image;
   }
   void copy(Unit from, Unit to, CellTable table) { put_cell(to_, to, read(from, table)); }
+  CarryTime read_time() const;
+  void set_time(const CarryTime& time);
   Result<void> carry_directory();
   bool enter_account(uint64_t hash, uint64_t account_1, uint64_t version);
   Result<void> carry_ids();
@@ -52,10 +54,13 @@ class CarryOver {
   // Of the new book, whose window may be another.
   int64_t date_ms_ = 0, horizon_date_ms_ = 0;
   uint64_t horizon_ = 0;
+  // As in Age::was_expired(): release 0.1 evicted by date, and left no ticks.
+  int64_t former_horizon_ms_ = 0;
+  uint64_t first_tick_ = UINT64_MAX;
   uint64_t gone_ = 0, gone_version_ = 0;
 };
 
-Result<void> CarryOver::run() {
+Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   copy(old_.book(), new_.book(), CellTable::book);
   // With the last tick goes when this host has seen it.
   const base::AtomicPair& seen = from_.control().tick_seen;
@@ -74,8 +79,26 @@ Result<void> CarryOver::run() {
     copy(old_.account(i), new_.account(i), CellTable::accounts);
     copy(old_.profile(i), new_.profile(i), CellTable::profiles);
   }
-  if (auto carried = carry_directory(); !carried) return carried;
-  return carry_ids();
+  if (auto carried = carry_directory(); !carried) return carried.error();
+  set_time(time ? *time : read_time());
+  if (auto carried = carry_ids(); !carried) return carried.error();
+  return CarryTime{date_ms_, horizon_};
+}
+
+CarryTime CarryOver::read_time() const {
+  const Age age(to_, new_);
+  const int64_t now_ms = base::wall_clock_ms();
+  return {now_ms - age.clock_ahead_ms(now_ms), age.peek_horizon()};
+}
+
+void CarryOver::set_time(const CarryTime& time) {
+  date_ms_ = time.date_ms, horizon_ = time.horizon;
+  horizon_date_ms_ = date_ms_ - static_cast<int64_t>(to_.mapping().geometry().window_ms);
+  if (horizon_ != 0) return;
+  const CellImage book = read(old_.book(), CellTable::book);
+  former_horizon_ms_ = std::min(static_cast<int64_t>(book.value[kFormerHorizon]), horizon_date_ms_);
+  for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
+    if (book.word_version[i] != 0) first_tick_ = std::min(first_tick_, book.word_version[i]);
 }
 
 Result<void> CarryOver::carry_directory() {
@@ -107,11 +130,6 @@ bool CarryOver::enter_account(uint64_t hash, uint64_t account_1, uint64_t versio
 }
 
 Result<void> CarryOver::carry_ids() {
-  const Age age(to_, new_);
-  const int64_t now_ms = base::wall_clock_ms();
-  date_ms_ = now_ms - age.clock_ahead_ms(now_ms);
-  horizon_date_ms_ = date_ms_ - static_cast<int64_t>(to_.mapping().geometry().window_ms);
-  horizon_ = age.peek_horizon();
   for (const bool takes_expired : {false, true})
     for (uint64_t b = 0; b < old_.payment_buckets(); ++b)
       if (from_.cell(old_.payments(b)).state.load_relaxed() != 0)
@@ -164,7 +182,8 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
 
 bool CarryOver::has_expired(const StoredId& id) const {
   const int64_t date = date_of(id.form, date_ms_ + kFutureToleranceMs);
-  return id.position <= horizon_ && date < horizon_date_ms_;
+  if (id.position <= horizon_) return date < horizon_date_ms_;
+  return id.position < first_tick_ && std::max(answer_time(id.answer), date) < former_horizon_ms_;
 }
 
 // Where PaymentIds::plan() looks for it: in the first bucket of its chain that has room, and OVER
@@ -184,6 +203,7 @@ bool CarryOver::enter_id(const StoredId& id) {
     for (uint32_t i = 0; i < shape.entries && found < needed; ++i)
       if (shape.print_at(prints, i) == 0) room[found++] = i;
     if (found < needed) {
+      if (has_expired(id)) return false;  // OVER would slow every payment of this home for a window
       const uint64_t over = cell.word(kOver).lo.load_relaxed();
       put_word(to_, unit, kOver,
                std::max(over, static_cast<uint64_t>(std::max({date, date_ms_, int64_t{1}}))),
@@ -212,8 +232,9 @@ bool CarryOver::enter_id(const StoredId& id) {
 
 }  // namespace
 
-Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
-  return CarryOver(from, to).run();
+Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
+                             const std::optional<CarryTime>& time) {
+  return CarryOver(from, to).run(time);
 }
 
 }  // namespace casbook::book

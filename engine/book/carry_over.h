@@ -2,18 +2,28 @@
 // it: ledgers and accounts. What stands where a hash says is entered anew: the directory, payment
 // ids. Every word keeps its version, so receipts and tokens say what they said.
 //
-// Ids that are inside the window find room, or it fails; of those that have left it as many are
-// taken along as there is room for. GONE (payment_ids.h) is of a bucket, and the ids of one come
+// Ids that are inside the window find room, or it fails; one that has left it is taken along
+// where its home has room. GONE (payment_ids.h) is of a bucket, and the ids of one come
 // into others: each gets the newest of all, which is as old as the window.
 #pragma once
+
+#include <optional>
 
 #include "commit/store.h"
 
 namespace casbook::book {
 
+// All that carry_over() knows of time. Given the same, hosts with equal books make equal cells.
+struct CarryTime {
+  int64_t date_ms = 0;   // that the book expects
+  uint64_t horizon = 0;  // everything up to this position is older than the new window
+};
+
+// Copies the book as of `time`, or of now, and returns that time.
 // Nothing changes in `from`, and nobody else sees `to`, whose cells are formatted and whose log is
 // not. Errors: bad_argument: what does not fit; payment_window_full: ids dated ahead have left the
 // book while a clock was wrong, so where they stood has to be known until the window is over.
-Result<void> carry_over(const commit::Store& from, const commit::Store& to);
+Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
+                             const std::optional<CarryTime>& time = {});
 
 }  // namespace casbook::book

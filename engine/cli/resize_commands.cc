@@ -16,8 +16,9 @@ constexpr CommandText kResizeText{
     "again. What is not given stays as it is; a limit that is too small for what the book holds\n"
     "is refused.\n"
     "\n"
-    "If a daemon keeps the book, stop it first. The new limits are in the journal then, and the\n"
-    "next start builds the book from that.\n"
+    "If one daemon keeps the book, stop it first, and run this as its user. If a group keeps it,\n"
+    "run this once, on the host that leads, while the daemons run: payments pause, every host\n"
+    "resizes at the same position, and one that is down does so when it is back.\n"
     "\n"
     "Examples:\n"
     "  casbook resize demo --accounts 1000000\n"
@@ -29,17 +30,15 @@ constexpr CommandText kUpgradeText{
     "are slower and their ids take more than twice the memory. This copies it, as casbook resize\n"
     "does. Programs that are linked to the earlier release cannot open it afterwards.\n"
     "\n"
+    "The daemon of one host does this by itself when it starts. In a group, install this release\n"
+    "on every host, then run this once, on the host that leads.\n"
+    "\n"
     "Example:\n"
     "  casbook upgrade demo"};
 
 void print_book(const std::string& book, const daemon::Resized& done, const Common& common) {
   Json object = {{"book", book}, {"format", done.format}};
   if (done.old_format != done.format) object["former_format"] = done.old_format;
-  if (done.is_in_journal) {
-    object["in"] = "journal";
-    print_object(object, common.json);
-    return;
-  }
   if (const auto now = Book::observe(book, common.directory))
     object.update(limits_of(now->status(), common.json));
   print_object(object, common.json);

@@ -193,12 +193,13 @@ Result<bool> CatchUp::install(const OwnLog& own) {
 // --- a new node ---
 
 Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
-                          const replicate::ClusterKeys& keys, const CatchUp::Node& node,
-                          const StopSignal& stop) {
+                          const replicate::ClusterKeys& keys,
+                          std::span<const CatchUp::Node> guesses, const StopSignal& stop) {
   // Asked one after the other, for ever: until then there is nothing to serve.
   for (size_t turn = 0;; ++turn) {
     const replicate::Server& server = config.nodes[turn % config.nodes.size()];
     if (server.id == config.node) continue;
+    const CatchUp::Node& node = guesses[turn / config.nodes.size() % guesses.size()];
     bool is_told_to_stop = false;
     CatchUpQuestion question = question_of(config, node, server, {});
     question.channel.must_stop = [&] { return is_told_to_stop |= stop.has_come_within(0); };

@@ -75,9 +75,9 @@ journal::OfferedLog offered_by(const journal::CopyTarget& copy);
 
 // A new node's journal, from any of the nodes of its configuration that gives it one; tried until
 // then. False: told to stop before. Errors: this node's own disk; foreign_journal: it is known
-// there with another disk.
+// there with another disk. `guesses`: this node with each shape that the group may have.
 Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
-                          const replicate::ClusterKeys& keys, const CatchUp::Node& node,
-                          const StopSignal& stop);
+                          const replicate::ClusterKeys& keys,
+                          std::span<const CatchUp::Node> guesses, const StopSignal& stop);
 
 }  // namespace casbook::daemon

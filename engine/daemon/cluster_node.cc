@@ -77,6 +77,7 @@ replicate::ReplicatorOptions ClusterNode::options() const {
   options.transport.shape = shape_;
   options.transport.is_multicast = cluster.is_multicast;
   options.transport.seed = boot;
+  options.transport.can_resize = true;
   return options;
 }
 
@@ -115,6 +116,9 @@ Result<void> ClusterNode::open_control() {
                                        return node_->take_answer(ticket);
                                      },
                                  .describe = [this] { return describe(); }});
+  commands.add("resize", [this](const Json& request, const ControlCommands::MustStop&) {
+    return handle_resize_request(request);
+  });
   auto opened = ControlSocket::open(*path, std::move(commands));
   if (!opened) return opened.error();
   control_ = std::move(*opened);
@@ -153,6 +157,10 @@ Result<ClusterNode::Left> ClusterNode::serve(const StopSignal& stop) {
     if (const auto failed = failure()) return give_up(*failed);
     look_after();
     if (catch_up_->is_ready()) return leave();
+    if (must_restart_.load_relaxed() != 0) {
+      auto closed = hand_over();
+      return closed ? Result<Left>(Left::to_restart) : closed.error();
+    }
     if (arena_->has_lost_file()) {
       auto closed = hand_over();
       arena_->leave_lost_file();
@@ -171,6 +179,7 @@ void ClusterNode::look_after() {
   publish_figures(*node_, *log_, arena_->lines());
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
+  tell_of_unfit_nodes();
   if (!node_->quarantine() && arena_->is_quarantined())
     settle(node_->quarantine(std::nullopt, base::monotonic_ns()));
   settle(compact());
@@ -267,7 +276,7 @@ Result<void> ClusterNode::hand_over() {
     const std::lock_guard lock(mutex_);
     is_clean =
         node_->standing() != Standing::leading ||
-        (arena_->next_lsn() == log_->next_lsn() && node_->commit_index() == log_->last_index());
+        (arena_->end_lsn() == log_->next_lsn() && node_->commit_index() == log_->last_index());
   }
   {
     const Turn turn(*this);

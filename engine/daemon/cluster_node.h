@@ -14,6 +14,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -51,10 +52,10 @@ class ClusterNode {
   Result<void> start(journal::Storage& storage, const journal::JournalState& state,
                      uint64_t applied, bool needs_rebuild, bool is_quarantined);
 
-  enum class Left { stopped, to_install, lost_file };
+  enum class Left { stopped, to_install, lost_file, to_restart };
   // Until told to stop, or failed. to_install: a copy is there to take the place of the journal.
-  // lost_file: the book's file was removed; the next life builds it anew. All of this node is
-  // closed.
+  // lost_file: the book's file was removed; the next life builds it anew. to_restart: it sealed
+  // its term for a resize. All of this node is closed.
   Result<Left> serve(const StopSignal& stop);
   // Behind serve().
   journal::OwnLog own_log() const;
@@ -100,6 +101,13 @@ class ClusterNode {
   // In a turn, after any event. An error ends the node.
   void settle(const Result<void>& done);
 
+  // --- cluster_node_resize.cc; all but the first under the mutex
+  Result<Json> handle_resize_request(const Json& request);
+  bool is_leading() const;
+  Result<void> expect_able_to_resize() const;
+  uint64_t find_node_unable_to_resize() const;
+  void tell_of_unfit_nodes();
+
   // --- cluster_node_threads.cc
   void receive();
   int64_t take_in(Result<void> done, const replicate::UdpBatch& batch, uint32_t& taken);
@@ -124,6 +132,7 @@ class ClusterNode {
   std::unique_ptr<replicate::UdpNetwork> network_;
   LiveKeys& keys_;  // main thread
 
+  std::mutex resizing_;      // one request at a time; taken before the next
   mutable FairMutex mutex_;  // of all below
   std::unique_ptr<replicate::Replicator> node_;
   std::condition_variable_any preparer_;
@@ -133,6 +142,8 @@ class ClusterNode {
   bool has_work_ = false;         // for the worker, at the end of the turn
   bool is_worker_asleep_ = true;  // else it looks for entries by itself
   base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
+  base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
+  std::set<uint64_t> unfit_nodes_told_;
   Bell worker_;
   VersionWatch versions_;
   NetworkWatch network_watch_;

@@ -224,7 +224,9 @@ Result<void> ClusterNode::carry_out(const Task& task) {
 void ClusterNode::note_done(const Task& task) {
   switch (task.kind) {
     case Task::Kind::apply:
-      return node_->applied(task.entry->index);
+      node_->applied(task.entry->index);
+      if (journal::decode_resize_order(task.entry->body)) node_->tell_book_again();
+      return;
     case Task::Kind::promote:
       node_->promoted(task.term);
       return arena_->wake_demand();

@@ -68,7 +68,7 @@ Result<void> serve_in_cluster(const Config& config, journal::DirectoryStorage& s
   auto joined = join_if_new(config, storage, keys->keys(), stop);
   if (!joined) return joined.error();
   if (!*joined) return {};
-  // Progress: each round but the last one installed a copy, or lost the book's file.
+  // Progress: each round but the last one installed a copy, resized, or lost the book's file.
   for (;;) {
     auto left = serve_once(config, storage, *keys, stop);
     if (!left) return left.error();

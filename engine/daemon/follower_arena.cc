@@ -50,6 +50,7 @@ class Filling {
       result_.records = replayed->records;
       result_.last = std::max(result_.last, replayed->last);
       terms_ = std::move(replayed->terms);
+      if (replayed->has_met_resize) return {};
     }
     if (result_.last.lsn() == options_.to_lsn) return {};
     return damaged(storage_, "the last record up to lsn " + std::to_string(options_.to_lsn) +

@@ -23,6 +23,7 @@ struct FollowerArenaOptions {
   uint64_t journal_id = 0, promised_term = 0;
   uint64_t cluster = 0, node = 0;
   // The last committed record; records behind it are not looked at. 0: an empty book.
+  // The arena ends earlier where the log orders a resize: the node applies that, and the rest.
   uint64_t to_lsn = 0;
   // What has the name now, mapped by the caller, so that its sessions learn that they have to move.
   // Null: nothing, or a file that nobody can have attached.

@@ -13,6 +13,7 @@
 #include "daemon/book_rights.h"
 #include "daemon/event_log.h"
 #include "daemon/follower_arena.h"
+#include "daemon/group_resize.h"
 #include "daemon/introduction.h"
 #include "daemon/kept_limits.h"
 #include "journal/checkpoint.h"
@@ -41,19 +42,16 @@ uint64_t hash_of(const ClusterConfig& cluster, uint64_t salt) {
 uint64_t cluster_number(const ClusterConfig& cluster) { return hash_of(cluster, 0); }
 uint64_t journal_id_of(const ClusterConfig& cluster) { return hash_of(cluster, cluster.node); }
 
+Result<arena::CreateRequest> plan_group_book(const Config& config, Founded founded) {
+  const uint64_t seed = hash_of(config.cluster, UINT64_MAX);
+  if (founded == Founded::by_former_release) return plan_book(config, seed);
+  auto request = plan_book(config);
+  if (request) request->geometry.hash_seed = seed;
+  return request;
+}
+
 uint64_t digest_of(const journal::BookShape& shape) {
-  struct {
-    arena::Geometry geometry;
-    arena::CellTableExtent tables[arena::kCellTableCount];
-    uint8_t name[kBookNameBytesMax];
-  } same{};
-  same.geometry = shape.header.geometry;
-  // Each host's own: how many attach and what the ring holds.
-  same.geometry.sessions = same.geometry.attachments = same.geometry.records = 0;
-  same.geometry.blocks = same.geometry.block_bytes = same.geometry.payment_blocks = 0;
-  std::copy(std::begin(shape.header.cell_tables), std::end(shape.header.cell_tables), same.tables);
-  std::copy(std::begin(shape.header.book_name), std::end(shape.header.book_name), same.name);
-  return base::hash_bytes(&same, sizeof same);
+  return shape.is_resized() ? shape.founding_digest : journal::digest_cell_layout(shape.header);
 }
 
 struct HostedArena::Arena {
@@ -65,7 +63,13 @@ struct HostedArena::Arena {
   std::unique_ptr<Checkpoints> checkpoints;
   std::optional<Book> book;  // of the metrics
   std::unique_ptr<MetricsServer> metrics;
+  uint64_t first_lsn = 0;  // the end of its log when this daemon took it
+  std::optional<replicate::LogEntry>
+      resize_order;  // behind its last record; under the node's mutex
 
+  Position without_resize_order(Position position) const {
+    return resize_order ? std::min(position, Position{resize_order->last().value - 1}) : position;
+  }
   const commit::Store& store() const { return core->store; }
   arena::ReplicationLines& replication() const { return store().mapping().replication(); }
   // [gate] Only looked at.
@@ -118,6 +122,7 @@ Result<void> HostedArena::begin_following(Arena& arena) {
 }
 
 Result<bool> HostedArena::attach() {
+  if (auto loaded = load_founding_digest(); !loaded) return loaded.error();
   auto arena = open_arena();
   if (!arena) {
     const Code code = arena.error().code;
@@ -152,6 +157,23 @@ Result<uint64_t> HostedArena::lsn_to_build(Position committed) const {
   return lsn;
 }
 
+void HostedArena::end_checkpoints(Arena& arena) {
+  std::unique_ptr<Checkpoints> ended;  // without the mutex: it waits for its thread
+  const std::lock_guard lock(mutex_);
+  ended = std::move(arena.checkpoints);
+}
+
+// A node begins each segment with the shape of the one before, so segments tell how the group was
+// founded, and checkpoints what has become of it. Read before the node's threads change the
+// journal.
+Result<void> HostedArena::load_founding_digest() {
+  const auto segments = journal::list_segments(storage_, state_.journal_id);
+  if (!segments) return segments.error();
+  if (!segments->empty()) founding_digest_ = digest_of(segments->back().header.shape);
+  was_resized_ = journal::has_resized_checkpoint(storage_);
+  return {};
+}
+
 Result<void> HostedArena::rebuild(Position committed) {
   const int64_t begun = base::monotonic_ns();
   const auto old = current();
@@ -160,16 +182,11 @@ Result<void> HostedArena::rebuild(Position committed) {
     is_exchanged_ = true;
   }
   if (old) {
-    std::unique_ptr<Checkpoints> ended;  // without the mutex: it waits for its thread
-    {
-      const std::lock_guard lock(mutex_);
-      ended = std::move(old->checkpoints);
-    }
-    ended.reset();
+    end_checkpoints(*old);
     old->metrics.reset();
     replicate::announce_role(old->store(), ReplicaRole::sealed);
   }
-  auto request = plan_book(config_, hash_of(config_.cluster, UINT64_MAX));
+  auto request = plan_group_book(config_, Founded::now);
   if (!request) return request.error();
   auto lsn = lsn_to_build(committed);
   if (!lsn) return lsn.error();
@@ -198,6 +215,10 @@ void HostedArena::install(std::shared_ptr<Arena> arena) {
   if (arena->replica) {
     auto shape = journal::shape_of(*arena->core->mapping);
     if (shape) arena->shape = *shape;
+    const uint64_t layout = journal::digest_cell_layout(arena->core->mapping->header());
+    if (founding_digest_ == 0) founding_digest_ = layout;
+    if (was_resized_ || layout != founding_digest_) arena->shape.founding_digest = founding_digest_;
+    arena->first_lsn = log::log_end(arena->store());
     tell_kept_limits(config_, arena->core->mapping->geometry());
     introduce(*arena);
     arena->checkpoints = std::make_unique<Checkpoints>(arena->store(), storage_, state_.journal_id,
@@ -252,7 +273,43 @@ void HostedArena::introduce(Arena& arena) {
 
 Result<void> HostedArena::apply(const replicate::LogEntry& entry) {
   const auto arena = current();
-  return arena->replica->apply(entry);
+  if (!journal::decode_resize_order(entry.body) || entry.first_lsn != log::log_end(arena->store()))
+    return arena->replica->apply(entry);
+  const int64_t begun = base::monotonic_ns();
+  auto resized = apply_resize_order(*arena, entry);
+  if (resized)
+    log_event(Severity::info, "book_resized",
+              {{"book", config_.book},
+               {"position", entry.last().value},
+               {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
+  else
+    log_event(Severity::error, "book_not_resized",
+              {{"error", resized.error().message()},
+               {"hint", "the group has resized: mend the cause, and start this daemon again"}});
+  return resized;
+}
+
+Result<void> HostedArena::apply_resize_order(Arena& arena, const replicate::LogEntry& entry) {
+  end_checkpoints(arena);
+  auto written = checkpoint_resized_book(
+      config_, arena.store(), entry, storage_,
+      {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
+  if (!written) return written;
+  base::fault_point(base::FaultPoint::resize_after_checkpoint);
+  was_resized_ = true;
+  if (auto rebuilt = rebuild(entry.last()); !rebuilt) return rebuilt;
+  move_subscribers(arena.store(), current()->store());
+  return {};
+}
+
+Position HostedArena::append_resize_order(const journal::ResizeOrder& order) {
+  const auto arena = current();
+  const Position position = Position::of(arena->gate() >> 1, log::log_end(arena->store()));
+  arena->resize_order = replicate::LogEntry{.term = position.term(),
+                                            .first_lsn = position.lsn(),
+                                            .count = 1,
+                                            .body = journal::encode_resize_order(order, position)};
+  return position;
 }
 
 Result<void> HostedArena::promote(uint64_t term) {
@@ -298,7 +355,12 @@ replicate::Digest HostedArena::make_digest(const replicate::DigestPlan& plan,
 replicate::Comparison HostedArena::compare(const replicate::Digest& digest,
                                            replicate::RaftLog& log) {
   const auto arena = current();
-  return digests_.compare(arena->store(), log, digest);
+  if (!arena->shape.is_resized() || digest.position.lsn() >= arena->first_lsn)
+    return digests_.compare(arena->store(), log, digest);
+  // The leader may have summed cells of the layout before.
+  replicate::Digest of_entries = digest;
+  of_entries.blocks.clear();
+  return digests_.compare(arena->store(), log, of_entries);
 }
 
 bool HostedArena::is_quarantined() const {
@@ -342,6 +404,8 @@ void HostedArena::mark_clean() {
   if (const auto arena = current())
     replicate::announce_role(arena->store(), ReplicaRole::following);
 }
+
+std::shared_ptr<const api::Core> HostedArena::core() const { return current()->core; }
 
 uint64_t HostedArena::next_lsn() const {
   const auto arena = current();
@@ -447,6 +511,10 @@ void HostedArena::seal(uint64_t term) {
 Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, replicate::LogEntry& entry) {
   const auto arena = current();
   if (!arena || !arena->replica) return false;
+  if (arena->resize_order && arena->resize_order->first_lsn == from_lsn) {
+    entry = *arena->resize_order;
+    return true;
+  }
   auto taken = arena->replica->take(from_lsn, bytes_max);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
@@ -456,6 +524,7 @@ Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, replicate:
 
 uint64_t HostedArena::end_lsn() const {
   const auto arena = current();
+  if (arena && arena->resize_order) return arena->resize_order->first_lsn + 1;
   return arena ? log::log_end(arena->store()) : 1;
 }
 
@@ -465,12 +534,14 @@ replicate::Waits HostedArena::waits() const {
 }
 
 void HostedArena::tell_quorum(Position position) {
-  if (const auto arena = current()) log::publish_quorum(arena->store(), position);
+  if (const auto arena = current())
+    log::publish_quorum(arena->store(), arena->without_resize_order(position));
 }
 
 void HostedArena::tell_durable(Position position) {
   const auto arena = current();
   if (!arena) return;
+  position = arena->without_resize_order(position);
   log::publish_durable(arena->store(), position);
   if (arena->follower) arena->follower->release_up_to(position.lsn() + 1);
 }

@@ -17,6 +17,7 @@
 #include "daemon/lock_file.h"
 #include "daemon/metrics.h"
 #include "daemon/window_watch.h"
+#include "journal/resize_order.h"
 #include "journal/state_file.h"
 #include "replicate/replica.h"
 #include "replicate/replicator.h"
@@ -34,7 +35,11 @@ class HostedArena : public replicate::HostedBook {
   // A new one from checkpoint and journal, up to `committed` if the journal's checkpoints do not
   // have more; it takes the place of the one that is there.
   Result<void> rebuild(Position committed);
+  // Applies its records. An order to resize exchanges the arena, as rebuild() does.
   Result<void> apply(const replicate::LogEntry& entry);
+  // Has take() give the order as the record behind the SEAL, and returns its position. The arena
+  // does not get it. Under the node's mutex; the term is sealed.
+  Position append_resize_order(const journal::ResizeOrder& order);
   // Opens the term, gives all leases their whole TTL.
   Result<void> promote(uint64_t term);
   replicate::Digest make_digest(const replicate::DigestPlan& plan, replicate::RaftLog& log);
@@ -56,6 +61,7 @@ class HostedArena : public replicate::HostedBook {
   // Segments that somebody reads stay. Before any checkpoint is taken.
   void spare_segments(const journal::SegmentHolds* holds);
 
+  std::shared_ptr<const api::Core> core() const;  // there is an arena
   uint64_t next_lsn() const;  // of the arena's log
   Position position() const;
   journal::BookShape shape() const;
@@ -104,6 +110,9 @@ class HostedArena : public replicate::HostedBook {
   std::shared_ptr<Arena> current() const;
   Result<std::shared_ptr<Arena>> open_arena();
   static Result<void> begin_following(Arena& arena);
+  void end_checkpoints(Arena& arena);
+  Result<void> apply_resize_order(Arena& arena, const replicate::LogEntry& entry);
+  Result<void> load_founding_digest();
   bool must_stop() const;
   void install(std::shared_ptr<Arena> arena);
   void equip(Checkpoints& checkpoints) const;
@@ -113,7 +122,9 @@ class HostedArena : public replicate::HostedBook {
   const Config& config_;
   journal::Storage& storage_;
   const journal::JournalState state_;
-  replicate::Digests digests_;  // of the thread that applies
+  replicate::Digests digests_;  // of the thread that applies, as the next two
+  uint64_t founding_digest_ = 0;
+  bool was_resized_ = false;
   ClockWatch clock_watch_;
   WindowWatch window_watch_;  // of the thread that calls watch_window()
   std::function<uint64_t()> synced_lsn_{};
@@ -132,7 +143,10 @@ class HostedArena : public replicate::HostedBook {
 // Derived from the cluster's name, so that all nodes come to the same.
 uint64_t cluster_number(const ClusterConfig& cluster);
 uint64_t journal_id_of(const ClusterConfig& cluster);
-// A digest of what has to be equal on all nodes for records to fit.
+// Plans the empty book that a group begins with: in this release's format, or in the former.
+enum class Founded { now, by_former_release };
+Result<arena::CreateRequest> plan_group_book(const Config& config, Founded founded);
+// Returns what has to be equal on all nodes for records to fit: the layout that the log began with.
 uint64_t digest_of(const journal::BookShape& shape);
 
 }  // namespace casbook::daemon

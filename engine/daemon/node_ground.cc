@@ -94,10 +94,13 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   // A follower's arena holds what was committed, so its log has it.
   const Position position = ground.arena->position();
   ground.is_quarantined = has_book && ground.arena->is_quarantined();
-  ground.needs_rebuild =
-      !has_book ||
-      (!ground.is_quarantined &&
-       (!ground.log->holds(position) || ground.log->begins_behind(ground.arena->next_lsn())));
+  // A node that joins makes its empty book before it knows the group's shape.
+  const bool is_empty_of_other_shape =
+      position.value == 0 &&
+      journal::digest_cell_layout(ground.arena->shape().header) != digest_of(*shape);
+  ground.needs_rebuild = !has_book || (!ground.is_quarantined &&
+                                       (is_empty_of_other_shape || !ground.log->holds(position) ||
+                                        ground.log->begins_behind(ground.arena->next_lsn())));
   ground.applied = ground.needs_rebuild ? 0 : ground.log->applied_index(ground.arena->next_lsn());
   return ground;
 }
@@ -112,18 +115,23 @@ Result<bool> join_if_new(const Config& config, journal::Storage& storage,
   bool is_new = false;
   auto state = open_state(config, storage, is_new);
   if (!state) return state.error();
-  CatchUp::Node node{.storage = &storage, .state = *state};
   {
-    // An empty book, for its shape.
+    // An empty book, for readers to find meanwhile.
     HostedArena arena(config, storage, *state);
     auto attached = arena.attach();
     if (!attached) return attached.error();
     if (!*attached)
       if (auto made = arena.rebuild({}); !made) return made.error();
-    node.shape = arena.shape();
   }
-  node.shape_digest = digest_of(node.shape);
-  return join_cluster(config.cluster, config.journal.segment_bytes, keys, node, stop);
+  std::vector<CatchUp::Node> guesses;
+  for (const Founded founded : {Founded::now, Founded::by_former_release}) {
+    const auto request = plan_group_book(config, founded);
+    if (!request) return request.error();
+    const auto shape = journal::shape_of(*request);
+    if (!shape) return shape.error();
+    guesses.push_back({&storage, *state, *shape, digest_of(*shape)});
+  }
+  return join_cluster(config.cluster, config.journal.segment_bytes, keys, guesses, stop);
 }
 
 }  // namespace casbook::daemon

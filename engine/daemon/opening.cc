@@ -12,6 +12,8 @@
 #include "daemon/event_log.h"
 #include "daemon/introduction.h"
 #include "daemon/kept_limits.h"
+#include "daemon/next_file.h"
+#include "daemon/older_copy.h"
 #include "daemon/rebuild.h"
 #include "journal/checkpoint.h"
 #include "journal/installation.h"
@@ -38,12 +40,62 @@ class Opening {
     auto lock = LockFile::hold(storage_.describe());
     if (!lock) return lock.error();
     opened_.locks.push_back(std::move(*lock));
-    if (auto found = look(); !found) return found.error();
-    if (auto done = choose(); !done) return done.error();
+    if (auto done = look_and_choose(); !done) return done.error();
+    if (!is_to_upgrade()) return std::move(opened_);
+    try_upgrade();
+    // Whatever came of it, memory and disk are as a start may find them.
+    close_book();
+    if (auto done = look_and_choose(); !done) return done.error();
     return std::move(opened_);
   }
 
  private:
+  Result<void> look_and_choose() {
+    if (auto found = look(); !found) return found;
+    return choose();
+  }
+
+  // Keeps the lock of the journal.
+  void close_book() {
+    opened_.appender.reset();
+    opened_.follower.reset();
+    opened_.locks.pop_back();
+    opened_.core.reset();
+    rejected_.reset();
+  }
+
+  bool is_to_upgrade() const { return may_upgrade_ && has_former_cells(*opened_.core->mapping); }
+
+  void try_upgrade() {
+    may_upgrade_ = false;
+    const int64_t begun = base::monotonic_ns();
+    if (const auto upgraded = upgrade_book(); !upgraded)
+      return log_event(Severity::warn, "book_not_upgraded",
+                       {{"book", config_.book},
+                        {"error", upgraded.error().message()},
+                        {"hint", "it is served as it is; the next start tries again"}});
+    log_event(Severity::info, "book_upgraded",
+              {{"book", config_.book},
+               {"former_format", uint64_t{arena::kFormatVersionOldest}},
+               {"format", uint64_t{arena::kFormatVersion}},
+               {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
+  }
+
+  Result<void> upgrade_book() {
+    const commit::Store& store = opened_.core->store;
+    const auto request =
+        plan_next_file(store.mapping(), config_.create.directory, config_.book, {});
+    if (!request) return request.error();
+    if (!log::is_journaled(store)) return resize_locked(opened_.core, *request, nullptr);
+    // Payers of a killed daemon are still at work: they are not stopped in vain.
+    if (auto read = expect_subscribers_caught_up(store, Subscribers::all); !read) return read;
+    if (is_open()) commit::Executor(store).seal(gate() >> 1);
+    if (auto synced = journal_all_records(store, *opened_.appender, *opened_.follower); !synced)
+      return synced;
+    opened_.appender.reset();
+    return resize_locked(opened_.core, *request, &storage_);
+  }
+
   // What is there: the journal's state, and the arena.
   Result<void> look() {
     auto state = journal::read_state(storage_);
@@ -99,6 +151,7 @@ class Opening {
       return error_of(Code::foreign_journal, opened_.core->mapping->path() +
                                                  " is kept by another journal than that in " +
                                                  storage_.describe());
+    if (was_left_by_resize()) return recover_retired();
     if (auto sound = check(); !sound) {
       rejected_ = sound.error();
       return recover_rejected();
@@ -118,40 +171,11 @@ class Opening {
       for (const std::string& problem : report.problems) findings.add(problem);
     }
     if (!findings.list().empty()) return error_of(Code::damaged, findings.list().front());
-    if (is_older_copy())
+    if (is_older_copy(store, storage_))
       return error_of(Code::damaged,
                       opened_.core->mapping->path() +
                           " is an older copy: the journal has records that it has not");
     return {};
-  }
-
-  // All that is journaled was taken from the arena: behind its durable position it has the same
-  // records, or it is a copy of an earlier day, which may have been paid into since. What cannot be
-  // read there was perhaps never synced, and is no record.
-  bool is_older_copy() const {
-    const uint64_t from = log::durable_position(opened_.core->store).lsn() + 1;
-    auto segments = journal::list_segments(storage_, opened_.state.journal_id);
-    if (!segments || segments->empty()) return false;
-    // Segments are removed when all in them is durable.
-    if (from > commit::kFirstLsn && segments->front().header.next_lsn > from) return true;
-    segments = journal::list_segments(storage_, opened_.state.journal_id, from);
-    if (!segments || segments->empty()) return false;
-    journal::EntryReader reader(storage_, std::move(*segments));
-    bool is_same = true;
-    // Bounded by the entries.
-    for (auto entry = reader.next(); is_same && entry && *entry; entry = reader.next())
-      if ((*entry)->header.count != 0)
-        journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {
-          is_same &= Position{words[2]}.lsn() < from || has_record(words);
-        });
-    return !is_same;
-  }
-
-  bool has_record(std::span<const uint64_t> words) const {
-    log::EncodedRecord own;
-    return log::fetch_encoded(opened_.core->store, Position{words[2]}.lsn(), own) ==
-               log::Fetch::got &&
-           std::ranges::equal(own.span(), words);
   }
 
   // [gate] Only looked at.
@@ -184,6 +208,15 @@ class Opening {
     return build();
   }
 
+  // Outside of a group only a resize ends the lead, as the first step of retiring the file.
+  bool was_left_by_resize() const { return !opened_.core->store.is_leading(); }
+
+  // Z4 and Z5 of resize.h: the journal has all that the file has, in the old shape or in the new.
+  Result<void> recover_retired() {
+    rejected_ = error_of(Code::book_moved, "a resize of the book was interrupted");
+    return recover_rejected();
+  }
+
   // Creates or recovers.
   Result<void> build() {
     auto request = plan_book(config_);
@@ -193,9 +226,10 @@ class Opening {
       if (auto written = journal::write_state(storage_, opened_.state); !written) return written;
     }
     const int64_t begun = base::monotonic_ns();
-    auto rebuilt =
-        rebuild(storage_, opened_.state, *request,
-                {.shm_directory = config_.create.directory, .appender = appender_options()});
+    auto rebuilt = rebuild(storage_, opened_.state, *request,
+                           {.shm_directory = config_.create.directory,
+                            .appender = appender_options(),
+                            .seals_former_format = may_upgrade_});
     if (!rebuilt) return rebuilt.error();
     log_event(Severity::info, has_journal_ ? "book_recovered" : "book_created",
               {{"book", config_.book},
@@ -284,6 +318,9 @@ class Opening {
       }
       if (!cleared) return cleared;
     }
+    if (is_to_upgrade()) return {};
+    if (opened_.core->has_retired())
+      return error_of(Code::book_moved, "a resize of the book was interrupted: run it again");
     const commit::Store& store = opened_.core->store;
     opened_.state = {.journal_id = random_number(), .reserved_term = 0};
     if (auto promised = promise_term(storage_, opened_.state, (gate() >> 1) + 1); !promised)
@@ -318,6 +355,7 @@ class Opening {
                                          " on, durable are those up to lsn " +
                                          std::to_string(durable.lsn()));
     if (auto ready = open_appender(*end); !ready) return ready;
+    if (is_to_upgrade()) return {};
     // What the file says and the arena does not was promised by a daemon that died in between.
     if (auto opened = open_gate(storage_, opened_); !opened) return opened;
     log_event(Severity::info, "book_resumed",
@@ -327,7 +365,7 @@ class Opening {
 
   const Config& config_;
   journal::DirectoryStorage& storage_;
-  bool has_journal_ = false;
+  bool has_journal_ = false, may_upgrade_ = true;
   std::optional<Error> rejected_;
   Opened opened_;
 };

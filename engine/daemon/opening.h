@@ -10,6 +10,9 @@
 //     but damaged, or an older copy
 //   not journaled there              the same where nothing was ever committed in it
 //   another's, or one of both is missing: refused, nothing is touched
+//
+// A book in the former format is then sealed, journaled to its end and upgraded (resize.h) before
+// its gate opens. Where that fails it is served as it is.
 #pragma once
 
 #include <optional>

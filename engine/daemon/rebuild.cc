@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "commit/executor.h"
 #include "daemon/clock_watch.h"
+#include "daemon/next_file.h"
 #include "daemon/rebuild_source.h"
 #include "journal/checkpoint.h"
 #include "journal/replay.h"
@@ -46,7 +47,9 @@ class Rebuild {
     commit::Executor(store).open(term);
     base::fault_point(FaultPoint::recover_after_open);
     if (auto restarted = restart_leases(store, *follower); !restarted) return restarted;
-    return settle(store, *follower);
+    if (options_.seals_former_format && has_former_cells(mapping))
+      commit::Executor(store).seal(term);
+    return journal_all_records(store, *result_.appender, *follower);
   }
 
   Rebuilt take() { return std::move(result_); }
@@ -110,31 +113,14 @@ class Rebuild {
       auto next = leases.restart_ttls(writer, at, base::wall_clock_ms());
       if (!next && next.error().code != Code::backpressure) return next.error();
       if (!next) {
-        if (auto settled = settle(store, follower); !settled) return settled;
+        if (auto settled = journal_all_records(store, *result_.appender, follower); !settled)
+          return settled;
         continue;
       }
       at = *next;
       if (at == 0) break;
     }
     book::Age(store, book::Tables(store)).resume(writer, read_host_clock());
-    return {};
-  }
-
-  // All records are journaled and synced.
-  Result<void> settle(const commit::Store& store, log::Follower& follower) {
-    journal::Appender& appender = *result_.appender;
-    // Progress: the disk's.
-    while (appender.next_lsn() < log::log_end(store) || !appender.is_settled()) {
-      auto taken = appender.take(store);
-      if (!taken) return taken.error();
-      if (*taken == journal::Appender::Taken::no_segment) {
-        if (auto prepared = appender.prepare_spare(); !prepared) return prepared;
-      }
-      if (appender.is_settled()) continue;
-      if (auto completed = appender.complete(); !completed) return completed;
-    }
-    log::publish_durable(store, appender.durable());
-    follower.release_up_to(appender.durable().lsn() + 1);
     return {};
   }
 
@@ -147,6 +133,23 @@ class Rebuild {
 };
 
 }  // namespace
+
+Result<void> journal_all_records(const commit::Store& store, journal::Appender& appender,
+                                 log::Follower& follower) {
+  // Progress: the disk's.
+  while (appender.next_lsn() < log::log_end(store) || !appender.is_settled()) {
+    auto taken = appender.take(store);
+    if (!taken) return taken.error();
+    if (*taken == journal::Appender::Taken::no_segment) {
+      if (auto prepared = appender.prepare_spare(); !prepared) return prepared;
+    }
+    if (appender.is_settled()) continue;
+    if (auto completed = appender.complete(); !completed) return completed;
+  }
+  log::publish_durable(store, appender.durable());
+  follower.release_up_to(appender.durable().lsn() + 1);
+  return {};
+}
 
 Result<void> promise_term(Storage& storage, journal::JournalState& state, uint64_t term) {
   if (term <= state.reserved_term) return {};

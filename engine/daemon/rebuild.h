@@ -13,6 +13,7 @@
 
 #include "journal/appender.h"
 #include "journal/state_file.h"
+#include "log/follower.h"
 
 namespace casbook::daemon {
 
@@ -28,6 +29,7 @@ struct Rebuilt {
 struct RebuildOptions {
   std::string shm_directory = "/dev/shm";
   journal::AppenderOptions appender{};
+  bool seals_former_format = false;  // such a book is about to be upgraded: it is named shut
 };
 
 // `request`: of a book that is to be new; used where the journal has nothing at all. Errors:
@@ -41,6 +43,11 @@ Result<Rebuilt> rebuild(journal::Storage& storage, const journal::JournalState& 
 // behind it whole; reads them. The errors of rebuild().
 Result<void> can_rebuild(const journal::Storage& storage, const journal::JournalState& state,
                          const arena::CreateRequest& request);
+
+// Journals and syncs what the ring holds, and publishes it as durable. No session commits
+// meanwhile.
+Result<void> journal_all_records(const commit::Store& store, journal::Appender& appender,
+                                 log::Follower& follower);
 
 // Promises the terms up to `term`, on disk first.
 Result<void> promise_term(journal::Storage& storage, journal::JournalState& state, uint64_t term);

@@ -1,20 +1,21 @@
 #include "daemon/resize.h"
 
-#include <algorithm>
+#include <sys/stat.h>
 
-#include "api/core.h"
-#include "api/plan.h"
+#include "api/book_impl.h"
 #include "base/error.h"
-#include "book/carry_over.h"
 #include "commit/executor.h"
+#include "daemon/group_resize.h"
+#include "daemon/introduction.h"
 #include "daemon/lock_file.h"
-#include "journal/checkpoint.h"
+#include "daemon/next_file.h"
+#include "daemon/older_copy.h"
+#include "journal/appender.h"
 #include "journal/directory_storage.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
 #include "journal/segment_records.h"
 #include "journal/state_file.h"
-#include "lease/table.h"
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
@@ -26,97 +27,39 @@ using base::error_of;
 
 namespace {
 
-// What the ring was asked to hold: api/plan.cc, backwards. Rounded up, but never to a larger ring.
-uint64_t records_of(const arena::Geometry& geometry) {
-  constexpr uint64_t kRecordBytesPlanned = 512;
-  const uint64_t in_block = kBlockBytesDefault / kRecordBytesPlanned;
-  const uint64_t blocks = geometry.blocks - std::min(geometry.blocks, 2 * geometry.sessions + 16);
-  const uint64_t margin = 2 * log_margin(static_cast<uint32_t>(geometry.sessions));
-  const uint64_t slots = geometry.records - std::min(geometry.records, margin);
-  return std::max<uint64_t>(64, std::min((blocks + 1) * in_block, slots) * 8 / 9);
-}
-
-Result<arena::CreateRequest> plan(const arena::Mapping& old, const std::string& directory,
-                                  const std::string& book, const NewLimits& limits) {
-  const arena::Geometry& now = old.geometry();
-  const auto shape = journal::shape_of(old);
-  if (!shape) return shape.error();
-  CreateOptions options;
-  options.directory = directory;
-  options.accounts = limits.accounts.value_or(now.accounts);
-  options.payments = limits.payments.value_or(now.payments);
-  options.payments_per_day = limits.payments_per_day;
-  options.leases = limits.leases.value_or(now.leases);
-  options.ledgers = limits.ledgers.value_or(now.ledgers);
-  options.sessions =
-      static_cast<uint32_t>(std::min<uint64_t>(limits.sessions.value_or(now.sessions), UINT32_MAX));
-  options.records = limits.records.value_or(records_of(now));
-  options.window = limits.window.value_or(std::chrono::milliseconds(now.window_ms));
-  options.owner = shape->owner, options.group = shape->group, options.mode = shape->mode;
-  auto request = api::plan_arena(book, options);
-  // Accounts are found by it.
-  if (request) request->geometry.hash_seed = now.hash_seed;
-  return request;
-}
-
+// The caller holds the lock of the book, and that of its journal.
 class Resize {
  public:
-  Resize(const std::string& directory, const std::string& book, std::unique_ptr<arena::Mapping> old)
-      : directory_(directory), book_(book), core_(std::move(old)), old_(core_.store) {}
+  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request)
+      : core_(std::move(core)), old_(core_->store), request_(std::move(request)) {}
 
-  Result<void> run(const NewLimits& limits) {
-    auto lock = LockFile::hold(*core_.mapping);
-    if (!lock) return lock.error();
-    if (old_.is_replicated())
-      return error_of(Code::book_closed, "a group keeps this book: its limits cannot be changed");
-    auto request = plan(*core_.mapping, directory_, book_, limits);
-    if (!request) return request.error();
-    if (auto read = followers_have_read(); !read) return read;
-    return is_in_journal() ? resize_journaled(*request) : resize_in_memory(*request);
+  Result<void> run(journal::Storage* storage) {
+    if ((gate() >> 1) + 1 >= kTermMax)
+      return error_of(Code::book_full, "terms: go on in another book");
+    if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
+    return storage ? resize_journaled(*storage) : resize_in_memory();
   }
-
-  bool is_in_journal() const { return log::is_journaled(old_); }
 
  private:
   // [gate] Only looked at.
   uint64_t gate() const { return old_.control().gate.load_acquire(); }
 
-  Result<void> followers_have_read() const {
-    for (const log::FollowerInfo& follower : log::list_followers(old_))
-      if (follower.lag > 0 && follower.name != log::kJournalFollower)
-        return error_of(Code::backpressure, "follower " + follower.name + " has " +
-                                                std::to_string(follower.lag) +
-                                                " records to read: let it, or casbook unfollow");
-    return {};
-  }
-
-  // The log goes on at `next`, in whose term the gate is shut.
-  Result<void> fill(arena::Mapping& mapping, Position next) const {
-    commit::Store::format_cells(mapping);
-    const commit::Store store(mapping);
-    if (auto carried = book::carry_over(old_, store); !carried) return carried;
-    if (auto carried = lease::carry_over(old_, store); !carried) return carried;
-    commit::Store::format_log(mapping, false, next);
-    for (uint32_t i = 0; i < kTermStarts; ++i)
-      mapping.control().term_starts[i].initialise(old_.control().term_starts[i].load_relaxed());
-    return {};
-  }
-
-  Result<void> resize_in_memory(const arena::CreateRequest& request) {
-    const bool was_retired = core_.has_retired();  // Z2
+  Result<void> resize_in_memory() {
+    const bool was_retired = core_->has_retired();  // Z2
     if (!(gate() & 1) && !was_retired) return Code::quarantined;
-    if ((gate() >> 1) + 1 >= kTermMax)
-      return error_of(Code::book_full, "terms: go on in another book");
     api::quarantine(old_);
-    const uint64_t shut = gate(), term = shut >> 1;
+    // Where the quarantine is lifted already, retire() finds another gate than this.
+    const uint64_t term = gate() >> 1, shut = term << 1;
     const auto make = [&](arena::Mapping& mapping) -> Result<void> {
-      if (auto filled = fill(mapping, Position::of(term, log::log_end(old_))); !filled)
-        return filled;
+      const auto filled = fill_next_file(old_, mapping, Position::of(term, log::log_end(old_) - 1));
+      if (!filled) return filled.error();
+      // Once more: payments went on until the gate was shut.
+      if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
       const commit::Store store(mapping);
       commit::Executor(store).open(term + 1);
       return keep_followers(store);
     };
-    auto replaced = arena::replace(request, make, [&] { return retire(shut); });
+    auto replaced = arena::replace(request_, make, [&] { return retire(shut); });
     if (!replaced && !was_retired && gate() == shut) {
       unretire();
       commit::Executor(old_).open(term + 1);
@@ -152,67 +95,117 @@ class Resize {
     replicate::announce_leading_until(old_, 0);
   }
 
-  Result<void> resize_journaled(const arena::CreateRequest& request) {
-    const Position last = log::last_position(old_);
-    if (gate() & 1 || last != log::durable_position(old_))
+  // Refuses a file that is not fit to become the only source of the book.
+  Result<void> expect_file_equals_journal(const journal::Storage& storage) const {
+    if (gate() & 1 || core_->has_retired() ||
+        log::last_position(old_) != log::durable_position(old_))
       return error_of(Code::book_closed,
-                      "its daemon did not end as it was told to: start it again, and stop it");
-    auto storage = journal::DirectoryStorage::open(api::read_journal_status(core_, {}).directory);
-    if (!storage) return storage.error();
-    auto lock = LockFile::hold((*storage)->describe());
-    if (!lock) return lock.error();
-    const auto state = journal::read_state(**storage);
-    if (!state) return state.error();
-    if (state->journal_id != log::journal_of(old_).id)
-      return error_of(Code::foreign_journal, (*storage)->describe());
-    if (auto finished = journal::finish_installation(**storage); !finished) return finished.error();
-    const auto end = journal::end_at(**storage, state->journal_id, last.lsn());
-    if (!end) return end.error();
-    const journal::Installation installation{.first_segment = end->segment + 1,
-                                             .checkpoint = last.value,
-                                             .last_index = end->index,
-                                             .last_term = last.term()};
-    auto written = arena::create_unnamed(request, [&](arena::Mapping& mapping) -> Result<void> {
-      if (auto filled = fill(mapping, Position::of(last.term(), last.lsn() + 1)); !filled)
-        return filled;
-      return write_checkpoint(mapping, **storage, state->journal_id, installation);
-    });
-    if (!written) return written;
-    base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
-    if (auto gone = arena::destroy(directory_, book_); !gone) return gone;
-    base::fault_point(base::FaultPoint::resize_after_remove);  // Z4
-    return journal::install(**storage, installation);
+                      "its daemon, or a resize, was killed: start the daemon, and stop it");
+    if (old_.closed_code() == Code::quarantined) return Code::quarantined;
+    const std::string way_out = "; its daemon builds it anew: start that, and stop it";
+    if (is_older_copy(old_, storage))
+      return error_of(Code::damaged, old_.mapping().path() + " is an older copy" + way_out);
+    if (const CheckReport report = BookAccess::wrap(core_).check(); !report.problems.empty())
+      return error_of(Code::damaged, report.problems.front() + way_out);
+    return {};
   }
 
-  // Of a book in whose ring nothing stands yet.
-  static Result<void> write_checkpoint(const arena::Mapping& mapping, journal::Storage& storage,
-                                       uint64_t journal_id,
-                                       const journal::Installation& installation) {
-    auto shape = journal::shape_of(mapping);
+  Result<void> resize_journaled(journal::Storage& storage) {
+    const uint64_t shut = gate();
+    if (auto equal = expect_file_equals_journal(storage); !equal) return equal;
+    const Position last = log::durable_position(old_);
+    const auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
+    if (!end) return end.error();
+    const auto make = [&](arena::Mapping& mapping) -> Result<void> {
+      if (auto filled = fill_next_file(old_, mapping, last); !filled) return filled.error();
+      const commit::Store store(mapping);
+      if (auto written = write_next_journal(store, storage, *end); !written) return written;
+      base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
+      log::set_journal(store, log::journal_of(old_));
+      log::publish_durable(store, last);
+      introduce_daemon(mapping.journal(), storage.describe());
+      mapping.journal().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::stopped));
+      return keep_followers(store);
+    };
+    auto replaced = arena::replace(request_, make, [&]() -> Result<void> {
+      if (auto retired = retire(shut); !retired) return retired;
+      base::fault_point(base::FaultPoint::resize_after_retire);  // Z4
+      return journal::install(storage, {.first_segment = end->segment + 1,
+                                        .checkpoint = last.value,
+                                        .last_index = end->index,
+                                        .last_term = last.term()});
+    });
+    if (!replaced && !core_->has_retired()) (void)!journal::discard_copy(storage);
+    return replaced;
+  }
+
+  // Writes a checkpoint and an empty segment beside the journal, which ends at `end`.
+  Result<void> write_next_journal(const commit::Store& next, journal::Storage& storage,
+                                  const journal::JournalEnd& end) const {
+    const uint64_t id = log::journal_of(old_).id;
+    const auto shape = journal::shape_of(next.mapping());
     if (!shape) return shape.error();
     journal::PrefixedStorage incoming(storage, journal::kIncomingPrefix);
-    const auto last_position = [&](uint64_t from, uint64_t to, const auto& sink) -> Result<void> {
-      const uint64_t words[] = {0, 0, installation.checkpoint};
-      if (from != to) sink(words);
-      return {};
-    };
-    auto written =
-        journal::write_checkpoint(commit::Store(mapping), incoming,
-                                  {.journal_id = journal_id,
-                                   .shape = *shape,
-                                   .index_of = [&](uint64_t) { return installation.last_index; },
-                                   .records = last_position,
-                                   .must_stop = {}});
-    return written ? Result<void>() : written.error();
+    auto written = checkpoint_next_file(next, incoming, {.journal_id = id, .shape = *shape},
+                                        log::durable_position(old_), end.index);
+    if (!written) return written;
+    const auto begun = journal::Appender::open(
+        incoming, id, *shape, {.index = end.index, .term = end.term, .next_lsn = end.next_lsn},
+        {.segment_bytes = journal::kSegmentBytesMin, .buffers = 1, .segments_before = end.segment});
+    return begun ? Result<void>() : begun.error();
   }
 
-  const std::string& directory_;
-  const std::string& book_;
-  const api::Core core_;
+  const std::shared_ptr<api::Core> core_;
   const commit::Store& old_;
+  const arena::CreateRequest request_;
 };
 
+// The daemon could not read files that root wrote into its journal.
+Result<void> expect_own_journal(const std::string& directory) {
+  const std::string path = directory + "/state";
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0) return arena::os_error(errno, "stat", path);
+  if (status.st_uid == geteuid()) return {};
+  return error_of(Code::no_permission, directory + " is written by user " +
+                                           std::to_string(status.st_uid) +
+                                           ": run this as that user");
+}
+
+Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
+                             const arena::CreateRequest& request) {
+  const auto book_lock = LockFile::hold(*core->mapping);
+  if (!book_lock && book_lock.error().code == Code::already_served)
+    return error_of(Code::already_served, "stop the daemon of " + request.name + " first");
+  if (!book_lock) return book_lock.error();
+  // The lock is taken by name. Another resize may have given that to its file since the attach.
+  if (!core->mapping->name().holds()) return Code::book_moved;
+  if (!log::is_journaled(core->store)) return resize_locked(core, request, nullptr);
+  const std::string directory = api::read_journal_status(*core, {}).directory;
+  if (auto own = expect_own_journal(directory); !own) return own;
+  auto storage = journal::DirectoryStorage::open(directory);
+  if (!storage) return storage.error();
+  const auto journal_lock = LockFile::hold(directory);
+  if (!journal_lock) return journal_lock.error();
+  const auto state = journal::read_state(**storage);
+  if (!state) return state.error();
+  if (state->journal_id != log::journal_of(core->store).id)
+    return error_of(Code::foreign_journal, directory);
+  if (auto finished = journal::finish_installation(**storage); !finished) return finished.error();
+  return resize_locked(core, request, storage->get());
+}
+
+Resized describe_format(const arena::Mapping& mapping) {
+  return {.old_format = has_former_cells(mapping) ? arena::kFormatVersionOldest
+                                                  : mapping.header().format_version,
+          .format = arena::kFormatVersion};
+}
+
 }  // namespace
+
+Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
+                           const arena::CreateRequest& request, journal::Storage* storage) {
+  return Resize(core, request).run(storage);
+}
 
 Result<Resized> resize(const std::string& directory, const std::string& book,
                        const NewLimits& limits) {
@@ -220,23 +213,25 @@ Result<Resized> resize(const std::string& directory, const std::string& book,
   auto mapping = arena::attach(directory, book, arena::Access::read_write);
   if (!mapping) return mapping.error();
   if (const char* fault = commit::Store::fault_of(**mapping)) return error_of(Code::damaged, fault);
-  const uint32_t old_format = (*mapping)->header().format_version;
-  Resize work(directory, book, std::move(*mapping));
-  if (auto done = work.run(limits); !done) return done.error();
-  return Resized{.old_format = old_format,
-                 .format = arena::kFormatVersion,
-                 .is_in_journal = work.is_in_journal()};
+  const Resized resized = describe_format(**mapping);
+  const auto request = plan_next_file(**mapping, directory, book, limits);
+  if (!request) return request.error();
+  auto core = std::make_shared<api::Core>(std::move(*mapping));
+  if (core->store.is_replicated()) core.reset();
+  const auto done =
+      core ? lock_and_resize(core, *request) : ask_group_to_resize(directory, book, limits);
+  if (!done) return done.error();
+  return resized;
 }
 
 Result<Resized> format_of(const std::string& directory, const std::string& book) {
   const auto mapping = arena::attach(directory, book, arena::Access::read_only);
   if (!mapping) return mapping.error();
-  return Resized{.old_format = (*mapping)->header().format_version,
-                 .format = arena::kFormatVersion};
+  return describe_format(**mapping);
 }
 
 Result<Resized> upgrade(const std::string& directory, const std::string& book) {
-  const auto format = format_of(directory, book);
+  auto format = format_of(directory, book);
   if (!format || format->old_format == format->format) return format;
   return resize(directory, book, {});
 }

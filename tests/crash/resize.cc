@@ -90,11 +90,10 @@ TEST_F(ResizeOfAJournalDies, AnywhereAndTheNextDaemonHasAllOfIt) {
   ASSERT_EQ(pay("p0").exit_code, 0);
   EXPECT_EQ(run({"resize", "b", "--accounts", "5000"}).exit_code, 3) << "it is served";
   int payments = 1;
-  const std::pair<const char*, int> points[] = {{"checkpoint_before_rename", 64},
-                                                {"resize_after_checkpoint", 64},
-                                                {"resize_after_remove", 64},
-                                                {"copy_marked", 5000},
-                                                {"copy_before_unmark", 5000}};
+  const std::pair<const char*, int> points[] = {
+      {"checkpoint_before_rename", 64}, {"resize_after_checkpoint", 64},
+      {"resize_after_retire", 64},      {"copy_marked", 5000},
+      {"copy_before_unmark", 5000},     {"replace_before_rename", 5000}};
   for (const auto& [point, accounts] : points) {
     SCOPED_TRACE(point);
     stop(*daemon);

@@ -1,6 +1,7 @@
 // The arena that a node serves while it is exchanged, sealed and left: metrics, checkpoints, and
 // what the next daemon finds.
 #include <atomic>
+#include <cstring>
 #include <thread>
 
 #include <arpa/inet.h>
@@ -11,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include "daemon/group_resize.h"
 #include "daemon/hosted_arena.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
@@ -138,6 +140,66 @@ TEST_F(Hosted, ABookHasTheShapeOfItsLogWhateverIsConfigured) {
     EXPECT_EQ(kept.hash_seed, of_log.hash_seed);
     host_.reset();
   }
+}
+
+// The journal ends with an order to resize, and the arena right before it.
+class HostedResize : public Hosted {
+ protected:
+  void SetUp() override {
+    order_ = must(try_resize(config_, leader_.store(), {.accounts = 500}));
+    auto records = records_of(leader_.store(), 1, end());
+    const size_t before = records.size();
+    const std::vector<std::byte> body = entry().body;
+    std::memcpy(records.emplace_back(body.size() / 8).data(), body.data(), body.size());
+    write_segments(disk_, leader_.replica.mapping(), records, {.per_entry = 1, .per_segment = 300});
+    index_ = before + 1;
+    must(host().rebuild(entry().last()));
+    ASSERT_EQ(host_->position(), last()) << "a replay ends in front of the order";
+  }
+  replicate::LogEntry entry() const {
+    return {.index = index_,
+            .term = last().term(),
+            .first_lsn = end(),
+            .count = 1,
+            .body = journal::encode_resize_order(order_, Position::of(last().term(), end()))};
+  }
+
+  journal::ResizeOrder order_{};
+  uint64_t index_ = 0;
+};
+
+TEST_F(HostedResize, KeepsTheFoundingDigestAndTheSubscribers) {
+  const uint64_t founding = digest_of(host_->shape());
+  Book book = must(Book::attach("book", directory_.path()));
+  must(book.follow("auditor", FullPolicy::refuse_payments));
+  must(host_->apply(entry()));
+  must(host_->apply(entry()));  // a second time does nothing
+  EXPECT_EQ(book.status().accounts_max, 500u);
+  EXPECT_EQ(book.status().followers.size(), 2u);
+  ASSERT_TRUE(must(host().attach()));
+  EXPECT_EQ(digest_of(host_->shape()), founding);
+  const std::string name = journal::checkpoint_name(entry().last());
+  EXPECT_EQ(must(journal::read_checkpoint_header(disk_, name)).format, 2u) << "release 0.1 reads 1";
+}
+
+TEST_F(HostedResize, IsNotJudgedByADigestOfTheLayoutBefore) {
+  FaultyStorage other_disk{2};
+  const auto log = must(replicate::RaftLog::open(other_disk, kTestJournalId, host_->shape(), {},
+                                                 {.appender = {.segment_bytes = 1 << 16}}));
+  const auto digest = host_->make_digest({.position = last(), .blocks = 32}, *log);
+  must(host_->apply(entry()));
+  EXPECT_EQ(host_->compare(digest, *log).answer.differing, replicate::DigestAnswer::kNothing);
+}
+
+TEST_F(HostedResize, RefusesAnOrderThatItWouldLayOutOtherwise) {
+  ++order_.layout_digest;
+  EXPECT_EQ(code_of(host_->apply(entry())), Code::format_newer);
+}
+
+TEST_F(HostedResize, DoesNotLiftAQuarantine) {
+  host_->quarantine(std::nullopt);
+  EXPECT_EQ(code_of(host_->apply(entry())), Code::quarantined);
+  EXPECT_FALSE(journal::has_resized_checkpoint(disk_));
 }
 
 TEST_F(Hosted, ASealOfATermThatWasNeverOpenedChangesNothing) {

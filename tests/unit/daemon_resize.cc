@@ -192,6 +192,24 @@ TEST_F(ResizedBook, WaitsForFollowersAndKeepsTheirPlace) {
   EXPECT_TRUE(has_payment);
 }
 
+TEST_F(ResizedBook, WaitsForAFollowerThatFellBehindWhileItWasShut) {
+  LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments));
+  const Interruption paid(FaultPoint::quarantine_before_seal,
+                          [&] { must(book_.session.pay(pay(1000))); });
+  EXPECT_EQ(code_of(resize({.accounts = 100})), Code::backpressure);
+  EXPECT_TRUE(paid.has_happened());
+}
+
+TEST_F(ResizedBook, IsSoundWithALeaseOfAnAttachmentThatItHasNoSlotFor) {
+  must(resize({.sessions = 40}));
+  std::vector<Book> attached;
+  while (attached.size() < 30) attached.push_back(book_.attach());
+  Session holder = must(attached.back().open_session());
+  must(holder.try_acquire("late", {.ttl = std::chrono::hours(1)}));
+  must(resize({.sessions = 2}));
+  EXPECT_THAT(book_.attach().check().problems, testing::IsEmpty());
+}
+
 // Ids with a date that had left the book before stay refused, wherever they would stand now.
 TEST(ResizedWindow, PaysNothingThatHasLeftIt) {
   SmallBook book({.accounts = 8,
@@ -206,7 +224,7 @@ TEST(ResizedWindow, PaysNothingThatHasLeftIt) {
     return session.pay(Payment(id).debit(book.world, 1).credit(a, 1));
   };
   std::vector<PaymentId> old;
-  for (uint64_t round = 0; round < 12; ++round) {
+  for (uint64_t round = 0; round < 40; ++round) {
     for (uint64_t i = 0; i < 8; ++i) {
       old.push_back(uuid_v7(base::wall_clock_ms(), old.size()));
       must(pay(book.session, old.back()));

@@ -1,0 +1,166 @@
+#include "daemon/group_resize.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "api/core.h"
+#include "base/error.h"
+#include "daemon/event_log.h"
+#include "log/durable.h"
+#include "log/follower.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+
+namespace casbook::daemon {
+
+using base::error_of;
+
+namespace {
+
+constexpr std::chrono::milliseconds kResizeTimeout = std::chrono::minutes(10);
+constexpr std::chrono::milliseconds kOutcomePoll{10};
+// An order cannot be taken back, and a daemon needs sessions and a ring of its own to lead.
+constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
+
+constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFields[] = {
+    {"accounts", &NewLimits::accounts},
+    {"payments", &NewLimits::payments},
+    {"payments_per_day", &NewLimits::payments_per_day},
+    {"leases", &NewLimits::leases},
+    {"ledgers", &NewLimits::ledgers},
+    {"sessions", &NewLimits::sessions},
+    {"records", &NewLimits::records}};
+
+bool has_daemon_failed(const commit::Store& store) {
+  return store.mapping().journal().state.load_relaxed() ==  // stale: the next look sees it
+         static_cast<uint64_t>(arena::JournalState::failed);
+}
+
+// Waits until this host has applied a later term than the order's, which decides it.
+Result<void> await_order(const std::string& directory, const std::string& book, Position order) {
+  const auto until = std::chrono::steady_clock::now() + kResizeTimeout;
+  for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(kOutcomePoll)) {
+    const auto core = api::open_core(directory, book, arena::Access::read_only);
+    if (!core || has_daemon_failed((*core)->store)) break;
+    if (log::durable_position((*core)->store).term() <= order.term()) continue;
+    const log::Standing standing = log::standing_of((*core)->store, order);
+    if (standing == log::Standing::held) return {};
+    if (standing == log::Standing::unknown) break;
+    return error_of(Code::not_leader, "the lead was lost meanwhile: nothing is changed");
+  }
+  return error_of(Code::outcome_unknown,
+                  "the resize is ordered, and not done on this host: see its daemon's events");
+}
+
+NewLimits limits_in(const journal::ResizeOrder& order) {
+  NewLimits limits{.accounts = order.accounts,
+                   .payments = order.payments,
+                   .leases = order.leases,
+                   .ledgers = order.ledgers,
+                   .window = std::chrono::milliseconds(order.window_ms)};
+  if (order.sessions != 0) limits.sessions = order.sessions;
+  if (order.records != 0) limits.records = order.records;
+  return limits;
+}
+
+}  // namespace
+
+Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
+                                 const NewLimits& limits) {
+  Json request{{"command", "resize"}};
+  for (const auto& [name, field] : kLimitFields)
+    if (limits.*field) request[name] = *(limits.*field);
+  if (limits.window) request["window_ms"] = limits.window->count();
+  const auto path = control_path(directory, book);
+  if (!path) return path.error();
+  const auto answer = ask_daemon(*path, request, kResizeTimeout.count());
+  if (answer) return await_order(directory, book, {answer->value("position", uint64_t{0})});
+  if (answer.error().code != Code::not_served) return answer.error();
+  return error_of(
+      Code::not_served,
+      "a group keeps this book: start its daemons, and run this on the host that leads");
+}
+
+Result<NewLimits> read_new_limits(const Json& request) {
+  for (const auto& item : request.items())
+    if (item.key() != "command" && !item.value().is_number_unsigned())
+      return base::bad_argument("limits: expected whole numbers");
+  NewLimits limits;
+  for (const auto& [name, field] : kLimitFields)
+    if (request.contains(name)) limits.*field = request.value(name, uint64_t{0});
+  if (request.contains("window_ms"))
+    limits.window = std::chrono::milliseconds(request.value("window_ms", int64_t{0}));
+  if (limits.sessions && *limits.sessions < kGroupSessionsMin)
+    return base::bad_argument("sessions: expected at least " + std::to_string(kGroupSessionsMin) +
+                              " in a group");
+  if (limits.records && *limits.records < kGroupRecordsMin)
+    return base::bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
+                              " in a group");
+  return limits;
+}
+
+Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
+                                        const NewLimits& limits) {
+  // A subscriber that is attached reads the old file to its end.
+  if (auto read = expect_subscribers_caught_up(old, Subscribers::absent); !read)
+    return read.error();
+  const auto request = plan_next_file(old.mapping(), config.create.directory, config.book, limits);
+  if (!request) return request.error();
+  const arena::Geometry& geometry = request->geometry;
+  journal::ResizeOrder order{.accounts = geometry.accounts,
+                             .payments = geometry.payments,
+                             .leases = geometry.leases,
+                             .ledgers = geometry.ledgers,
+                             .window_ms = geometry.window_ms,
+                             .sessions = limits.sessions.value_or(0),
+                             .records = limits.records.value_or(0)};
+  const auto tried = arena::create_unnamed(*request, [&](arena::Mapping& next) -> Result<void> {
+    const auto time = fill_next_file(old, next, log::last_position(old));
+    if (!time) return time.error();
+    order.date_ms = time->date_ms, order.horizon = time->horizon;
+    order.layout_digest = journal::digest_cell_layout(next.header());
+    return {};
+  });
+  if (!tried) return tried.error();
+  return order;
+}
+
+Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
+                                     const replicate::LogEntry& entry, journal::Storage& storage,
+                                     journal::CheckpointRequest request) {
+  const journal::ResizeOrder order = *journal::decode_resize_order(entry.body);
+  const auto planned =
+      plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
+  if (!planned) return planned.error();
+  return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
+    if (journal::digest_cell_layout(next.header()) != order.layout_digest)
+      return error_of(Code::format_newer,
+                      "the leader's release lays the book out otherwise: install it here");
+    const auto filled =
+        fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
+    if (!filled) return filled.error();
+    // A new file would not be quarantined, and its checkpoint would keep what is wrong.
+    if (old.closed_code() == Code::quarantined) return Code::quarantined;
+    auto shape = journal::shape_of(next);
+    if (!shape) return shape.error();
+    shape->founding_digest = request.shape.founding_digest;
+    request.shape = *shape;
+    return checkpoint_next_file(commit::Store(next), storage, request, entry.last(), entry.index);
+  });
+}
+
+void move_subscribers(const commit::Store& old, const commit::Store& next) {
+  for (const log::FollowerInfo& subscriber : log::list_followers(old)) {
+    if (subscriber.name == log::kJournalFollower) continue;
+    // Refused where it has come over by itself.
+    (void)!log::Follower::open(next, {}, subscriber.name, subscriber.policy,
+                               log::Follower::Start::oldest);
+    if (!subscriber.is_alive && !has_only_marks_and_ticks(old, subscriber.next_lsn))
+      log_event(Severity::warn, "records_skipped",
+                {{"follower", subscriber.name},
+                 {"from_lsn", subscriber.next_lsn},
+                 {"records", subscriber.lag}});
+  }
+}
+
+}  // namespace casbook::daemon

@@ -20,10 +20,11 @@ ClusterDaemons::ClusterDaemons(const Hosts& hosts, std::string program, ClusterP
   }
 }
 
-void ClusterDaemons::start(uint32_t host) {
+void ClusterDaemons::start(uint32_t host, const Words& settings, const std::string& program) {
   OnHost& daemon = daemons_[host - 1];
   end(daemon);
-  daemon.process = start_on(hosts_, host, program_, {"serve", hosts_.disk(host) + "/casbook.toml"});
+  daemon.process = start_on(hosts_, host, program.empty() ? program_ : program,
+                            {"serve", hosts_.disk(host) + "/casbook.toml"}, settings);
 }
 
 void ClusterDaemons::start_all() {

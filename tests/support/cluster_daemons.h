@@ -15,7 +15,8 @@ class ClusterDaemons {
   // `plan` without a key file: one is made.
   ClusterDaemons(const Hosts& hosts, std::string program, ClusterPlan plan);
 
-  void start(uint32_t host);
+  // `settings`: words NAME=VALUE for its environment. `program`: another, for this life.
+  void start(uint32_t host, const Words& settings = {}, const std::string& program = {});
   void start_all();
   void kill(uint32_t host);
   // SIGTERM, and how it ended.

@@ -41,13 +41,13 @@ uint64_t days_of(std::chrono::milliseconds window) {
          kDayMs;
 }
 
-// Sized for a load of 25 % with buckets of 3 ids and of 50 % with those of 7, see
+// Sized for a load of 25 % with buckets of 3 ids and of 40 % with those of 7, see
 // book/window_fill.h. All hosts of a group come to the same by the first, in whichever release it
 // was made: do not change it.
 uint64_t payment_buckets(const arena::Geometry& geometry) {
   return std::max<uint64_t>(4 * kIdChainMax, geometry.id_buckets == 0
                                                  ? geometry.payments * 4 / 3 + 1
-                                                 : geometry.payments * 2 / 7 + 1);
+                                                 : geometry.payments * 5 / 14 + 1);
 }
 // Half full with every account opened.
 uint64_t directory_buckets(uint64_t accounts) {

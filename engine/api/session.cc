@@ -62,9 +62,20 @@ Result<void> Session::close_account(Account account) {
   });
 }
 
+[[gnu::always_inline]] inline void Session::Impl::pay(const Payment& payment,
+                                                      const book::Payer::Key& key,
+                                                      Result<Receipt>& answer) {
+  if (payment.guard_count() == 0)
+    place->payer.pay(payment, {}, key, answer);
+  else
+    pay_guarded(payment, key, answer);
+  if (!answer && answer.error().position == 0) [[unlikely]]
+    answer = api::at_its_position(*place->core, answer.error());
+}
+
 // Composes book and lease: a guard is the lease's holder word, whose version is the token.
-void Session::Impl::pay(const Payment& payment, const book::Payer::Key& key,
-                        Result<Receipt>& answer) {
+void Session::Impl::pay_guarded(const Payment& payment, const book::Payer::Key& key,
+                                Result<Receipt>& answer) {
   book::Guard guards[kPaymentGuardsMax];
   const uint32_t count = std::min(payment.guard_count(), kPaymentGuardsMax);
   for (uint32_t i = 0; i < count; ++i) {
@@ -73,8 +84,6 @@ void Session::Impl::pay(const Payment& payment, const book::Payer::Key& key,
     guards[i] = {is_lease ? lease.place : UINT64_MAX, lease::kHolder, lease.token.value};
   }
   place->payer.pay(payment, {guards, count}, key, answer);
-  if (!answer && answer.error().position == 0) [[unlikely]]
-    answer = api::at_its_position(*place->core, answer.error());
 }
 
 // Refusals and answers that were given before are cheaper, and would hide what a commit costs.

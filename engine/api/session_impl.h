@@ -38,6 +38,7 @@ struct Session::Impl {
 
   bool is_forked() const { return place->core->is_forked(); }
   void pay(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);
+  void pay_guarded(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);
   // Nothing is committed here any more: tries again where the book has moved, else says why. True:
   // the session has another place now.
   bool retry_after_move(const Payment& payment, Result<Receipt>& answer);

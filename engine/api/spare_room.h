@@ -21,7 +21,7 @@ namespace casbook::api {
 
 constexpr uint64_t kSpareCellBytes = 256, kWaiterBytes = 64, kExtensionBytes = 32768;
 constexpr uint64_t kExtensionsMax = 8;
-constexpr uint64_t kPaymentsPerSpareCell = 16;
+constexpr uint64_t kPaymentsPerSpareCell = 32;
 
 constexpr uint32_t kReferenceWords = 18;  // 140 bytes and their count
 constexpr uint32_t kPairNoteWordsMax = 12;

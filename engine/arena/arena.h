@@ -64,16 +64,6 @@ class Mapping {
   const CellTableExtent& cells(CellTable table) const {
     return header_.cell_tables[static_cast<uint32_t>(table)];
   }
-  // Enters the pages around an address into this process's page table, if nobody has: for who is
-  // about to write there, and goes on with what lies behind. Costs nothing the next time; an
-  // address outside of the file has no effect.
-  void make_present(const void* address) const {
-    const auto offset = static_cast<uint64_t>(static_cast<const std::byte*>(address) - base_);
-    const uint64_t part = offset / kPresentBytes;
-    if (offset < header_.file_bytes && !(present_[part / 64].load_relaxed() >> part % 64 & 1))
-        [[unlikely]]
-      make_part_present(part);
-  }
   Access access() const { return access_; }
   const std::string& path() const { return path_; }
   // True in a process forked from the one that mapped; nothing may be touched then. One load.
@@ -83,9 +73,6 @@ class Mapping {
   const FileIdentity& identity() const { return identity_; }
 
  private:
-  static constexpr uint64_t kPresentBytes = 64 * 1024;
-  void make_part_present(uint64_t part) const;
-
   friend struct MappingAccess;  // create and attach, see mapping_access.h
   Mapping();
   struct Os;  // the Boost.Interprocess object
@@ -96,7 +83,6 @@ class Mapping {
   FileIdentity identity_;
   uint64_t* fork_mark_ = nullptr;  // on a page that a forked child finds zeroed
   NameWatch name_;
-  std::unique_ptr<base::AtomicU64[]> present_;  // a bit for each part of kPresentBytes
   std::unique_ptr<Os> os_;
 };
 
@@ -138,7 +124,7 @@ Result<void> change_rights(const Mapping& mapping, const CreateRequest& request)
 // no_permission, foreign_file (magic, not a regular file, a symbolic link), format_older,
 // format_newer, truncated (file smaller than its header says), damaged (checksum, sizes, extents
 // outside the file), no_memory (address space), io_error. Pages are entered into the page table
-// when they are touched, or by make_present(): all of them would take half a second per GiB.
+// when they are touched (base::make_present()): all of them would take half a second per GiB.
 Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std::string& name,
                                         Access access);
 // Whether a daemon serves the book, whatever is in its file. Errors as destroy(); no_permission.

@@ -20,6 +20,7 @@
 
 #include "arena/available_memory.h"
 #include "arena/header.h"
+#include "arena/huge_pages.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
 
@@ -152,6 +153,7 @@ Result<void> allocate(const OsFile& file, const std::string& path, uint64_t byte
   struct statfs file_system;
   if (fstatfs(file.fd(), &file_system) != 0) return os_error(errno, "statfs", path);
   if (Result<void> compared = compare_with_memory(file_system, bytes); !compared) return compared;
+  allocate_huge_pages(file, bytes);
   const int failure = allocate_all(file.fd(), bytes);
   if (failure == 0) return {};
   if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "allocate", path);

@@ -46,7 +46,7 @@ enum class CellTable : uint32_t {
   directory,  // 256 bytes each: account id -> account
   accounts,   // 64 bytes each: available, held, profile
   profiles,   // 256 bytes each: id, limits, code, user data
-  payments,   // 256 bytes each: buckets of payment ids
+  payments,   // 512 bytes each, 256 in format 7: buckets of payment ids
   leases,     // 512 bytes each
   count
 };

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -6,6 +5,7 @@
 
 #include <boost/interprocess/mapped_region.hpp>
 
+#include "arena/huge_pages.h"
 #include "arena/mapping_access.h"
 
 namespace casbook::arena {
@@ -81,9 +81,13 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
 
   mapping->os_ = std::make_unique<Mapping::Os>();
   const MappableFile source(file, access);
+  std::byte* const aligned = reserve_aligned_addresses(file, header.file_bytes);
   try {
-    ipc::mapped_region(source, source.get_mode(), 0, header.file_bytes).swap(mapping->os_->region);
+    ipc::mapped_region(source, source.get_mode(), 0, header.file_bytes, aligned,
+                       aligned ? MAP_FIXED : ipc::default_map_options)
+        .swap(mapping->os_->region);
   } catch (const ipc::interprocess_exception& failure) {
+    if (aligned) munmap(aligned, header.file_bytes);
     return os_error(failure.get_native_error(), "mmap", path);
   }
   mapping->base_ = static_cast<std::byte*>(mapping->os_->region.get_address());
@@ -94,20 +98,8 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
   // Both are wishes: a core file without gigabytes of book, huge pages where the directory has any.
   madvise(mapping->base_, header.file_bytes, MADV_DONTDUMP);
   madvise(mapping->base_, header.file_bytes, MADV_HUGEPAGE);
-  mapping->present_ =
-      std::make_unique<base::AtomicU64[]>(header.file_bytes / (64 * Mapping::kPresentBytes) + 1);
   if (is_populated) populate(mapping->base_, header.file_bytes, access);
   return mapping;
-}
-
-// Two threads may both do it.
-void Mapping::make_part_present(uint64_t part) const {
-  const uint64_t offset = part * kPresentBytes;
-  populate(base_ + offset, std::min(kPresentBytes, header_.file_bytes - offset), access_);
-  base::AtomicU64& bits = present_[part / 64];
-  const uint64_t bit = uint64_t{1} << part % 64;
-  // Relaxed: a bit that is lost costs another call.
-  bits.store_relaxed(bits.load_relaxed() | bit);
 }
 
 void MappingAccess::write_header(Mapping& mapping) {

@@ -74,9 +74,20 @@ class alignas(16) AtomicPair {
   bool cas16_acq_rel(Pair expected, Pair desired CASBOOK_AND_CALLER) {
     cas_point(this);
     CASBOOK_MODEL(cas16(reinterpret_cast<uint64_t*>(this), expected, desired, caller))
+#if defined(__x86_64__) && !defined(__clang__) && !defined(__SANITIZE_THREAD__) && \
+    !defined(__SANITIZE_ADDRESS__)
+    // GCC 12 builds the builtin's operands on the stack: twice the instructions.
+    bool is_swapped = false;
+    asm volatile("lock cmpxchg16b %1"
+                 : "=@ccz"(is_swapped), "+m"(*this), "+a"(expected.lo), "+d"(expected.hi)
+                 : "b"(desired.lo), "c"(desired.hi)
+                 : "memory");
+    return is_swapped;
+#else
     // __sync and not __atomic: the latter calls libatomic for 16 bytes.
     return __sync_bool_compare_and_swap(reinterpret_cast<Wide*>(this), wide(expected),
                                         wide(desired));
+#endif
   }
 
  private:
@@ -110,14 +121,15 @@ inline void store_words_relaxed(AtomicU64* to, const uint64_t* from, uint32_t co
 #else
 inline void store_words_relaxed(AtomicU64* to, const uint64_t* from, uint32_t count) {
   using TwoWords [[gnu::vector_size(16), gnu::aligned(8), gnu::may_alias]] = uint64_t;
-  for (; count >= 4; count -= 4, to += 4, from += 4) {
-    const TwoWords* const source = reinterpret_cast<const TwoWords*>(from);
-    TwoWords* const target = reinterpret_cast<TwoWords*>(to);
+  const size_t in_fours = count & ~3u;
+  for (size_t i = 0; i != in_fours; i += 4) {
+    const TwoWords* const source = reinterpret_cast<const TwoWords*>(from + i);
+    TwoWords* const target = reinterpret_cast<TwoWords*>(to + i);
     target[0] = source[0];
     target[1] = source[1];
     asm volatile("" ::: "memory");  // else GCC calls memcpy, which promises nothing about tearing
   }
-  for (; count > 0; --count) (to++)->store_relaxed(*from++);
+  for (size_t i = in_fours; i != count; ++i) to[i].store_relaxed(from[i]);
 }
 #endif
 
@@ -128,6 +140,14 @@ inline void spin_pause() {
 #elif defined(__aarch64__)
   asm volatile("yield");
 #endif
+}
+
+// Reads a byte of shared memory that is about to be written. Where the process meets the page for
+// the first time, Linux enters the 64 KiB around it, writable on a tmpfs; for a write it enters one
+// page.
+inline void make_present(const void* address) {
+  // Relaxed: the value is not used. An atomic load is one that no compiler leaves out.
+  (void)__atomic_load_n(static_cast<const char*>(address), __ATOMIC_RELAXED);
 }
 
 // As assembly: GCC 12 deletes calls of a function that holds nothing but __builtin_prefetch.

@@ -43,7 +43,7 @@ inline int64_t to_ns(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv
 inline int64_t wall_clock_ms() {
   timespec t;
   clock_gettime(CLOCK_REALTIME_COARSE, &t);
-  int64_t now = to_ns(t) / 1'000'000;
+  int64_t now = t.tv_sec * 1000 + static_cast<uint32_t>(t.tv_nsec) / 1'000'000;
 #ifdef CASBOOK_INSTRUMENTED
   if (injected_clock.virtual_ns != 0) now = injected_clock.virtual_ns / 1'000'000;
   now += injected_clock.wall_offset_ms;

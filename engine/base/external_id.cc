@@ -56,6 +56,15 @@ ExternalId number_of(std::string_view digits) {
   return ExternalId::of_number(static_cast<uint64_t>(value >> 64), static_cast<uint64_t>(value));
 }
 
+// Stores by 16 bytes, as the caller is about to copy it: a load cannot be forwarded from two
+// smaller stores, which cost a payment 7 ns.
+ExternalId binary_id(ExternalId::Kind kind, uint64_t high, uint64_t low) {
+  using TwoWords [[gnu::vector_size(16)]] = uint64_t;
+  const TwoWords parts[] = {
+      {low, high}, {0, 0}, {0, static_cast<uint64_t>(kind) | kBinaryBytes << 8}};
+  return std::bit_cast<ExternalId>(parts);
+}
+
 bool is_plain_text(std::string_view text) {
   if (text.empty() || text.size() > kIdBytesMax) return false;
   for (const char c : text) {
@@ -132,19 +141,12 @@ Result<ExternalId> ExternalId::parse(std::string_view text) {
 
 ExternalId ExternalId::of_number(uint64_t high, uint64_t low) {
   if ((static_cast<Wide>(high) << 64 | low) >= kNumberEnd) return {};
-  ExternalId id;
-  id.words_ = {low, high, 0, 0, 0};
-  id.kind_ = Kind::number;
-  id.size_ = kBinaryBytes;
-  return id;
+  static_assert(offsetof(ExternalId, kind_) == 40 && offsetof(ExternalId, size_) == 41);
+  return binary_id(Kind::number, high, low);
 }
 
 ExternalId ExternalId::of_uuid(uint64_t high, uint64_t low) {
-  ExternalId id;
-  id.words_ = {low, high, 0, 0, 0};
-  id.kind_ = Kind::uuid;
-  id.size_ = kBinaryBytes;
-  return id;
+  return binary_id(Kind::uuid, high, low);
 }
 
 ExternalId ExternalId::of_words(Kind kind, uint8_t size, const Words& words) {

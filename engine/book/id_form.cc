@@ -7,10 +7,6 @@ namespace casbook::book {
 
 namespace {
 
-constexpr auto kUuidKind = static_cast<uint8_t>(ExternalId::Kind::uuid);
-constexpr auto kTextKind = static_cast<uint8_t>(ExternalId::Kind::text);
-constexpr uint8_t kUlidKind = 4;  // beside ExternalId::Kind
-
 std::string_view text_of(const ExternalId& id) {
   return {reinterpret_cast<const char*>(id.words().data()), id.size()};
 }
@@ -51,13 +47,6 @@ void IdForm::take_older(const ExternalId& id) {
   take_words(id);
   const auto ulid = kind == kTextKind ? base::read_ulid(text_of(id)) : std::nullopt;
   if (ulid && !ulid->has_lower_case) take_bits(ulid->high, ulid->low, kUlidKind);
-}
-
-int64_t IdForm::own_time_ms() const {
-  const base::IdBits bits{words[1], words[0]};
-  const bool is_dated =
-      kind == kUlidKind || (kind == kUuidKind && !is_undated && bits.is_version_7());
-  return is_dated ? bits.time_ms() : -1;
 }
 
 }  // namespace casbook::book

@@ -6,9 +6,15 @@
 
 #include <casbook/types.h>
 
+#include "base/id_bits.h"
 #include "base/older_ids.h"
 
 namespace casbook::book {
+
+constexpr auto kNumberKind = static_cast<uint8_t>(ExternalId::Kind::number);
+constexpr auto kUuidKind = static_cast<uint8_t>(ExternalId::Kind::uuid);
+constexpr auto kTextKind = static_cast<uint8_t>(ExternalId::Kind::text);
+constexpr uint8_t kUlidKind = 4;  // beside ExternalId::Kind
 
 // As it is, but of a ULID and of a UUID in any form the 128 bits that its characters say, so that
 // all forms are one entry. A longer text takes two.
@@ -31,7 +37,12 @@ struct IdForm {
 
   bool is_long() const { return bytes > 16; }
   // As ExternalId::own_time_ms() of what was sent: -1 where that carries none.
-  int64_t own_time_ms() const;
+  int64_t own_time_ms() const {
+    const base::IdBits bits{words[1], words[0]};
+    const bool is_dated =
+        kind == kUlidKind || (kind == kUuidKind && !is_undated && bits.is_version_7());
+    return is_dated ? bits.time_ms() : -1;
+  }
 
  private:
   bool take_text(const ExternalId& id);

@@ -1,5 +1,6 @@
 #include "book/pay.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "base/assert.h"
@@ -62,33 +63,14 @@ bool is_recorded(Code code) {
 
 }  // namespace
 
-void Payer::prefetch(const Payment& payment, Key& key) const {
-  // Accounts first: what is to be written there is furthest away. Of a handle that is none the
-  // address does no harm.
-  const arena::Mapping& mapping = store_.mapping();
-  for (uint32_t i = 0; i < std::min(payment.posting_count(), kPostingsMax); ++i) {
-    const commit::Cell* const cell =
-        &store_.cell(tables_.account(payment.postings()[i].account.index));
-    mapping.make_present(cell);
-    base::prefetch_for_write(cell);
-  }
-  ids_.make_key(payment.id(), key);
-  ids_.prefetch(key);
-}
-
-void Payer::pay(const Payment& payment, std::span<const Guard> guards, const Key& key,
-                Result<Receipt>& answer) {
+void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,
+                     CommonPayer::Paid paid, Result<Receipt>& answer) {
   uint32_t tries = 0;
-  if (is_common(payment, key)) [[likely]] {
-    Common paid = Common::again;
-    for (; paid == Common::again && tries < kFastAttemptsMax; ++tries) {
-      paid = pay_common(payment, guards, key, answer);
-      if (paid == Common::answered) [[likely]]
-        return;
-      if (paid == Common::again) pause_after(tries);
-    }
-    if (paid == Common::other) tries = 0;
+  while (paid == CommonPayer::Paid::lost && ++tries < kFastAttemptsMax) {
+    pause_after(tries - 1);
+    paid = common_.try_pay(payment, guards, key, *answer);
   }
+  if (paid == CommonPayer::Paid::yes) return;
   const char* defect = first_defect(payment);
   uint32_t posting = UINT32_MAX;
   if (!defect) defect = net(payment, posting);
@@ -116,30 +98,33 @@ const char* Payer::first_defect(const Payment& payment) {
   return nullptr;
 }
 
-// The common shape: one debit and one credit of the same amount. False: not that shape.
-bool Payer::net_pair(const Payment& payment) {
-  const Posting& one = payment.postings()[0];
-  const Posting& other = payment.postings()[1];
-  if (payment.posting_count() != 2 || one.amount <= 0 || one.amount != other.amount ||
-      one.side == other.side || one.account.index == other.account.index ||
-      one.account.ledger != other.account.ledger)
-    return false;
-  leg_count_ = 2;
-  for (uint32_t i = 0; i < 2; ++i) {
+// Makes a leg of each posting where there is nothing to net: different accounts of one ledger,
+// which balance. False: not that shape.
+bool Payer::net_distinct(const Payment& payment) {
+  const uint32_t count = payment.posting_count(), ledger = payment.postings()[0].account.ledger;
+  int64_t sum = 0;
+  uint64_t seen = 0;  // a bit for each account, modulo 64
+  for (uint32_t i = 0; i < count; ++i) {
     const Posting& posting = payment.postings()[i];
-    legs_[i].account = posting.account.index;
-    legs_[i].ledger = posting.account.ledger;
-    legs_[i].overflow = false;
-    legs_[i].delta = posting.side == Side::credit ? posting.amount : -posting.amount;
-    legs_[i].traits = 0;
+    const uint32_t account = posting.account.index;
+    if (posting.amount <= 0 || posting.account.ledger != ledger) return false;
+    const auto is_same = [account](const Leg& other) { return other.account == account; };
+    if (seen >> account % 64 & 1 && std::any_of(legs_, legs_ + i, is_same)) return false;
+    seen |= uint64_t{1} << account % 64;
+    Leg& leg = legs_[i];
+    leg.account = account, leg.ledger = ledger;
+    leg.overflow = false, leg.traits = 0;
+    leg.delta = posting.side == Side::credit ? posting.amount : -posting.amount;
+    if (__builtin_add_overflow(sum, leg.delta, &sum)) return false;
   }
-  return true;
+  leg_count_ = count;
+  return sum == 0;
 }
 
 // Nets the postings of each account, so that the write set names a word once. Refuses what cannot
 // be judged: amounts out of range, a ledger that does not balance. Null: nothing is wrong.
 const char* Payer::net(const Payment& payment, uint32_t& at_posting) {
-  if (net_pair(payment)) return nullptr;
+  if (net_distinct(payment)) return nullptr;
   leg_count_ = 0;
   __extension__ using Wide = __int128;
   Wide net_of[kPostingsMax] = {};
@@ -249,7 +234,7 @@ void Payer::add_guards(std::span<const Guard> guards) {
   }
 }
 
-void Payer::read_legs() {
+[[gnu::flatten]] void Payer::read_legs() {
   for (uint32_t i = 0; i < leg_count_; ++i)
     if (legs_[i].account < tables_.account_count()) read_leg(legs_[i]);
 }
@@ -303,9 +288,15 @@ Payer::Judgement Payer::judge() const {
 // account that it is for twice, so that the record tells which (see refused_posting()).
 // An account whose postings cancel out is written too: the record has to say what it held.
 void Payer::add_fast(const Leg* refused) {
-  const bool is_swapped = leg_count_ == 2 && legs_[0].account > legs_[1].account;
+  // Write sets like order. By counting, as the branches of a sort would go wrong every other time.
+  const Leg* ordered[kPostingsMax];
+  for (const Leg& leg : std::span(legs_, leg_count_)) {
+    size_t below = 0;
+    for (const Leg& other : std::span(legs_, leg_count_)) below += other.account < leg.account;
+    ordered[below] = &leg;
+  }
   for (uint32_t i = 0; i < leg_count_; ++i) {
-    const Leg& leg = legs_[i ^ static_cast<uint32_t>(is_swapped)];  // write sets like order
+    const Leg& leg = *ordered[i];
     const Unit unit = tables_.account(leg.account);
     if (refused) {
       if (base::mutated(Mutant::refusal_unguarded)) continue;

@@ -5,7 +5,7 @@
 // account_missing, ledger_mismatch, account_closed; amount_overflow; insufficient_available,
 // ceiling_exceeded. Then the failures: payment_window_full, backpressure.
 //
-// The payment that nearly all are has a short way, common_payment.cc: whatever is not as it should
+// The payment that nearly all are has a short way, common_payment.h: whatever is not as it should
 // be there comes here, and so does everything else.
 //
 // Fast lane: accounts are version-checked (set). All payments begin there, however wide. Slow lane,
@@ -15,19 +15,13 @@
 
 #include <casbook/payment.h>
 
+#include "book/common_payment.h"
 #include "book/older_payments.h"
 #include "book/payment_ids.h"
 #include "book/payment_record.h"
 #include "log/log_writer.h"
 
 namespace casbook::book {
-
-// Where a lease lives and what it must be: composed by the layer that knows leases.
-struct Guard {
-  Unit unit;
-  uint32_t word;
-  uint64_t word_version;
-};
 
 class Payer {
  public:
@@ -36,16 +30,22 @@ class Payer {
         store_(writer.store()),
         tables_(tables),
         ids_(store_, tables),
-        older_(writer, tables) {}
+        older_(writer, tables),
+        common_(writer, tables, ids_) {}
 
   using Key = PaymentIds::Key;
 
   // Brings the cells of a payment near: at once before pay(), or some payments ahead.
-  void prefetch(const Payment& payment, Key& key) const;
+  void prefetch(const Payment& payment, Key& key) { common_.prefetch(payment, key); }
   // `guards` stand for payment.guards(), in order; `key` is what prefetch() gave for this payment.
   // `answer` holds a fresh Receipt, to be filled in place: a copy of it costs a tenth of a payment.
   void pay(const Payment& payment, std::span<const Guard> guards, const Key& key,
-           Result<Receipt>& answer);
+           Result<Receipt>& answer) {
+    const CommonPayer::Paid paid = older_.is_over() ? common_.try_pay(payment, guards, key, *answer)
+                                                    : CommonPayer::Paid::not_common;
+    if (paid != CommonPayer::Paid::yes) [[unlikely]]
+      pay_slow(payment, guards, key, paid, answer);
+  }
 
   const PaymentIds& ids() const { return ids_; }
 
@@ -68,21 +68,8 @@ class Payer {
     const Leg* cause = nullptr;
   };
 
-  // common_payment.cc. `other`: not by that way.
-  enum class Common { answered, again, other };
-  bool is_common(const Payment& payment, const Key& key) const;
-  Common pay_common(const Payment& payment, std::span<const Guard> guards, const Key& key,
-                    Result<Receipt>& answer);
-  struct CommonPlan;
-  bool plan_common(const Payment& payment, std::span<const Guard> guards, const Key& key,
-                   CommonPlan& plan, IdEntryPlan& id);
-  bool judge_accounts(CommonPlan& plan) const;
-  commit::PaymentWords words_of(const Payment& payment, const Key& key, const CommonPlan& plan,
-                                const IdEntryPlan& id) const;
-  commit::PaymentRun run_of(const Payment& payment, const Key& key, const CommonPlan& plan,
-                            const IdEntryPlan& id) const;
-  bool keeps_limit(uint32_t account, ProfileWord which, int64_t after) const;
-
+  void pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,
+                CommonPayer::Paid paid, Result<Receipt>& answer);
   static const char* first_defect(const Payment& payment);
   // `posting`: that of the defect; UINT32_MAX: it is of the payment as a whole.
   const char* net(const Payment& payment, uint32_t& posting);
@@ -92,7 +79,7 @@ class Payer {
   Code check_guards(std::span<const Guard> guards);
   Code check_guard(const Guard& guard);
   void add_guards(std::span<const Guard> guards);
-  bool net_pair(const Payment& payment);
+  bool net_distinct(const Payment& payment);
   void read_legs();
   void read_leg(Leg& leg);
   // The first refusal in order of precedence.
@@ -112,6 +99,7 @@ class Payer {
   const Tables& tables_;
   PaymentIds ids_;
   OlderPayments older_;
+  CommonPayer common_;
   PaymentContent content_;
   commit::WriteSet set_;
   Leg legs_[kPostingsMax];

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/older_ids.h"
 #include "book/id_entry.h"
+#include "book/id_home.h"
 
 namespace casbook::book {
 
@@ -16,9 +17,6 @@ using commit::IdBucket;
 namespace {
 
 constexpr uint32_t kNoEntry = UINT32_MAX;
-constexpr uint64_t kRunIds = 4096, kIdsSideBySide = 3;
-constexpr uint64_t kRunBuckets = kRunIds / kIdsSideBySide + 1;
-constexpr auto kNumberKind = static_cast<uint8_t>(ExternalId::Kind::number);
 
 uint8_t answer_code(uint64_t answer) { return (answer >> 12) & 0xff; }
 
@@ -59,7 +57,6 @@ PaymentIds::PaymentIds(const commit::Store& store, const Tables& tables)
       seed_(store.mapping().geometry().hash_seed),
       bucket_(tables.id_bucket()),
       continuation_(bucket_.print_mask()),
-      has_runs_(bucket_.entries == commit::kIdEntriesMax),
       age_(store, tables) {}
 
 void PaymentIds::make_key(const PaymentId& id, Key& key) const {
@@ -74,45 +71,19 @@ void PaymentIds::make_older_key(const ExternalId& stored, Key& key) const {
 }
 
 void PaymentIds::hash_form(Key& key) const {
-  const uint64_t shape = uint64_t{key.form.kind} << 8 | key.form.bytes;
-  const uint64_t* const words = key.form.words.data();
-  // Three parts of one hash: the top chooses the home, the middle the stride, the end the print.
-  key.hash = key.form.is_long() ? base::hash_bytes(words, sizeof key.form.words, seed_ + shape)
-                                : base::hash_bytes(words, 2 * sizeof *words, seed_ + shape);
-  key.home = base::reduce(key.hash, tables_.payment_buckets());
-  if (has_runs_ && key.form.kind == kNumberKind)
-    key.home = home_of_number(key.form.words[0], key.form.words[1]);
-  // Neither a free entry's print nor a continuation's.
-  key.fingerprint = std::clamp<uint64_t>(key.hash & continuation_, 1, continuation_ - 1);
+  place_id(key, bucket_, tables_.payment_buckets(), seed_);
 }
 
-// Numbers that run lie side by side, three to a bucket, so that the next one's lines are near, and
-// so is its page. Runs that follow one another lie as far apart as can be (by the golden ratio);
-// where any of them begins is secret.
-uint64_t PaymentIds::home_of_number(uint64_t low, uint64_t high) const {
-  constexpr uint64_t kGolden = 0x9e3779b97f4a7c15, kOdd = 0xc2b2ae3d27d4eb4f;
-  const uint64_t buckets = tables_.payment_buckets();
-  const uint64_t run = (low / kRunIds ^ seed_) + high * kOdd;
-  const uint64_t home = base::reduce(run * kGolden, buckets) + low % kRunIds / kIdsSideBySide;
-  return home < buckets ? home : home % buckets;
-}
-
-// The buckets of a chain are distinct, since 8 strides stay within the table. Where numbers lie in
-// runs none is near another: several runs that lie over one another fill all of their buckets.
+// The buckets of a chain are distinct. In the dense table each is drawn from another eighth of it:
+// runs of numbers fill it in a regular pattern, with which a stride would now and then keep step.
 Unit PaymentIds::bucket(const Key& key, uint32_t k) const {
-  const uint64_t buckets = tables_.payment_buckets();
-  const uint64_t nearest = has_runs_ ? std::min(kRunBuckets, buckets / (2 * kIdChainMax)) : 0;
-  const uint64_t stride =
-      1 + nearest + base::reduce(key.hash << 24, buckets / kIdChainMax - 1 - nearest);
-  const uint64_t index = key.home + k * stride;
+  const uint64_t buckets = tables_.payment_buckets(), eighth = buckets / kIdChainMax;
+  uint64_t index = key.home;
+  if (bucket_.entries != commit::kIdEntriesMax)
+    index += k * (1 + base::reduce(key.hash << 24, eighth - 1));
+  else if (k != 0)
+    index += k * eighth + base::reduce(base::hash_bytes(&key.hash, sizeof key.hash, k), eighth);
   return tables_.payments(index < buckets ? index : index - buckets);
-}
-
-void PaymentIds::prefetch(const Key& key) const {
-  const auto* lines = reinterpret_cast<const std::byte*>(&store_.cell(tables_.payments(key.home)));
-  store_.mapping().make_present(lines);
-  // Which entry is free is not known yet: most often one of the first.
-  for (uint32_t i = 0; i <= 2; ++i) base::prefetch_for_write(lines + i * commit::kUnitBytes);
 }
 
 std::optional<IdAnswer> PaymentIds::find(const PaymentId& id) const {
@@ -165,57 +136,26 @@ bool PaymentIds::is_from_future(int64_t own_ms, int64_t now_ms) const {
   return latest >= kClockSetMs && own_ms > latest + kFutureToleranceMs;
 }
 
-// The common case: a home that has room, no trace of the id, and that nothing ever went past. False:
-// anything else, for plan_slow() to see.
-bool PaymentIds::plan_common(commit::Executor& executor, const Key& key, int64_t now_ms) {
+// The common case, as find_room_at_home() has it. False: anything else, for plan_slow() to see.
+bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   const Unit unit = tables_.payments(key.home);
-  const auto head = commit::read_cell<kEntries>(store_, executor, unit);
-  const uint64_t summary = head.value[kSummary], gone = head.value[kGone];
-  if (head.value[kOver] != 0 || bucket_.has(summary, key.fingerprint) || key.form.is_long())
+  HomeRoom room{.entry = last_entry_};
+  if (key.form.is_long() ||
+      !find_room_at_home(store_.cell(unit), bucket_, key, {age_, now_ms}, room))
     return false;
-  const int64_t own = key.form.own_time_ms();
-  if (own >= 0 && (static_cast<uint64_t>(own) <= gone || own > now_ms + kFutureToleranceMs))
-    return false;
-  uint32_t entry = bucket_.first_free(summary);
-  if (entry == bucket_.entries) return false;
+  last_entry_ = room.entry;
   target_ = {.unit = unit,
-             .version = head.version,
-             .entry = entry,
+             .version = room.version,
+             .entry = room.entry,
              .continuation = 0,
              .form = &key.form,
-             .old_summary = summary,
-             .old_gone = gone,
+             .old_summary = room.prints,
+             .old_gone = room.gone,
              .old_over = 0,
-             .summary = bucket_.with_print(summary, entry, key.fingerprint),
-             .gone = gone,
+             .summary = bucket_.with_print(room.prints, room.entry, key.fingerprint),
+             .gone = room.gone_after,
              .clears_over = false};
   return true;
-}
-
-// An entry that may be evicted by itself: it does not go on in another, and its date is not in
-// doubt. `gone` is raised to that.
-bool PaymentIds::find_expired(commit::Cell& bucket, uint64_t prints, uint32_t& entry,
-                              uint64_t& gone) const {
-  for (entry = 0; entry < bucket_.entries; ++entry) {
-    commit::Word& word = bucket.word(word_of(entry, kIdAnswer));
-    const uint64_t answer = word.lo.load_relaxed();
-    if (bucket_.print_at(prints, entry) == continuation_ || (answer & 7) != 0 ||
-        answer & kUndated || !has_expired(word.hi.load_relaxed()))
-      continue;
-    IdForm form{};
-    form.words[0] = bucket.word(word_of(entry, kIdLow)).lo.load_relaxed();
-    form.words[1] = bucket.word(word_of(entry, kIdHigh)).lo.load_relaxed();
-    form.kind = (answer >> 9) & 7;
-    const int64_t date = form.own_time_ms();
-    if (date >= age_.horizon_date_ms()) continue;
-    if (date >= 0) gone = std::max(gone, static_cast<uint64_t>(date));
-    return true;
-  }
-  return false;
-}
-
-uint64_t PaymentIds::executed_answer(const Key& key, int64_t now_ms) {
-  return pack_answer(now_ms, 0, key.form, 0);
 }
 
 IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
@@ -364,13 +304,9 @@ void PaymentIds::put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, 
                            uint64_t answer, uint64_t content) const {
   const uint32_t first = word_of(entry, 0);
   const commit::Word* const old = &store_.cell(target_.unit).word(first);
-  const auto put = [&](uint32_t i, uint64_t value) {
-    set.set(target_.unit, first + i, target_.version, value, old[i].lo.load_relaxed());
-  };
-  put(kIdLow, low);
-  put(kIdHigh, high);
-  put(kIdAnswer, answer);
-  put(kIdContent, content);
+  set.set_run(target_.unit, first, target_.version, {low, high, answer, content},
+              {old[kIdLow].lo.load_relaxed(), old[kIdHigh].lo.load_relaxed(),
+               old[kIdAnswer].lo.load_relaxed(), old[kIdContent].lo.load_relaxed()});
 }
 
 std::string PaymentIds::first_damage(const CellImage& bucket_image, Unit unit) const {

@@ -42,14 +42,6 @@ struct IdPlan {
   IdAnswer answer;  // of `found`
 };
 
-// Where a new id goes in its home, as it was read.
-struct IdEntryPlan {
-  commit::Cell* bucket;
-  uint64_t version, prints, gone, gone_after;
-  uint32_t entry;
-  uint64_t former[kIdEntryWords];
-};
-
 class PaymentIds {
  public:
   PaymentIds(const commit::Store& store, const Tables& tables);
@@ -70,14 +62,9 @@ class PaymentIds {
   // Looks the id up; where it is new, adds its insertion to `set` as far as the answer is not
   // needed (guards, OVER), and remembers where the entry goes for insert().
   IdPlan plan(commit::Executor& executor, const Key& key, int64_t now_ms, commit::WriteSet& set) {
-    return plan_common(executor, key, now_ms) ? IdPlan{IdPlan::Kind::fresh, {}}
-                                              : plan_slow(executor, key, now_ms, set);
+    return plan_common(key, now_ms) ? IdPlan{IdPlan::Kind::fresh, {}}
+                                    : plan_slow(executor, key, now_ms, set);
   }
-  // The same for a payment record. False: the home is taken, may hold the id, has no entry that is
-  // free or has expired, or something went past it: plan() sees to it.
-  bool plan_entry(const Key& key, int64_t now_ms, IdEntryPlan& plan) const;
-  // What stands under an executed id of up to 16 bytes.
-  static uint64_t executed_answer(const Key& key, int64_t now_ms);
   // Adds the entry itself: the answer `code` and the content hash.
   void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) const;
 
@@ -86,13 +73,15 @@ class PaymentIds {
   std::optional<IdAnswer> find(const Key& key) const;
   // Whether an entry stands under a form in which only release 0.1 keeps it. Looks at all of them.
   bool has_older_forms() const;
-  // Brings the first lines of the id's home near.
-  void prefetch(const Key& key) const;
 
   // Before each plan(): what may be evicted depends on it.
   void keep_age(log::LogWriter& writer, int64_t now_ms) { age_.keep(writer, now_ms); }
   // Everything committed up to this position is older than the window.
   bool has_expired(uint64_t position) const { return position <= age_.horizon(); }
+  // The entry that the last id got in its home. The next number of a run most often gets the same.
+  uint32_t last_entry() const { return last_entry_; }
+  void note_entry(uint32_t entry) { last_entry_ = entry; }
+  const Age& age() const { return age_; }
 
   // What is wrong in the bucket at `unit`, whose image this is; empty: nothing.
   std::string first_damage(const commit::CellImage& bucket, Unit unit) const;
@@ -104,11 +93,9 @@ class PaymentIds {
   Fill fill() const;
 
  private:
-  uint64_t home_of_number(uint64_t low, uint64_t high) const;
   bool is_from_future(int64_t own_ms, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
-  bool plan_common(commit::Executor& executor, const Key& key, int64_t now_ms);
-  bool find_expired(commit::Cell& bucket, uint64_t prints, uint32_t& entry, uint64_t& gone) const;
+  bool plan_common(const Key& key, int64_t now_ms);
   void put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
                  uint64_t answer, uint64_t content) const;
   IdPlan plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
@@ -119,7 +106,7 @@ class PaymentIds {
   uint64_t seed_;
   const commit::IdBucket bucket_;
   const uint64_t continuation_;  // the print of an entry that goes on from another
-  const bool has_runs_;          // numbers lie side by side; not so in buckets of 3
+  uint32_t last_entry_ = 0;
   Age age_;
 
   // The buckets of the id that is planned, as read.

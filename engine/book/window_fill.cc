@@ -67,9 +67,9 @@ WindowFill estimate_window_fill(const commit::Store& store) {
   const uint64_t buckets = std::min(kSampledBuckets, tables.payment_buckets());
   std::vector<SampledId> found;
   // From all over the table: numbers lie in runs.
-  const uint64_t step = tables.payment_buckets() / buckets;
   for (uint64_t b = 0; b < buckets; ++b)
-    add_ids_of(store.cell(tables.payments(b * step)), tables.id_bucket(), horizon, found);
+    add_ids_of(store.cell(tables.payments(b * tables.payment_buckets() / buckets)),
+               tables.id_bucket(), horizon, found);
   const arena::Geometry& geometry = store.mapping().geometry();
   const double share_of_one = static_cast<double>(tables.payment_buckets()) /
                               static_cast<double>(buckets * geometry.payments);

@@ -1,8 +1,8 @@
 // How full the window of payment ids is, and how many ids it takes.
 //
 // A longer id takes two entries of a bucket, and leaves one over. Counted as five, a table that is
-// as full as was asked for, and has ids that stay a sixth longer than the window, refuses about one
-// in a million: where no bucket of its chain has room.
+// as full as was asked for, and has ids that stay a sixth longer than the window, refuses fewer
+// than one in a million: where no bucket of its chain has room.
 #pragma once
 
 #include <chrono>

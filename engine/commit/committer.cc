@@ -13,7 +13,11 @@ using base::FaultPoint;
 using base::Mutant;
 
 Committer::Committer(const Store& store, uint32_t session)
-    : store_(store), executor_(store), retention_(store), session_(session) {
+    : store_(store),
+      slot_(store.session(session)),
+      executor_(store),
+      retention_(store),
+      session_(session) {
   next_lsn_ = executor_.hint();
 }
 

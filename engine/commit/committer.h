@@ -57,8 +57,9 @@ class Committer {
   // Such a commit has this position.
   void note_payment(uint64_t position) {
     next_lsn_ = Position{position}.lsn() + 1;
-    base::AtomicU64& commits = store_.session(session_).commits;
-    commits.store_relaxed(commits.load_relaxed() + 1);  // as in count()
+    arena::SessionSlot& slot = slot_;
+    slot.commits.store_relaxed(slot.commits.load_relaxed() + 1);  // as in count()
+    slot.payments.store_relaxed(slot.payments.load_relaxed() + 1);
   }
   void note_conflict() { count(Outcome::conflict); }
   // Where the next claim will be, if nobody else commits.
@@ -73,6 +74,7 @@ class Committer {
   void count(Outcome outcome);
 
   const Store& store_;
+  arena::SessionSlot& slot_;
   Executor executor_;
   Retention retention_;
   uint32_t session_;

@@ -124,8 +124,9 @@ uint32_t Executor::end_of_cell(const Body& body, uint32_t i) {
 
 // Locks the cells in address order. I2: while the instance is undecided its locks cannot leave a
 // cell, since only apply_and_release() removes them.
-Executor::Step Executor::lock_cells(const Body& body, Blocker& blocker, bool& undecided,
-                                    Held& held) {
+[[gnu::always_inline]] inline Executor::Step Executor::lock_cells(const Body& body,
+                                                                  Blocker& blocker, bool& undecided,
+                                                                  Held& held) {
   bool first = true;
   for (uint32_t i = 0; i < body.count; i = end_of_cell(body, i)) {
     const EntryValue& entry = body.entries[i];
@@ -346,7 +347,9 @@ void Executor::apply_and_release(const Body& body, const Decision& decision, con
 }
 
 // What a committed instance writes into one cell; false: nothing.
-bool Executor::write_words(Cell& cell, std::span<const EntryValue> entries, uint64_t position) {
+[[gnu::always_inline]] inline bool Executor::write_words(Cell& cell,
+                                                         std::span<const EntryValue> entries,
+                                                         uint64_t position) {
   bool writes = false;
   for (const EntryValue& entry : entries) {
     const Mode mode = entry.mode();

@@ -30,22 +30,15 @@ struct Body {
   const EntryValue* entries = nullptr;
 };
 
-// A payment as its owner runs it: what it read, and what it is about to write.
+// A payment as its owner runs it: its record's words, and what a helper has to work out from them.
 struct PaymentRun {
-  uint64_t reference, undecided, term;
-  uint64_t from;  // all log slots below it were filled when the record was begun
-  PaymentRecord* record;
-  // The accounts in the order of their locks.
-  Cell* account[2];
-  uint64_t version[2], after[2];
+  PaymentWords words;  // without their checksum
+  Cell* account[2];    // debited, credited
+  uint64_t after[2];
   Cell* bucket;
-  uint64_t bucket_version;
-  uint64_t prints, gone;
-  bool raises_gone;
-  uint32_t entry_word;  // the first of the id's entry
-  uint64_t entry[kPaidEntryWords];
+  Word* entry;  // of the id
+  uint64_t prints, content;
   Cell* lease;  // null: none guards it
-  uint64_t token;
 };
 
 // What an executor did, for statistics and tests.
@@ -62,7 +55,9 @@ class Executor {
   Decision run(const Body& body);
   // The same for a payment's owner, straight on as long as nobody is in the way: payment_run.h.
   // Its position; 0: somebody was, or a lease says no, and run_published() brings it to its end.
-  uint64_t run_payment(const PaymentRun& payment);
+  // All log slots below `from` were filled before its term was read from the gate.
+  uint64_t run_payment(const PaymentRun& payment, PaymentRecord& record, uint64_t reference,
+                       uint64_t from);
   // Runs an instance of this session from where it stands.
   Decision run_published(uint64_t reference);
   // Helps the instance that `reference`, seen in the state of `unit`, names; or removes the lock if
@@ -121,9 +116,16 @@ class Executor {
   void contain_damage();
   void remove_leftover(uint64_t reference, Unit unit);
 
+  // The claim at `lsn` is noted. Where it stands at the hint, everything below the next slot is
+  // decided, as a hint has to promise. The epoch stays as it was read: no mark was passed, only a
+  // reference, so an epoch that ended below the new hint ended below the old one.
+  void pass_own_claim(uint64_t lsn) {
+    if (lsn == hint_ || base::mutated(base::Mutant::hint_passes_others)) hint_ = lsn + 1;
+  }
+
   // tail.cc
-  void pass_own_claim(uint64_t lsn);
   void help_tail(uint64_t lsn);
+  void help_tail_after_payment(uint64_t lsn);
   void walk_tail(uint64_t from, uint64_t to);
   std::optional<uint64_t> load_slot(uint64_t lsn) const;
   void note_decisions(uint64_t from, uint64_t to);

@@ -6,8 +6,7 @@
 //        2   prints: one of each entry, the first lowest; 0 = free, all ones = goes on from another
 //        3   entries of 4 words: the id, the answer, a hash of the content
 //
-// Books of format 7, and those of groups, whose hosts may be of different releases, have buckets
-// of 3.
+// Buckets have 7 entries; 3 in a book of release 0.1 until it is upgraded.
 #pragma once
 
 #include <bit>

@@ -7,7 +7,7 @@
 //
 // It means the same as a write set: entries_of() names the cells, what each word held and what it
 // gets. So a helper runs it, an observer looks through its locks, and the log shows it like any
-// other commit; only its owner takes a shorter way (payment_run.cc).
+// other commit; only its owner takes a shorter way (payment_run.h).
 //
 // Records lie in blocks that a session owns (../log/block_space.h), each at its line for ever:
 // whatever is written to a line later, its status tells by the use whose it is. A record is used
@@ -22,7 +22,7 @@
 #include <type_traits>
 
 #include "arena/layout.h"
-#include "base/checksum.h"
+#include "base/crc32c.h"
 #include "commit/descriptor.h"
 
 namespace casbook::commit {
@@ -66,20 +66,26 @@ constexpr uint64_t make_payment_reference(uint64_t status) {
 }
 constexpr uint64_t term_of(const PaymentWords& words) { return words.head >> 32 & 0x7fff; }
 constexpr uint64_t kGoneMask = (uint64_t{1} << 48) - 1;
-// 32 bits over all words; the place of the checksum counts as zero.
-inline uint64_t checksum_of(const PaymentWords& words) {
-  const uint64_t gone[2] = {words.gone[0] & kGoneMask, words.gone[1] & kGoneMask};
-  base::Checksum sum;
-  sum.add(&words.head, kPaymentWords - 2);
-  sum.add(gone, 2);
-  return sum.value() >> 32;
+// Returns 32 bits over all words, of which the place of the checksum is zero: two CRC-32C, folded
+// as base::Checksum folds its own. Calls each(index, word) on the way, while the word is in a
+// register.
+template <class Each>
+[[gnu::always_inline]] inline uint64_t checksum_of(const PaymentWords& words, Each each) {
+  constexpr uint32_t kOdd = 0x9e3779b1;
+  uint64_t lanes[2] = {UINT32_MAX, UINT32_MAX};
+  const uint64_t* const from = &words.head;
+#pragma GCC unroll 22
+  for (uint32_t i = 0; i < kPaymentWords; ++i) {
+    lanes[i % 2] = base::crc32c(lanes[i % 2], from[i]);
+    each(i, from[i]);
+  }
+  return static_cast<uint32_t>(lanes[0] * kOdd + lanes[1]);
 }
-inline void seal(PaymentWords& words) {
-  const uint64_t sum = checksum_of(words);
-  words.gone[0] |= sum << 48, words.gone[1] |= sum >> 16 << 48;
-}
-inline bool is_sealed(const PaymentWords& words) {
-  return (words.gone[0] >> 48 | words.gone[1] >> 48 << 16) == checksum_of(words);
+// Checks words that were loaded from a record, and takes the checksum out of them.
+inline bool take_checksum(PaymentWords& words) {
+  const uint64_t sum = words.gone[0] >> 48 | words.gone[1] >> 48 << 16;
+  words.gone[0] &= kGoneMask, words.gone[1] &= kGoneMask;
+  return sum == checksum_of(words, [](uint32_t, uint64_t) {});
 }
 // In ms, as the answer has it: bits 20 to 62.
 constexpr int64_t date_of(const PaymentWords& words) {
@@ -103,18 +109,23 @@ constexpr uint32_t payment_blocks_for(const arena::Geometry& geometry) {
 
 // Not validated: whoever loads it looks at the status again behind a fence.
 PaymentWords load_words(const PaymentRecord& record);
-// By the owner.
+// Writes the body with its checksum; for the owner.
 [[gnu::always_inline]] inline void store_words(PaymentRecord& record, const PaymentWords& words) {
   base::AtomicU64* const to = &record.body.head;
-  const uint64_t* const from = &words.head;
-#pragma GCC unroll 22
-  for (uint32_t i = 0; i < kPaymentWords; ++i) to[i].store_relaxed(from[i]);
+  const uint64_t sum = checksum_of(words, [to](uint32_t index, uint64_t word) {
+    if (index < kPaymentWords - 2) to[index].store_relaxed(word);
+  });
+  record.body.gone[0].store_relaxed(words.gone[0] | sum << 48);
+  record.body.gone[1].store_relaxed(words.gone[1] | sum >> 16 << 48);
 }
 
 constexpr uint32_t kPaymentEntriesMax = 9;
 // The entries of the write set that the payment stands for, in order. 0: it names cells that there
 // are not.
-uint32_t entries_of(const Store& store, const PaymentWords& words, EntryValue* entries);
+uint32_t entries_of(const Store& store, const PaymentWords& words, uint64_t* entry_words);
+inline uint32_t entries_of(const Store& store, const PaymentWords& words, EntryValue* entries) {
+  return entries_of(store, words, &entries->where);
+}
 
 // What the log says of it beside its changes, as book/payment_record.h describes it.
 constexpr uint32_t kPaymentNotes = 9;
@@ -123,6 +134,5 @@ void notes_of(const PaymentWords& words, uint64_t* notes);
 // What makes a payment the same payment: user data, then {account << 1 | side, amount} of each
 // posting in order.
 constexpr uint32_t kPaymentContentWords = 6;
-uint64_t hash_content(const uint64_t* content, uint32_t count, uint32_t code);
 
 }  // namespace casbook::commit

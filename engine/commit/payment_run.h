@@ -26,30 +26,33 @@ namespace casbook::commit {
 [[gnu::always_inline]] inline void write_word(Word& word, uint64_t value, uint64_t position) {
   // [word] Acquire: version before value.
   const uint64_t version = word.hi.load_acquire();
-  if (version < position) word.cas16_acq_rel({word.lo.load_relaxed(), version}, {value, position});
+  if (version < position) [[likely]]
+    word.cas16_acq_rel({word.lo.load_relaxed(), version}, {value, position});
 }
 
-[[gnu::always_inline]] inline void note_position(const PaymentRun& payment, uint64_t position) {
+[[gnu::always_inline]] inline void note_position(PaymentRecord& record, uint64_t reference,
+                                                 uint64_t position) {
+  const uint64_t undecided = make_payment_status(reference, State::undecided);
   // [decide] As in Executor::advance(); it fails where a helper has noted the same.
-  payment.record->status.cas16_acq_rel(
-      {payment.undecided, 0},
-      {make_status(status_sequence(payment.undecided), State::committed), position});
+  record.status.cas16_acq_rel({undecided, 0}, {undecided + 1, position});
+  static_assert(make_status(7, State::undecided) + 1 == make_status(7, State::committed));
 }
 
 // The slot that it took, or a helper for it; 0: it is not to be had this way.
 [[gnu::always_inline]] inline uint64_t Executor::claim_payment(uint64_t reference, uint64_t from) {
   constexpr uint64_t kSlotsMax = 64;  // further behind the end it is quicker to ask for the tail
   const uint64_t ring = store_.ring_slots();
-  for (uint64_t p = from; p < from + kSlotsMax;) {
+  for (uint64_t p = from; p - from < kSlotsMax;) {
     LogSlot& slot = store_.slot(p);
     // Has its line gone to another payer meanwhile, it comes to be written, and not first to be
     // read.
     base::prefetch_for_write(&slot);
     const uint64_t lsn = slot.lo.load_acquire();  // [claim]
     const uint64_t content = slot.hi.load_relaxed();
-    if (lsn == p - ring) {
+    if (lsn == p - ring) [[likely]] {
       // [claim] LINEARIZATION POINT of a payment, as in claim().
-      if (slot.cas16_acq_rel({lsn, content}, {p, reference})) return p;
+      if (slot.cas16_acq_rel({lsn, content}, {p, reference})) [[likely]]
+        return p;
       continue;
     }
     if (lsn == p && content == reference) return p;
@@ -60,53 +63,59 @@ namespace casbook::commit {
   return 0;
 }
 
-[[gnu::always_inline]] inline uint64_t Executor::run_payment(const PaymentRun& payment) {
+[[gnu::always_inline]] inline uint64_t Executor::run_payment(const PaymentRun& payment,
+                                                             PaymentRecord& record,
+                                                             uint64_t reference, uint64_t from) {
   using base::FaultPoint;
-  const uint64_t reference = payment.reference;
+  const PaymentWords& words = payment.words;
   Cell& bucket = *payment.bucket;
+  // Locks are taken by ascending address. By index: a branch would go wrong every other time.
+  const auto& account = payment.account;
+  const size_t lower = account[0] > account[1];
   // [lock] The record was published before: whoever sees a lock can help.
-  if (!payment.account[0]->state.cas_acq_rel(payment.version[0], reference)) return 0;
+  if (!account[lower]->state.cas_acq_rel(words.version[lower], reference)) return 0;
   base::fault_point(FaultPoint::commit_after_first_lock);
-  if (!payment.account[1]->state.cas_acq_rel(payment.version[1], reference)) return 0;  // [lock]
-  if (!bucket.state.cas_acq_rel(payment.bucket_version, reference)) return 0;           // [lock]
+  if (!account[lower ^ 1]->state.cas_acq_rel(words.version[lower ^ 1], reference))
+    return 0;                                                                // [lock]
+  if (!bucket.state.cas_acq_rel(words.bucket_version, reference)) return 0;  // [lock]
   uint64_t lease_version = 0;
   if (payment.lease) {
     lease_version = payment.lease->state.load_acquire();  // [lock]
     if (is_reference(lease_version) ||
         !payment.lease->state.cas_acq_rel(lease_version, reference) ||  // [lock]
-        (payment.lease->word(kPaidHolder).hi.load_relaxed() != payment.token &&
+        (payment.lease->word(kPaidHolder).hi.load_relaxed() != words.token &&
          !base::mutated(base::Mutant::payment_lease_unjudged)))
       return 0;
   }
   base::fault_point(FaultPoint::commit_after_locks);
-  const uint64_t lsn = claim_payment(reference, payment.from);
+  const uint64_t lsn = claim_payment(reference, from);
   if (lsn == 0) return 0;
   base::fault_point(FaultPoint::commit_after_claim);
-  const uint64_t position = Position::of(payment.term, lsn).value;
-  if (!base::mutated(base::Mutant::payment_noted_late)) note_position(payment, position);
+  const uint64_t position = Position::of(term_of(words), lsn).value;
+  if (!base::mutated(base::Mutant::payment_noted_late)) note_position(record, reference, position);
   pass_own_claim(lsn);
   base::fault_point(FaultPoint::commit_after_decide);
 
-  write_word(payment.account[0]->word(kPaidAvailable), payment.after[0], position);
+  write_word(account[0]->word(kPaidAvailable), payment.after[0], position);
   base::fault_point(FaultPoint::commit_after_first_word);
   // [release] The words above are visible to whoever sees the cell free.
-  payment.account[0]->state.cas_acq_rel(reference, position);
+  account[0]->state.cas_acq_rel(reference, position);
   base::fault_point(FaultPoint::commit_after_first_release);
-  write_word(payment.account[1]->word(kPaidAvailable), payment.after[1], position);
-  payment.account[1]->state.cas_acq_rel(reference, position);  // [release]
-  if (payment.raises_gone) [[unlikely]]
-    write_word(bucket.word(kPaidGone), payment.gone, position);
+  write_word(account[1]->word(kPaidAvailable), payment.after[1], position);
+  account[1]->state.cas_acq_rel(reference, position);  // [release]
+  if (words.gone[0] != words.gone[1]) [[unlikely]]
+    write_word(bucket.word(kPaidGone), words.gone[1], position);
   write_word(bucket.word(kPaidPrints), payment.prints, position);
-  Word* const entry = &bucket.word(payment.entry_word);
-  write_word(entry[0], payment.entry[0], position);
-  write_word(entry[1], payment.entry[1], position);
-  write_word(entry[2], payment.entry[2], position);
-  write_word(entry[3], payment.entry[3], position);
+  Word* const entry = payment.entry;
+  write_word(entry[0], words.id[0], position);
+  write_word(entry[1], words.id[1], position);
+  write_word(entry[2], words.answer, position);
+  write_word(entry[3], payment.content, position);
   bucket.state.cas_acq_rel(reference, position);                                  // [release]
   if (payment.lease) payment.lease->state.cas_acq_rel(reference, lease_version);  // [release]
-  if (base::mutated(base::Mutant::payment_noted_late)) note_position(payment, position);
+  if (base::mutated(base::Mutant::payment_noted_late)) note_position(record, reference, position);
   if (lsn >= tail_seen_ + base::tuning.tail_lag_max) [[unlikely]]
-    help_tail(lsn);
+    help_tail_after_payment(lsn);
   return position;
 }
 

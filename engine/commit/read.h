@@ -36,6 +36,7 @@ inline CellWords<kWords> read_cell(const Store& store, Executor& executor, Unit 
   Cell& cell = store.cell(unit);
   CellWords<kWords> words;
   words.version = cell.state.load_acquire();  // [release]
+#pragma GCC unroll 4
   for (uint32_t i = 0; i < kWords; ++i) {
     words.value[i] = cell.word(i).lo.load_relaxed();
     words.word_version[i] = cell.word(i).hi.load_relaxed();

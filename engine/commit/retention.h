@@ -52,7 +52,7 @@ class Retention {
     return (keep & ~kNothing) | std::min(lsn, kNothing);
   }
 
-  bool admits_slow(uint64_t end);
+  [[gnu::cold]] bool admits_slow(uint64_t end);
   static base::Pair load(const Store& store);
 
   const Store& store_;

@@ -28,7 +28,7 @@ Store::Store(const arena::Mapping& mapping)
   payments_ = mapping.region<std::byte>(Region::blocks) + geometry.blocks * geometry.block_bytes;
   block_lines_ = geometry.block_bytes / kUnitBytes;
   payment_lines_ = geometry.payment_blocks * block_lines_;
-  payment_line_bits_ = static_cast<uint32_t>(std::bit_width(payment_lines_));
+  payment_line_mask_ = (uint64_t{1} << std::bit_width(payment_lines_)) - 1;
   const auto table = [&](CellTable of) { return mapping.cells(of); };
   paid_cells_ = {.first_account = table(CellTable::accounts).first_unit,
                  .first_bucket = table(CellTable::payments).first_unit,
@@ -41,7 +41,7 @@ Store::Store(const arena::Mapping& mapping)
 }
 
 PaymentRecord* Store::find_payment(uint64_t reference) const {
-  const uint64_t line = reference & ((uint64_t{1} << payment_line_bits_) - 1);
+  const uint64_t line = reference & payment_line_mask_;
   // The first line of a block is its head.
   const uint64_t in_block = line < payment_lines_ ? line & (block_lines_ - 1) : 0;
   if (in_block % kPaymentLines != 1 || in_block + kPaymentLines > block_lines_) return nullptr;

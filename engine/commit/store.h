@@ -58,15 +58,16 @@ class Store {
   PaymentRecord* find_payment(uint64_t reference) const;
   // The block in which a payment's record stands.
   uint64_t payment_block(uint64_t reference) const {
-    return (reference & ((uint64_t{1} << payment_line_bits_) - 1)) / block_lines_;
+    return (reference & payment_line_mask_) >> std::countr_zero(block_lines_);
   }
   // Of the next use of a record, whose status says what it was used for last.
   uint64_t next_reference(const PaymentRecord& record) const {
     const auto line =
         static_cast<uint64_t>(reinterpret_cast<const std::byte*>(&record) - payments_) / kUnitBytes;
-    const uint64_t use = (record.status.lo.load_relaxed() >> 2 >> payment_line_bits_) +
-                         (base::mutated(base::Mutant::payment_use_repeats) ? 0 : 1);
-    return kReferenceBit | kPaymentBit | ((use << payment_line_bits_ | line) & kUseMask);
+    const uint64_t last = record.status.lo.load_relaxed() >> 2 | payment_line_mask_;
+    const uint64_t use =
+        base::mutated(base::Mutant::payment_use_repeats) ? last - payment_line_mask_ : last + 1;
+    return kReferenceBit | kPaymentBit | use | line;
   }
   // The record that a session wrote last, or was about to; null: none in the block that it has
   // open.
@@ -139,7 +140,7 @@ class Store {
   uint64_t units_;
   std::byte* payments_;
   uint64_t payment_lines_ = 0, block_lines_ = 0;
-  uint32_t payment_line_bits_ = 0;
+  uint64_t payment_line_mask_ = 0;
   PaidCells paid_cells_;
 };
 

@@ -18,19 +18,21 @@ void Executor::refresh_hint() {
   hint_epoch_ = store_.control().gate.load_acquire() >> 1;  // [gate]
 }
 
-// The claim at `lsn` is noted. Where it stands at the hint, everything below the next slot is
-// decided, as a hint has to promise. The epoch stays as it was read: no mark was passed, only a
-// reference, so an epoch that ended below the new hint ended below the old one.
-void Executor::pass_own_claim(uint64_t lsn) {
-  if (lsn == hint_ || base::mutated(Mutant::hint_passes_others)) hint_ = lsn + 1;
-}
-
 void Executor::help_tail(uint64_t lsn) {
   if (lsn < tail_seen_ + base::tuning.tail_lag_max) return;
   // [tail] Everything below is decided.
   const uint64_t tail = store_.control().tail.load_acquire();
   if (tail + base::tuning.tail_lag_max / 2 <= lsn) walk_tail(tail, lsn);
   tail_seen_ = lsn;  // when to look again
+}
+
+// A payment's owner claims without the hint, so that stays behind at another session's claim. With
+// a new one, a payer that is alone again walks no slots.
+void Executor::help_tail_after_payment(uint64_t lsn) {
+  help_tail(lsn);
+  if (hint_ > lsn) return;
+  refresh_hint();
+  pass_own_claim(lsn);
 }
 
 uint64_t Executor::first_empty() {
@@ -74,7 +76,7 @@ void Executor::walk_tail(uint64_t from, uint64_t to) {
 }
 
 // What a slot that is claimed for `lsn` holds.
-std::optional<uint64_t> Executor::load_slot(uint64_t lsn) const {
+[[gnu::always_inline]] inline std::optional<uint64_t> Executor::load_slot(uint64_t lsn) const {
   LogSlot& slot = store_.slot(lsn);
   // [claim] As in claim(): LSN, content, LSN.
   if (slot.lo.load_acquire() != lsn) return std::nullopt;

@@ -24,6 +24,25 @@ class WriteSet {
   void set(Unit unit, uint32_t word, uint64_t cell_version, uint64_t value, uint64_t old_value) {
     put(make_where(unit, word, Mode::set), cell_version, value, old_value);
   }
+  // The same for words that follow one another, from `word` on.
+  template <size_t kCount>
+  void set_run(Unit unit, uint32_t word, uint64_t cell_version, const uint64_t (&values)[kCount],
+               const uint64_t (&old_values)[kCount]) {
+    const uint64_t where = make_where(unit, word, Mode::set);
+    if (count_ == 0 || count_ + kCount > kEntriesMax ||
+        !follows(entries_[count_ - 1], where, cell_version)) [[unlikely]] {
+      for (uint32_t i = 0; i < kCount; ++i)
+        set(unit, word + i, cell_version, values[i], old_values[i]);
+      return;
+    }
+    EntryValue* entry = entries_ + count_;
+#pragma GCC unroll 4
+    for (uint32_t i = 0; i < kCount; ++i, ++entry) {
+      entry->where = where + make_where(0, i, Mode::set), entry->a = cell_version;
+      entry->b = values[i], entry->c = old_values[i];
+    }
+    count_ += kCount, modes_ |= bit(Mode::set);
+  }
   void guard(Unit unit, uint64_t cell_version) {
     put(make_where(unit, kNoWord, Mode::guard), cell_version, 0, 0);
   }

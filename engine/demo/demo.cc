@@ -35,8 +35,8 @@ using cli::ExitCode;
 namespace {
 
 constexpr EconomySize kSize;
-// An id in a table a quarter full, and the journal's word for it.
-constexpr uint64_t kBytesPerPaymentPlanned = 400;
+// An id in its table, and the demo's own word for its answer.
+constexpr uint64_t kBytesPerPaymentPlanned = 220;
 constexpr uint64_t kPaymentsMin = 100'000;
 constexpr uint32_t kNamesTriedMax = 100;
 constexpr int64_t kTickUs = 2'000;

@@ -37,9 +37,7 @@ BlockSpace::BlockSpace(const commit::Store& store, uint32_t session, Kind kind)
   };
   const uint64_t open = slot_open_.load_relaxed();
   const uint64_t claiming = slot_claiming_.load_relaxed();
-  if (open != 0 && is_ours((open >> 32) - 1)) {
-    open_ = (open >> 32) - 1, used_ = open & 0xffffffff, has_open_ = true;
-  }
+  if (open != 0 && is_ours((open >> 32) - 1)) mirror_open((open >> 32) - 1, open & 0xffffffff);
   if (claiming != 0 && is_ours(claiming - 1) && !(has_open_ && open_ == claiming - 1))
     open_empty(claiming - 1);  // B3
 }
@@ -50,7 +48,12 @@ BlockHead& BlockSpace::head(uint64_t block) const {
 
 void BlockSpace::set_open(uint64_t block, uint64_t used) {
   slot_open_.store_relaxed((block + 1) << 32 | used);  // ours alone; read after our death
+  mirror_open(block, used);
+}
+
+void BlockSpace::mirror_open(uint64_t block, uint64_t used) {
   open_ = block, used_ = used, has_open_ = true;
+  open_bytes_ = blocks_ + block * block_bytes_, open_word_ = (block + 1) << 32;
 }
 
 BlockSpace::Room BlockSpace::reserve(uint32_t bytes, uint64_t lsn) {
@@ -127,7 +130,8 @@ bool BlockSpace::own_block(uint64_t block) {
 }
 
 void BlockSpace::open_empty(uint64_t block) {
-  store_.mapping().make_present(&head(block));
+  base::make_present(&head(block));
+  base::make_present(blocks_ + (block + 1) * block_bytes_ - 1);
   // [floor] Fence: the floor before the bytes. A reader that sees new bytes sees the new floor.
   base::release_fence();
   head(block).newest_lsn.store_relaxed(

@@ -44,9 +44,9 @@ class BlockSpace {
   base::AtomicU64* try_reserve(uint32_t bytes) {
     if (used_ + bytes > block_bytes_ || !has_open_) [[unlikely]]
       return nullptr;
-    auto* const words = reinterpret_cast<base::AtomicU64*>(blocks_ + open_ * block_bytes_ + used_);
+    auto* const words = reinterpret_cast<base::AtomicU64*>(open_bytes_ + used_);
     used_ += bytes;
-    slot_open_.store_relaxed((open_ + 1) << 32 | used_);  // as in set_open()
+    slot_open_.store_relaxed(open_word_ | used_);  // as in set_open()
     base::fault_point(base::FaultPoint::record_after_reserve);
     return words;
   }
@@ -64,6 +64,7 @@ class BlockSpace {
   bool own_block(uint64_t block);
   BlockHead& head(uint64_t block) const;
   void open_empty(uint64_t block);
+  void mirror_open(uint64_t block, uint64_t used);
   void set_open(uint64_t block, uint64_t used);
 
   const commit::Store& store_;
@@ -75,6 +76,8 @@ class BlockSpace {
   uint64_t block_bytes_;
   uint64_t owned_state_;
   uint64_t open_ = 0, used_ = 0;  // mirror of slot_open_
+  std::byte* open_bytes_ = nullptr;
+  uint64_t open_word_ = 0;  // what slot_open_ says of the block
   bool has_open_ = false;
 };
 

@@ -58,14 +58,11 @@ Try fetch_payment(const commit::Store& store, uint64_t lsn, uint64_t reference,
   if (!instance.status) return Try::damaged;
   // [publish] Acquire: the body.
   if (!instance.owns(instance.status->lo.load_acquire())) return Try::moved;
-  const commit::PaymentWords words = commit::load_words(*store.find_payment(reference));
+  commit::PaymentWords words = commit::load_words(*store.find_payment(reference));
   // [recycle] Fence: the body before the second look.
   base::acquire_fence();
   if (!instance.owns(instance.status->lo.load_relaxed())) return Try::moved;
-  Record record;
-  if (!read_payment(store, words, lsn, record)) return Try::damaged;
-  encode(image_of(record), encoded);
-  return Try::got;
+  return encode_payment(store, words, lsn, encoded) ? Try::got : Try::damaged;
 }
 
 // Slot or index of the LSN hold a later one: the floor was raised before that.
@@ -123,6 +120,17 @@ Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& rec
     was_recycled = true;
     base::acquire_fence();  // [recycle] who sees the descriptor recycled sees the index
   }
+}
+
+void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
+  constexpr uint64_t kAhead = 6;
+  // Relaxed: a stale reference fetches lines in vain.
+  const commit::LogSlot& slot = store.slot(lsn + kAhead);
+  const uint64_t reference = slot.hi.load_relaxed();
+  if (slot.lo.load_relaxed() != lsn + kAhead || !commit::is_payment(reference)) return;
+  const auto* const lines = reinterpret_cast<const std::byte*>(store.find_payment(reference));
+  for (uint64_t i = 0; lines && i < commit::kPaymentLines; ++i)
+    base::prefetch(lines + i * commit::kUnitBytes);
 }
 
 Fetch fetch(const commit::Store& store, uint64_t lsn, Record& record) {

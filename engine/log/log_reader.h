@@ -14,6 +14,9 @@ enum class Fetch { got, end, overrun, damaged };
 Fetch fetch(const commit::Store& store, uint64_t lsn, Record& record);
 // The same as words, for those who pass it on.
 Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& record);
+// Asks for the cache lines of a payment record some way behind `lsn`, for a reader that goes on in
+// order.
+void prefetch_next_records(const commit::Store& store, uint64_t lsn);
 
 // One past the last commit: every LSN below was claimed before this returned.
 uint64_t log_end(const commit::Store& store);

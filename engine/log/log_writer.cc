@@ -35,11 +35,12 @@ commit::PaymentRecord* LogWriter::next_payment_slow() {
 }
 
 // Something was in its way, or a lease says no.
-uint64_t LogWriter::finish_payment(const commit::PaymentRun& payment) {
-  const commit::Decision decision = executor().run_published(payment.reference);
+uint64_t LogWriter::finish_payment(uint64_t reference) {
+  const commit::Decision decision = executor().run_published(reference);
   if (decision.state == commit::State::committed) return decision.detail;
   is_payment_open_ = false;
   committer_.note_conflict();
+  CASBOOK_TRACE(abort, session(), static_cast<uint32_t>(Outcome::conflict), 7u, 0u);
   return 0;
 }
 
@@ -96,6 +97,7 @@ bool LogWriter::publish_record(const RecordImage& image, uint64_t lsn) {
   const bool is_early = base::mutated(Mutant::publish_before_bytes) && publish(lsn, room.where);
   base::AtomicU64* to = room.words;
   const std::span<const uint64_t> pieces[] = {image.head, image.changes, image.notes};
+#pragma GCC unroll 3
   for (const auto piece : pieces) {
     base::store_words_relaxed(to, piece.data(), static_cast<uint32_t>(piece.size()));
     to += piece.size();

@@ -23,14 +23,15 @@ class LogWriter {
   // because a follower holds the ring; lagging followers of the dropping kind are dropped first.
   commit::CommitResult commit(const commit::WriteSet& set);
 
-  // A record for the next payment, whose owner writes the body and commits it: payment_commit.h.
+  // A record for the next payment, to be handed to commit_payment(): payment_commit.h.
   // Null: the ring has no room now, or this book no such records.
   commit::PaymentRecord* begin_payment(uint64_t& reference);
   // LINEARIZATION POINT: the claim in Executor::claim_payment(). 0: a conflict, a refusal by the
   // lease, or the end of the term; nothing has changed.
-  uint64_t commit_payment(const commit::PaymentRun& payment);
-  // All log slots below are filled.
-  uint64_t next_lsn() const { return committer_.next_lsn(); }
+  // Precondition: this session has committed nothing since it read the payment's term from the
+  // gate.
+  uint64_t commit_payment(const commit::PaymentRun& payment, commit::PaymentRecord& record,
+                          uint64_t reference);
 
   uint64_t agreed_value(const commit::CommitResult& result, uint32_t entry) const {
     return committer_.agreed_value(result.descriptor, entry);
@@ -44,8 +45,8 @@ class LogWriter {
  private:
   // From the descriptor: what an earlier commit, or the slot's last owner, left to be copied.
   bool copy_record(uint32_t descriptor, uint64_t lsn);
-  commit::PaymentRecord* next_payment_slow();
-  uint64_t finish_payment(const commit::PaymentRun& payment);
+  [[gnu::cold]] commit::PaymentRecord* next_payment_slow();
+  [[gnu::cold]] uint64_t finish_payment(uint64_t reference);
   void note_newest_payment();
   bool record(const commit::WriteSet& set, const commit::CommitResult& result);
   bool publish_record(const RecordImage& image, uint64_t lsn);

@@ -27,20 +27,22 @@ namespace casbook::log {
   return record;
 }
 
-[[gnu::always_inline]] inline uint64_t LogWriter::commit_payment(
-    const commit::PaymentRun& payment) {
+[[gnu::always_inline]] inline uint64_t LogWriter::commit_payment(const commit::PaymentRun& payment,
+                                                                 commit::PaymentRecord& record,
+                                                                 uint64_t reference) {
+  commit::store_words(record, payment.words);
   // [publish] Release: from here on helpers may run it.
-  payment.record->status.lo.store_release(payment.undecided);
+  record.status.lo.store_release(commit::make_payment_status(reference, commit::State::undecided));
   base::fault_point(base::FaultPoint::commit_after_publish);
-  uint64_t position = executor().run_payment(payment);
+  uint64_t position = executor().run_payment(payment, record, reference, committer_.next_lsn());
   if (position == 0) [[unlikely]] {
-    position = finish_payment(payment);
+    position = finish_payment(reference);
     if (position == 0) return 0;
   }
   is_payment_open_ = false;
   base::fault_point(base::FaultPoint::commit_after_release);
   // The next one's lines are on their way while the caller goes on.
-  const auto* const next = reinterpret_cast<const std::byte*>(payment.record + 1);
+  const auto* const next = reinterpret_cast<const std::byte*>(&record + 1);
   base::prefetch_for_write(next);
   base::prefetch_for_write(next + commit::kUnitBytes);
   base::prefetch_for_write(next + 2 * commit::kUnitBytes);

@@ -135,17 +135,22 @@ void read_descriptor(const commit::Descriptor& descriptor, uint64_t lsn, Record&
     record.notes[i] = descriptor.note[i].load_relaxed();
 }
 
-bool read_payment(const commit::Store& store, const commit::PaymentWords& words, uint64_t lsn,
-                  Record& record) {
-  commit::EntryValue entries[commit::kPaymentEntriesMax];
-  record.position = Position::of(commit::term_of(words), lsn);
-  record.time_ms = commit::date_of(words);
-  record.kind = Kind::payment;
-  record.change_count = commit::entries_of(store, words, entries);
-  for (uint32_t i = 0; i < record.change_count; ++i) record.changes[i] = resolve(entries[i], 0);
-  record.note_count = commit::kPaymentNotes;
-  commit::notes_of(words, record.notes);
-  return record.change_count != 0 && commit::is_sealed(words);
+// In place: the journal and the followers pay this for every payment.
+[[gnu::flatten]] bool encode_payment(const commit::Store& store, commit::PaymentWords& words,
+                                     uint64_t lsn, EncodedRecord& record) {
+  if (!commit::take_checksum(words)) return false;
+  // Without agreed values the changes are the entries as they stand.
+  uint64_t* const changes = record.words + kRecordHeadWords;
+  const size_t change_words = size_t{4} * commit::entries_of(store, words, changes);
+  commit::notes_of(words, changes + change_words);
+  RecordImage image{.head = {},
+                    .changes = {changes, change_words},
+                    .notes = {changes + change_words, commit::kPaymentNotes}};
+  seal(image, Kind::payment, Position::of(commit::term_of(words), lsn).value,
+       static_cast<uint64_t>(commit::date_of(words)));
+  std::copy_n(image.head, kRecordHeadWords, record.words);
+  record.count = image.words();
+  return change_words != 0;
 }
 
 }  // namespace casbook::log

@@ -89,9 +89,9 @@ void encode(const RecordImage& image, EncodedRecord& record);
 // that the instance was not recycled meanwhile.
 void read_descriptor(const commit::Descriptor& descriptor, uint64_t lsn, Record& record);
 
-// The same of a payment record, from its words. False: they are damaged.
-bool read_payment(const commit::Store& store, const commit::PaymentWords& words, uint64_t lsn,
-                  Record& record);
+// Encodes the record that a payment record stands for, from its words. False: they are damaged.
+bool encode_payment(const commit::Store& store, commit::PaymentWords& words, uint64_t lsn,
+                    EncodedRecord& record);
 
 // One entry, resolved; `agreed` is read for judged entries only.
 Change resolve(const commit::EntryValue& entry, uint64_t agreed);

@@ -24,8 +24,11 @@ void CommitHistory::watch_log() {
     return;
   }
   if (commit::is_payment(claim.content)) {
-    const commit::PaymentWords words = commit::load_words(*store.find_payment(claim.content));
-    if (!log::read_payment(store, words, lsn, claim.record)) schedule.fail("a damaged payment");
+    commit::PaymentWords words = commit::load_words(*store.find_payment(claim.content));
+    log::EncodedRecord encoded;
+    if (!log::encode_payment(store, words, lsn, encoded) ||
+        !log::decode(encoded.words, encoded.count, claim.record))
+      schedule.fail("a damaged payment");
     claim.entries.resize(commit::kPaymentEntriesMax);
     claim.entries.resize(commit::entries_of(store, words, claim.entries.data()));
     return;

@@ -53,37 +53,24 @@ commit::PaymentWords words_of(const commit::Store& store, const SeenPayment& see
           .gone = {gone, free < shape.entries ? gone : gone + 1}};
 }
 
-// `words` are not sealed yet.
-commit::PaymentRun run_of(World& world, const log::LogWriter& writer, const SeenPayment& seen,
-                          const commit::PaymentWords& words, uint64_t reference,
-                          commit::PaymentRecord* record) {
+commit::PaymentRun run_of(World& world, const SeenPayment& seen,
+                          const commit::PaymentWords& words) {
   const commit::Store& store = world.store();
   const auto entry = static_cast<uint32_t>(words.accounts >> 2 * commit::kAccountBits);
   const uint64_t print = words.head >> 47 & 0xffff;
   const bool raises_gone = words.gone[0] != words.gone[1];
   commit::EntryValue entries[commit::kPaymentEntriesMax];
   commit::entries_of(store, words, entries);
-  const uint32_t first = seen.from < seen.to ? 0 : 1;  // which account is locked first
-  commit::Cell* const cells[2] = {&store.cell(world.arena.account(seen.from)),
-                                  &store.cell(world.arena.account(seen.to))};
-  const uint64_t after[2] = {words.before[0] - seen.amount, words.before[1] + seen.amount};
-  return {.reference = reference,
-          .undecided = commit::make_payment_status(reference, commit::State::undecided),
-          .term = seen.gate >> 1,
-          .from = writer.next_lsn(),
-          .record = record,
-          .account = {cells[first], cells[first ^ 1]},
-          .version = {words.version[first], words.version[first ^ 1]},
-          .after = {after[first], after[first ^ 1]},
-          .bucket = &store.cell(world.arena.bucket(seen.place)),
-          .bucket_version = words.bucket_version,
+  commit::Cell& bucket = store.cell(world.arena.bucket(seen.place));
+  return {.words = words,
+          .account = {&store.cell(world.arena.account(seen.from)),
+                      &store.cell(world.arena.account(seen.to))},
+          .after = {words.before[0] - seen.amount, words.before[1] + seen.amount},
+          .bucket = &bucket,
+          .entry = &bucket.word(commit::kPaidEntry + commit::kPaidEntryWords * entry),
           .prints = store.paid_cells().id_bucket.with_print(words.prints, entry, print),
-          .gone = words.gone[1],
-          .raises_gone = raises_gone,
-          .entry_word = commit::kPaidEntry + commit::kPaidEntryWords * entry,
-          .entry = {words.id[0], words.id[1], words.answer, entries[raises_gone ? 7 : 6].b},
-          .lease = seen.is_guarded ? &store.cell(world.arena.lease()) : nullptr,
-          .token = words.token};
+          .content = entries[raises_gone ? 7 : 6].b,
+          .lease = seen.is_guarded ? &store.cell(world.arena.lease()) : nullptr};
 }
 
 }  // namespace
@@ -203,11 +190,8 @@ Outcome Payer::try_payment(const SeenPayment& seen) {
   uint64_t reference = 0, position = 0;
   commit::PaymentRecord* const record = writer_.begin_payment(reference);
   if (record) {
-    commit::PaymentWords words = words_of(world_.store(), seen, number);
-    const commit::PaymentRun run = run_of(world_, writer_, seen, words, reference, record);
-    commit::seal(words);
-    commit::store_words(*record, words);
-    position = writer_.commit_payment(run);
+    const commit::PaymentWords words = words_of(world_.store(), seen, number);
+    position = writer_.commit_payment(run_of(world_, seen, words), *record, reference);
   }
   Attempt& attempt = world_.history.attempts[number];
   attempt.result = {.outcome = !record         ? Outcome::backpressure

@@ -253,19 +253,17 @@ int64_t faults_of(const std::function<void()>& work) {
 
 TEST_F(Attach, LeavesNoPageFaultsToWhoSaysWhereItWillWrite) {
   CreateRequest request = small_arena(scratch_.path(), "large");
-  const uint64_t words = 16 * 1024 * 1024 / 8;
+  const uint64_t words = 1 << 20;  // too few for huge pages
   request.region_bytes[static_cast<uint32_t>(Region::cells)] = words * 8;
   ASSERT_TRUE(create(request, format_nothing));
   const auto mapping = must_attach(scratch_.path(), "large");
   auto* cells = mapping->region<base::AtomicU64>(Region::cells);
-  for (uint64_t i = 0; i < words; i += kPageBytes / 8) mapping->make_present(&cells[i]);
+  for (uint64_t i = 0; i < words; i += 16 * kPageBytes / 8) base::make_present(&cells[i]);
   const int64_t faults = faults_of([&] {
     for (uint64_t i = 0; i < words; i += kPageBytes / 8) cells[i].store_relaxed(1);
   });
   const int64_t pages = static_cast<int64_t>(words * 8 / kPageBytes);
   EXPECT_LT(faults, pages / 4) << "of " << pages;  // some are those of a sanitizer's shadow
-  mapping->make_present(&mapping->control() - 1'000'000);
-  mapping->make_present(cells + words + 1'000'000);  // outside of the file: nothing
 }
 
 // What older kernels get.

@@ -5,7 +5,9 @@
 
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
@@ -13,6 +15,7 @@
 
 #include "arena/arena.h"
 #include "arena/available_memory.h"
+#include "arena/huge_pages.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
 #include "support/child_process.h"
@@ -308,7 +311,7 @@ void with_tmpfs(const std::string& directory, const std::string& options,
     body();
   });
   const int status = child.wait();
-  if (WIFEXITED(status) && WEXITSTATUS(status) == 77) GTEST_SKIP() << "mounting is not allowed";
+  if (WIFEXITED(status) && WEXITSTATUS(status) == 77) GTEST_SKIP() << "not allowed on this system";
   EXPECT_TRUE(child.succeeded());
 }
 
@@ -340,6 +343,44 @@ TEST(Create, TakesHugePagesWhereTheDirectoryGivesThem) {
     require(std::strtoul(mapped.c_str(), nullptr, 10) == 6 * 1024, mapped.c_str());
     const auto attachment = must_open(*mapping);
     require(attachment->open_session().operator bool(), "no session");
+  });
+}
+
+// Asks for a huge page of shared memory, and whether a new mapping has it whole.
+bool system_gives_huge_pages() {
+  constexpr uint64_t kBytes = 8 * kHugePageBytes;
+  constexpr int kCollapse = 25;
+  const OsFile file(memfd_create("probe", MFD_CLOEXEC));
+  std::byte* const base = reserve_aligned_addresses(file, kBytes);
+  const auto map = [&] {
+    return mmap(base, kBytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, file.fd(), 0);
+  };
+  require(base && ftruncate(file.fd(), kBytes) == 0 && map() == base, "no probe");
+  *base = std::byte{1};
+  if (madvise(base, kHugePageBytes, kCollapse) != 0 || map() != base) return false;
+  touch_pages(base, kPageBytes);
+  return std::stoul(mapping_field(base, "ShmemPmdMapped:")) > 0;
+}
+
+TEST(Create, TakesHugePagesOnAnOrdinaryTmpfsUnlessTheyAreSwitchedOff) {
+  ScratchDirectory scratch;
+  with_tmpfs(scratch.path(), "size=80m", [&] {
+    if (!system_gives_huge_pages()) _exit(77);
+    CreateRequest request = small_arena(scratch.path());
+    request.region_bytes[static_cast<uint32_t>(Region::cells)] = 16 * kHugePageBytes;
+    const auto huge_kib_of = [&](const char* name) {
+      request.name = name;
+      const auto mapping = create_and_attach(request);
+      touch_pages(static_cast<const std::byte*>(base_of(*mapping)), mapping->header().file_bytes);
+      return std::stoul(mapping_field(base_of(*mapping), "ShmemPmdMapped:"));
+    };
+    require(huge_kib_of("huge") > 0, "no huge page");
+    require(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0 && huge_kib_of("small") == 0, "huge pages");
+    require(prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0) == 0, "prctl");
+    request.name = "too-much";
+    const Result<void> created = create(request, format_nothing);
+    require(!created && created.error().code == Code::no_memory, "no_memory expected");
+    require(scratch.entries().size() == 2, "something was left behind");
   });
 }
 

@@ -23,6 +23,8 @@ constexpr uint64_t kRecordsWorthAWrite = 512;
 constexpr uint64_t kSyncToken = uint64_t{1} << 63;
 constexpr size_t kCompletionsMax = 16;
 constexpr uint64_t kZerosBytes = 256 << 10;
+// Zeros for a write of this size cost the disk more than the metadata that they save its sync.
+constexpr uint64_t kBulkWriteBytes = 64 << 10;
 
 }  // namespace
 
@@ -124,7 +126,8 @@ bool Appender::wants_spare() const {
 }
 
 // Written with zeros and synced, so that a sync of what is written there later has no metadata to
-// write: half the time (perf/README.md).
+// write: half the time (perf/README.md). After a segment of bulk writes it is only allocated, which
+// reads as zeros too: the zeros would take half of what the disk carries.
 Result<void> Appender::prepare_spare() {
   if (!wants_spare()) return {};
   if (auto removed = storage_.remove(kSpareName);
@@ -135,6 +138,7 @@ Result<void> Appender::prepare_spare() {
   base::fault_point(FaultPoint::segment_after_create);  // S1
   const auto fill = [&]() -> Result<void> {
     if (auto done = (*file)->allocate(options_.segment_bytes); !done) return done;
+    if (is_bulk()) return (*file)->sync();
     const Buffer::Memory zeros = Buffer::aligned_memory(kZerosBytes);
     for (uint64_t at = 0; at < options_.segment_bytes; at += kZerosBytes) {
       const uint64_t bytes = std::min(kZerosBytes, options_.segment_bytes - at);
@@ -150,6 +154,11 @@ Result<void> Appender::prepare_spare() {
   const std::lock_guard lock(mutex_);
   spare_ = std::move(*file);
   return {};
+}
+
+bool Appender::is_bulk() const {
+  const std::lock_guard lock(mutex_);
+  return is_bulk_;
 }
 
 void Appender::pause_preparing() const {
@@ -210,6 +219,7 @@ Result<bool> Appender::collect(const commit::Store& store, uint64_t room, Buffer
   buffer.begin();
   log::EncodedRecord record;
   for (uint64_t lsn = end_.next_lsn;; ++lsn) {
+    log::prefetch_next_records(store, lsn);
     switch (log::fetch_encoded(store, lsn, record)) {
       case log::Fetch::end:
         return false;
@@ -271,6 +281,8 @@ Result<Appender::Taken> Appender::begin_segment(WrittenAgain* again) {
   file_ = std::move(spare);
   const std::lock_guard lock(mutex_);
   is_naming_ = false;
+  is_bulk_ = segment_writes_ != 0 && segment_bytes_used_ / segment_writes_ >= kBulkWriteBytes;
+  segment_writes_ = 0;
   segment_bytes_used_ = end_.offset - kBlockBytes;
   if (again) written_index_ = synced_index_ = end_.index, durable_ = end_.position();
   ++counts_.segments;
@@ -323,6 +335,7 @@ Result<void> Appender::submit(Buffer& buffer) {
     ++counts_.entries;
     counts_.bytes += buffer.bytes;
     segment_bytes_used_ += buffer.bytes;
+    ++segment_writes_;
   }
   const uint64_t offset = end_.offset - buffer.bytes;
   base::fault_point(FaultPoint::entry_before_write);

@@ -148,6 +148,7 @@ class Appender {
   void pause_preparing() const;
   Result<Taken> begin_segment(WrittenAgain* again = nullptr);
   Result<void> write_again(File& file, WrittenAgain& again);
+  bool is_bulk() const;
   bool is_worth_a_write(std::span<const EntryImage> entries) const;
   void place(const EntryImage& entry, Buffer& buffer, uint64_t synced_index);
   Result<void> submit(Buffer& buffer);
@@ -180,6 +181,8 @@ class Appender {
   std::unique_ptr<File> spare_;
   bool is_naming_ = false;           // the spare was taken, and is still called as a spare is
   uint64_t segment_bytes_used_ = 0;  // of the current segment, by entries
+  uint64_t segment_writes_ = 0;
+  bool is_bulk_ = false;  // the segment before was filled by large writes
   AppenderCounts counts_;
   SyncTime sync_time_;
 };

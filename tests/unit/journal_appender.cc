@@ -145,6 +145,31 @@ TEST_F(JournalAppender, AReaderBeginsBehindAnyEntry) {
   }
 }
 
+TEST_F(JournalAppender, WritesNoZerosWhileEntriesAreLarge) {
+  auto opened = Appender::open(disk_, kJournalId, {}, {}, {.segment_bytes = 256 << 10});
+  ASSERT_TRUE(opened) << opened.error().message();
+  Appender& appender = **opened;
+  log::LogWriter writer(arena_.store(), 0);
+  commit::WriteSet set;
+  set.add(arena_.account(0), 0, 1, INT64_MIN, INT64_MAX);
+  set.note(std::vector<uint64_t>(kNoteWordsMax));
+  // Fills two segments by entries of so many records.
+  const auto writes_for_next_spare = [&](int records) {
+    const uint64_t last = appender.counts().segments + 2;
+    for (; appender.counts().segments < last && !HasFailure(); settle(appender))
+      for (int i = 0; i < records; ++i)
+        EXPECT_EQ(writer.commit(set).outcome, commit::Outcome::committed);
+    const uint64_t before = disk_.count(only(Operation::write));
+    EXPECT_TRUE(appender.wants_spare() && appender.prepare_spare());
+    return disk_.count(only(Operation::write)) - before;
+  };
+  EXPECT_EQ(writes_for_next_spare(400), 0u);
+  EXPECT_EQ(writes_for_next_spare(1), 1u);
+  opened->reset();
+  disk_.crash();
+  EXPECT_EQ(records_in_journal(), log::log_end(arena_.store()) - 1);
+}
+
 TEST_F(JournalAppender, ASpareThatIsBeingNamedIsNotPreparedAnew) {
   InterruptedStorage storage(disk_);
   auto opened = Appender::open(storage, kJournalId, {}, {}, kOptions);

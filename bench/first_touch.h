@@ -1,8 +1,7 @@
 // The first touch of each page of a book by this process, so that it is not timed.
 //
-// Attaching enters all pages into the page table, so no page fault is left. But a hypervisor that
-// keeps page tables of its own enters a page when a process first touches it, which no counter
-// inside the machine shows: 6 to 20 us for each page and process on the machine of growth/README.md.
+// Besides the kernel, a hypervisor that keeps page tables of its own enters a page when a process
+// first touches it, which no counter inside the machine shows (growth/README.md).
 #pragma once
 
 #include <cstdio>

@@ -22,7 +22,7 @@ inline int64_t now_ns() {
 struct Sizes {
   uint64_t few = 16;              // accounts: everything stays in the first cache
   uint64_t many = 1'000'000;      // accounts: hardly anything does
-  uint64_t payments = 4'000'000;  // ids held: the table has 1.3 GiB
+  uint64_t payments = 12'000'000;  // ids held, those of a second: the table has 2 GiB
 
   bool is_tiny() const { return many < 1'000'000; }
 };
@@ -33,7 +33,7 @@ inline Sizes sizes_for(int argc, char** argv) {
   for (int i = 1; i < argc; ++i)
     if (std::strncmp(argv[i], kMinTime, std::strlen(kMinTime)) == 0 &&
         std::strtod(argv[i] + std::strlen(kMinTime), nullptr) < 0.01)
-      return {.few = 16, .many = 4096, .payments = 100'000};
+      return {.few = 16, .many = 4096, .payments = 600'000};
   return {};
 }
 

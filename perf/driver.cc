@@ -104,7 +104,7 @@ void run_one_caller(const OneCaller& scenario, const Options& options, Window& w
   const auto count = static_cast<uint64_t>(options.number("--operations"));
   const auto marked = static_cast<uint64_t>(options.number("--marked"));
   const uint64_t counted = count + (marked + kMarked) * scenario.together;
-  const uint64_t payments = count + marked > 0 ? counted + scenario.accounts : 16'000'000;
+  const uint64_t payments = count + marked > 0 ? counted + scenario.accounts : 4'000'000;
   if (marked > 0) print_marker();  // before there is much in the trace
   const Operation operation = scenario.prepare(std::max<uint64_t>(4 * payments, 40'000));
   const double seconds = options.number("--seconds"), rate = options.number("--rate");

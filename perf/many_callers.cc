@@ -88,13 +88,13 @@ struct SharedBook {
 
 // 4 payers, each with a session of its own, on 16 accounts.
 void run_hot(double seconds, bool, Window& window) {
-  SharedBook own(4'000'000);
+  SharedBook own(12'000'000);
   run_payers(own.book, kPayers, seconds, window, one_payment(own.accounts, Level::memory));
 }
 
 // 4 holders of one lease in turn, who pay under it.
 void run_turns(double seconds, bool, Window& window) {
-  SharedBook own(400'000);
+  SharedBook own(2'000'000);
   run_payers(
       own.book, kPayers, seconds, window,
       [&own](Session& session, Random& random, uint64_t series) -> uint64_t {
@@ -107,7 +107,7 @@ void run_turns(double seconds, bool, Window& window) {
 }
 
 ServedShape shape(bool is_tiny) {
-  return {.accounts = is_tiny ? 64u : 10'000u, .payments = is_tiny ? 20'000u : 1'000'000u};
+  return {.accounts = is_tiny ? 64u : 10'000u, .payments = is_tiny ? 20'000u : 4'000'000u};
 }
 
 void give_up(const std::string& why) {

@@ -36,7 +36,18 @@ class Bench {
     const Account from = any();
     Account to = any();
     while (to.index == from.index) to = any();
-    return Payment(fresh_id()).debit(from, 1).credit(to, 1);
+    Payment made(fresh_id());
+    made.debit(from, 1).credit(to, 1);
+    return made;
+  }
+  // One debit, and credits of the accounts behind it.
+  Payment wide_payment(uint32_t postings) {
+    const uint64_t first = any().index;
+    Payment made(fresh_id());
+    made.debit(accounts_[first % accounts_.size()], postings - 1);
+    for (uint32_t i = 1; i < postings; ++i)
+      made.credit(accounts_[(first + i) % accounts_.size()], 1);
+    return made;
   }
   // The payment is one of so many that are made together, when the last of them is there.
   void pay_in_batches(uint64_t count) {
@@ -127,6 +138,11 @@ const std::map<std::string, OneCaller>& scenarios_of_one() {
   const auto guarded = [](Bench& b) {
     expect(bool(b.session().pay(b.payment().guard(b.lease()))), "refused");
   };
+  const auto wide = [](uint32_t postings) {
+    return [postings](Bench& b) {
+      expect(bool(b.session().pay(b.wide_payment(postings))), "refused");
+    };
+  };
   const auto refusal = [](Bench& b) {
     const auto answer =
         b.session().pay(Payment(b.fresh_id()).debit(b.poor(), 1).credit(b.any(), 1));
@@ -150,6 +166,8 @@ const std::map<std::string, OneCaller>& scenarios_of_one() {
       {"pay-1m", in_book(kMany, pay)},
       {"guarded-16", in_book(kFew, guarded)},
       {"guarded-1m", in_book(kMany, guarded)},
+      {"postings-3", in_book(kFew, wide(3))},
+      {"postings-8", in_book(kFew, wide(8))},
       {"batch-16", in_book(
                        kFew, [](Bench& b) { b.pay_in_batches(kBatch); }, kBatch)},
       {"refusal", in_book(kFew, refusal)},

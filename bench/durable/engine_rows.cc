@@ -184,7 +184,7 @@ void add_floor_rows(const Place& place, const Effort& effort, Table& table) {
 }
 
 void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
-  constexpr Aim kP50{1.2, true}, kP99{1.5, true};
+  constexpr Aim kP50{1.1, true}, kP99{1.5, true};
   RoundTripFloor floor(place.path());
   pin_process(floor.daemon(), kDaemonCore);
   pin_daemon(book, kDaemonCore);
@@ -223,12 +223,12 @@ void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, 
     floors.push_back(floor.run(effort.seconds));
     rates.push_back(run_group(book.book(), book.accounts(), effort.seconds, Level::durable));
     memory.push_back(run_group(plain.book, plain.accounts, effort.seconds, Level::memory));
-    ratios.push_back(rates.back() / floors.back());
+    ratios.push_back(rates.back() / memory.back());
   }
-  add_compared(table, "4 callers with 1,024 payments in flight each", per_second(median(floors)),
-               per_second(median(rates)), median(ratios), &kAim);
-  add_compared(table, "the same callers without a daemon, in memory", per_second(median(floors)),
-               per_second(median(memory)), median(memory) / median(floors));
+  add_compared(table, "4 callers with 1,024 payments in flight each, beside the same in memory",
+               per_second(median(memory)), per_second(median(rates)), median(ratios), &kAim);
+  add_compared(table, "the same beside raw group commit", per_second(median(floors)),
+               per_second(median(rates)), median(rates) / median(floors));
 }
 
 void add_follower_rows(const Effort& effort, ServedBook& book, Table& table) {

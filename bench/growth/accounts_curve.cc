@@ -28,7 +28,7 @@ struct Lines {
 void measure(const Effort& effort, const Shape& shape, const Lines& lines, Control& control) {
   OwnBook own(bench::own_name(), shape.accounts, options_of(shape));
   touch_book(own.name());
-  DependentLoads loads(own, shape, false);
+  DependentLoads loads(own, false);
   own.destroy_at_end();
   Random random(2);
   const auto x = static_cast<double>(shape.accounts);
@@ -44,8 +44,7 @@ void measure(const Effort& effort, const Shape& shape, const Lines& lines, Contr
   time_singly(effort.operations * 2, singly.latencies, [&] { pay_once(own, random); });
   add_median(singly, "1,024 accounts in the same seconds, ns", controls);
   singly.also.emplace_back("accounts' lines, MiB", static_cast<double>(loads.bytes()) / (1 << 20));
-  if (shape.directory != "/dev/shm")
-    singly.also.emplace_back("on pages of 2 MiB, share", share_of_huge_pages());
+  singly.also.emplace_back("on pages of 2 MiB, share", share_of_huge_pages());
   lines.singly->points.push_back(std::move(singly));
   lines.batch->points.push_back(std::move(batch));
   lines.load->points.push_back(std::move(load));
@@ -61,9 +60,9 @@ Curve accounts_curve(const Effort& effort) {
               .series = {{"a payment"},
                          {"in batches of 256"},
                          {"one dependent load of an account's line"},
-                         {"a payment, pages of 2 MiB"},
-                         {"in batches, pages of 2 MiB"},
-                         {"one dependent load, pages of 2 MiB"}}};
+                         {"a payment, pages of 4 KiB"},
+                         {"in batches, pages of 4 KiB"},
+                         {"one dependent load, pages of 4 KiB"}}};
   auto& series = curve.series;
   Control control(effort);
   for (const uint64_t accounts : effort.sizes(
@@ -71,12 +70,10 @@ Curve accounts_curve(const Effort& effort) {
            1u << 12))
     measure(effort, {.accounts = accounts, .payments = effort.payments},
             {&series[0], &series[1], &series[2]}, control);
+  const SmallPages small_pages;
   for (const uint64_t accounts : effort.sizes({1u << 10, 1u << 16, 1u << 20, 1u << 24}, 1u << 10))
-    if (!huge_page_directory().empty())
-      measure(
-          effort,
-          {.accounts = accounts, .payments = effort.payments, .directory = huge_page_directory()},
-          {&series[3], &series[4], &series[5]}, control);
+    measure(effort, {.accounts = accounts, .payments = effort.payments},
+            {&series[3], &series[4], &series[5]}, control);
   return curve;
 }
 

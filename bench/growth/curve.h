@@ -39,9 +39,9 @@ struct Effort {
   uint32_t repeats = 7;
   uint64_t operations = 100'000;       // of a repeat
   int64_t round_ns = 60'000'000;       // of processes at the same time
-  uint64_t payments = 4'000'000;       // ids a book has room for, where that is not what grows
+  uint64_t payments = 12'000'000;      // ids a book has room for, where that is not what grows
   // Where several pay into a window of 1 s: what two cores can pay in it. Each of hundreds maps it.
-  uint64_t payments_less = 2'500'000;
+  uint64_t payments_less = 10'000'000;
 
   static Effort tiny() {
     return {.is_tiny = true,
@@ -49,7 +49,7 @@ struct Effort {
             .operations = 500,
             .round_ns = 3'000'000,
             .payments = 100'000,
-            .payments_less = 200'000};
+            .payments_less = 1'000'000};
   }
   // Of some sizes: those that a test run has time for.
   std::vector<uint64_t> sizes(std::vector<uint64_t> all, uint64_t tiny_max) const {

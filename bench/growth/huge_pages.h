@@ -1,13 +1,18 @@
-// A directory whose files lie in pages of 2 MiB: a tmpfs of this program alone, mounted so in a
-// namespace of its own. It goes with the program.
+// The size of the pages that books lie on: 2 MiB where the system gives them.
 #pragma once
 
-#include <string>
+#include <sys/prctl.h>
 
 namespace casbook::growth {
 
-// Empty where it cannot be had: root is needed. Mounted when it is first asked for.
-const std::string& huge_page_directory();
+// A book that this process makes meanwhile lies on pages of 4 KiB.
+class SmallPages {
+ public:
+  SmallPages() { prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); }
+  ~SmallPages() { prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0); }
+  SmallPages(const SmallPages&) = delete;
+  SmallPages& operator=(const SmallPages&) = delete;
+};
 
 // Which part of this process's shared memory is mapped by entries of 2 MiB.
 double share_of_huge_pages();

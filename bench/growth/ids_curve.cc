@@ -35,7 +35,7 @@ Point time_payments(const Effort& effort, OwnBook& own, uint64_t ids, double x) 
 
 // What is in the way of a book of that shape; empty: nothing.
 std::string why_not(uint64_t ids) {
-  constexpr uint64_t kBytesEach = 345, kMore = 512u << 20;
+  constexpr uint64_t kBytesEach = 195, kMore = 512u << 20;
   const auto available = arena::available_memory_bytes();
   const uint64_t needed = ids * kBytesEach + kMore;
   if (!available || *available > needed) return "";
@@ -44,16 +44,15 @@ std::string why_not(uint64_t ids) {
 
 // A book made for so many ids, and holding them, all within the window. `filling`, where there is
 // one, gets what payments took on the way, at these sizes.
-void measure_sized(const Effort& effort, uint64_t ids, const std::string& directory,
-                   const Sized& lines, Control& control, const std::vector<uint64_t>& on_the_way) {
+void measure_sized(const Effort& effort, uint64_t ids, const Sized& lines, Control& control,
+                   const std::vector<uint64_t>& on_the_way) {
   const auto x = static_cast<double>(ids);
   if (std::string why = why_not(ids); !why.empty())
     return lines.payments.points.push_back({.x = x, .why = std::move(why)});
-  const Shape shape{
-      .accounts = kAccounts, .payments = ids, .window = kLongWindow, .directory = directory};
+  const Shape shape{.accounts = kAccounts, .payments = ids, .window = kLongWindow};
   OwnBook own(bench::own_name(), shape.accounts, options_of(shape));
   touch_book(own.name());
-  DependentLoads of_table(own, shape, true);
+  DependentLoads of_table(own, true);
   own.destroy_at_end();
   Random random(2);
   uint64_t held = 0;
@@ -68,8 +67,7 @@ void measure_sized(const Effort& effort, uint64_t ids, const std::string& direct
   for (uint32_t i = 0; i < effort.repeats; ++i) load.ns.push_back(of_table.ns(effort.operations));
   point.also.emplace_back("table of ids, MiB", static_cast<double>(of_table.bytes()) / (1 << 20));
   point.also.emplace_back("a small book in the same seconds, ns", control.ns(effort.operations));
-  if (directory != "/dev/shm")
-    point.also.emplace_back("on pages of 2 MiB, share", share_of_huge_pages());
+  point.also.emplace_back("on pages of 2 MiB, share", share_of_huge_pages());
   lines.payments.points.push_back(std::move(point));
   lines.loads.points.push_back(std::move(load));
 }
@@ -98,8 +96,8 @@ Curve ids_curve(const Effort& effort) {
               .y = "ns of processor time",
               .series = {{"a payment, the book made for so many ids"},
                          {"one dependent load in the table of ids"},
-                         {"a payment, pages of 2 MiB"},
-                         {"one dependent load, pages of 2 MiB"},
+                         {"a payment, pages of 4 KiB"},
+                         {"one dependent load, pages of 4 KiB"},
                          {"a payment, the book made for the most"},
                          {"a payment, all entries used before"}}};
   auto& series = curve.series;
@@ -112,12 +110,12 @@ Curve ids_curve(const Effort& effort) {
   for (const uint64_t ids : sizes) {
     const bool is_last = ids == sizes.back();
     measure_sized(
-        effort, ids, "/dev/shm", {series[0], series[1], is_last ? &series[4] : nullptr}, control,
+        effort, ids, {series[0], series[1], is_last ? &series[4] : nullptr}, control,
         is_last ? std::vector<uint64_t>(sizes.begin(), sizes.end() - 1) : std::vector<uint64_t>{});
   }
+  const SmallPages small_pages;
   for (const uint64_t ids : effort.sizes({1u << 16, 1u << 20, 1u << 22, 1u << 24}, 1u << 16))
-    if (!huge_page_directory().empty())
-      measure_sized(effort, ids, huge_page_directory(), {series[2], series[3]}, control, {});
+    measure_sized(effort, ids, {series[2], series[3]}, control, {});
   return curve;
 }
 

@@ -65,23 +65,22 @@ Curve sessions_curve(const Effort& effort) {
                          {"two robust mutexes, 16 accounts"}}};
   auto& series = curve.series;
   const auto all = effort.sizes({1, 2, 4, 8, 16, 64, 256}, 4);
-  // As many as there is time for: each touches 200,000 pages before it is ready.
-  // On small pages, of which each process has 200,000 to touch before it is ready.
+  // On small pages, each of which a process has to touch before it is ready.
   const auto some = effort.sizes({1, 2, 4, 8, 16}, 4);
   const uint64_t accounts = effort.is_tiny ? 4096 : kMany;
-  const std::string small = "/dev/shm";
-  const std::string large = huge_page_directory().empty() ? small : huge_page_directory();
   const auto measure_book = [&](const std::vector<uint64_t>& sizes, uint64_t drawn_from,
-                                const std::string& directory, Series& line) {
+                                Series& line) {
     const auto own = share_book({.accounts = accounts,
                                  .payments = effort.payments_less,
-                                 .sessions = static_cast<uint32_t>(sizes.back()) + 8,
-                                 .directory = directory});
+                                 .sessions = static_cast<uint32_t>(sizes.back()) + 8});
     measure(effort, sizes, payers(own, drawn_from), &own->book(), line);
   };
-  measure_book(large == small ? some : all, accounts, large, series[0]);
-  measure_book(large == small ? some : all, kFew, large, series[1]);
-  if (large != small) measure_book(some, accounts, small, series[2]);
+  measure_book(all, accounts, series[0]);
+  measure_book(all, kFew, series[1]);
+  {
+    const SmallPages small_pages;
+    measure_book(some, accounts, series[2]);
+  }
   measure(effort, some, plain_payers(accounts, effort.payments_less), nullptr, series[3]);
   measure(effort, all, locked_payers(kFew), nullptr, series[4]);
   return curve;

@@ -18,10 +18,9 @@ using bench::Random;
 
 struct Shape {
   uint64_t accounts = 1024;
-  uint64_t payments = 4'000'000;
+  uint64_t payments = 12'000'000;
   std::chrono::milliseconds window = std::chrono::seconds(1);
   uint32_t sessions = 16;
-  std::string directory = "/dev/shm";
 };
 
 inline CreateOptions options_of(const Shape& shape) {
@@ -29,7 +28,6 @@ inline CreateOptions options_of(const Shape& shape) {
       bench::book_options(shape.accounts + OwnBook::kAccountsMore, shape.payments);
   options.window = shape.window;
   options.sessions = shape.sessions;
-  options.directory = shape.directory;
   return options;
 }
 
@@ -86,8 +84,8 @@ void time_singly(uint64_t count, Histogram& latencies, Operation&& operation) {
 // miss and a page walk cost in a table of that size, on the pages that the book has.
 class DependentLoads {
  public:
-  DependentLoads(const OwnBook& own, const Shape& shape, bool is_of_ids)
-      : cells_(own.name(), arena::Access::read_only, shape.directory),
+  DependentLoads(const OwnBook& own, bool is_of_ids)
+      : cells_(own.name(), arena::Access::read_only, own.directory()),
         first_(is_of_ids ? cells_.tables().payments(0) : cells_.tables().account(0)),
         lines_(is_of_ids ? cells_.tables().payment_buckets() * kUnitsPerBucket
                          : cells_.tables().account_count()) {}

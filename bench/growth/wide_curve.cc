@@ -1,6 +1,5 @@
 // How payments of many postings fare where processes meet on few accounts: beside others like them,
 // and one alone beside payers of two postings, which are done sooner and so come in between.
-#include "growth/huge_pages.h"
 #include "growth/together.h"
 #include "growth/wide_payment.h"
 
@@ -16,11 +15,6 @@ constexpr Mix kMixes[] = {
     {"two processes, 5 postings", 2, 5, 5},         {"two, 8", 2, 8, 8},
     {"four processes, 5 postings", 4, 5, 5},        {"four, 8", 4, 8, 8},
     {"one of 8 postings beside one of 2", 2, 8, 2}, {"one of 8 beside three of 2", 4, 8, 2}};
-
-// Pages of 2 MiB where they can be had: what counts here are lines that meet, not pages.
-std::string directory() {
-  return huge_page_directory().empty() ? Shape{}.directory : huge_page_directory();
-}
 
 Team::Prepare payers(const std::shared_ptr<OwnBook>& own, uint64_t accounts, const Mix& mix) {
   return [=](uint32_t process) -> Team::Operation {
@@ -88,8 +82,7 @@ Curve wide_curve(const Effort& effort) {
               .title = "Payments of 5 and 8 postings on hot accounts",
               .x = "accounts drawn from",
               .y = "ns per payment of that many postings, of all together"};
-  const auto own =
-      share_book({.accounts = 64, .payments = effort.payments_less, .directory = directory()});
+  const auto own = share_book({.accounts = 64, .payments = effort.payments_less});
   for (const Mix& mix : kMixes) {
     Series& series = curve.series.emplace_back(Series{.name = mix.name});
     for (const uint64_t accounts : effort.sizes({8, 16, 64}, 16))

@@ -46,6 +46,7 @@ const std::vector<Listed>& all_designs() {
       {"casbook-lease", make_casbook_lease},
       {"casbook-lease-unguarded", make_casbook_lease_unguarded},
       {"casbook-plain", make_casbook_plain},
+      {"casbook-random-ids", make_casbook_random_ids},
       {"redis-lock-durable", CASBOOK_REDIS(make_redis_lock_durable)},
       {"redis-token-durable", CASBOOK_REDIS(make_redis_token_durable)},
       {"redis-script-durable", CASBOOK_REDIS(make_redis_script_durable)},

@@ -2,9 +2,10 @@
 // payment alone, which needs no lock.
 #pragma once
 
-#include <charconv>
-#include <optional>
 #include <unistd.h>
+#include <charconv>
+#include <cstdio>
+#include <optional>
 
 #include <casbook/casbook.h>
 
@@ -31,11 +32,17 @@ struct CasbookPlace {
   }
   Guard guard = Guard::none_needed;
   Level level = Level::memory;
+  bool has_random_ids = false;
 };
 
 constexpr uint64_t kIdSeries = 1000;  // of the payments; funding has another
 
-inline PaymentId casbook_id(uint64_t id) { return {ExternalId::of_number(kIdSeries, id)}; }
+// Returns the number itself, or a UUID of version 4 that stands for it.
+inline PaymentId casbook_id(const CasbookPlace& place, uint64_t id) {
+  if (!place.has_random_ids) return {ExternalId::of_number(kIdSeries, id)};
+  const uint64_t bits = id * 0x9e3779b97f4a7c15;
+  return {ExternalId::of_uuid((bits & ~uint64_t{0xf000}) | 0x4000, bits ^ bits >> 29)};
+}
 
 class CasbookCaller : public Caller {
  public:
@@ -52,7 +59,7 @@ class CasbookCaller : public Caller {
   }
 
   Answer pay(const Transfer& transfer, const StepHook& hook) override {
-    Payment payment(casbook_id(transfer.id));
+    Payment payment(casbook_id(place_, transfer.id));
     payment.debit(place_.account(transfer.from), transfer.amount)
         .credit(place_.account(transfer.to), transfer.amount);
     if (place_.guard == Guard::none_needed) return commit(payment, hook, true);
@@ -75,7 +82,7 @@ class CasbookCaller : public Caller {
     return balance ? balance->available : INT64_MIN;
   }
   bool is_noted(uint64_t id) override {
-    const auto found = book_.lookup(casbook_id(id));
+    const auto found = book_.lookup(casbook_id(place_, id));
     return found && found->executed;
   }
   Audit audit() override {
@@ -131,6 +138,7 @@ class CasbookCaller : public Caller {
       case Code::backpressure:
         return Answer::busy;
       default:
+        std::fprintf(stderr, "casbook: %s\n", Error{.code = code}.message().c_str());
         return Answer::failed;
     }
   }

@@ -6,7 +6,7 @@
 namespace casbook::peers {
 namespace {
 
-About about_of(Guard guard) {
+About about_of(Guard guard, bool has_random_ids) {
   const bool has_lease = guard != Guard::none_needed;
   About about{.name = "casbook-plain",
               .group = Group::casbook,
@@ -17,6 +17,10 @@ About about_of(Guard guard) {
               .store = "the book",
               .work = "one payment; the book checks funds and id",
               .death = "nobody has to: whoever meets what it left finishes or undoes it"};
+  if (has_random_ids) {
+    about.name = "casbook-random-ids";
+    about.work = "as casbook-plain, with random UUIDs as payment ids";
+  }
   if (!has_lease) return about;
   about.name = guard == Guard::lease ? "casbook-lease" : "casbook-lease-unguarded";
   about.work = guard == Guard::lease
@@ -29,7 +33,9 @@ About about_of(Guard guard) {
 
 class CasbookMemory : public Design {
  public:
-  explicit CasbookMemory(Guard guard) : Design(about_of(guard)), spare_(1) {
+  explicit CasbookMemory(Guard guard, bool has_random_ids = false)
+      : Design(about_of(guard, has_random_ids)), spare_(1) {
+    place_.has_random_ids = has_random_ids;
     place_.guard = guard;
     bench::make_robust(spare_[0].mutex);
   }
@@ -89,6 +95,9 @@ std::unique_ptr<Design> make_casbook_lease_unguarded() {
 }
 std::unique_ptr<Design> make_casbook_plain() {
   return std::make_unique<CasbookMemory>(Guard::none_needed);
+}
+std::unique_ptr<Design> make_casbook_random_ids() {
+  return std::make_unique<CasbookMemory>(Guard::none_needed, true);
 }
 
 }  // namespace casbook::peers

@@ -39,6 +39,7 @@ std::unique_ptr<Design> make_etcd_compare();
 std::unique_ptr<Design> make_casbook_lease();
 std::unique_ptr<Design> make_casbook_lease_unguarded();
 std::unique_ptr<Design> make_casbook_plain();
+std::unique_ptr<Design> make_casbook_random_ids();
 std::unique_ptr<Design> make_casbook_lease_durable();
 std::unique_ptr<Design> make_casbook_plain_durable();
 

@@ -12,7 +12,7 @@ namespace {
 using test_support::Hosts;
 using test_support::Wire;
 
-constexpr Aim kQuorumP50{1.3, true}, kDurableP50{1.2, true};
+constexpr Aim kQuorumP50{1.2, true}, kDurableP50{1.2, true};
 constexpr Aim kLossP50{2, true}, kLossRate{0.6, false};
 constexpr double kRateMin = 300'000, kFailoverMsMax = 400;
 

@@ -93,6 +93,7 @@ void print_peers(const Place& place, const Options& options) {
 
 Options read_options(int argc, char** argv) {
   Options options;
+  options.effort.payments /= 4;  // a group pays fewer in a second, and each host has a table
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (options.take(option)) continue;

@@ -83,6 +83,7 @@ const std::map<std::string, const char*>& all_mechanisms() {
        "of the dead; who waits looks each 10 ms."},
       {"casbook-plain",
        "The book itself checks funds and id in the commit; there is no holder to stop."},
+      {"casbook-random-ids", "As casbook-plain."},
       {"casbook-lease-unguarded",
        "The control: leases, but the payment does not name their tokens. The book still pays "
        "each id once; the funds that the holder saw before it was stopped have been spent by "

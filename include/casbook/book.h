@@ -40,7 +40,7 @@ struct CreateOptions {
   std::optional<gid_t> group{};
   mode_t mode = 0600;                  // every writer is trusted with the money
   // In place of `payments`: so many a day are taken, whatever their ids. Of a book that is always
-  // as full as that, fewer than one payment in a million is refused. 730 bytes each.
+  // as full as that, fewer than one payment in a million is refused. Nearly 1 KB each.
   std::optional<uint64_t> payments_per_day{};
 };
 

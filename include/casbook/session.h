@@ -50,7 +50,7 @@ class CASBOOK_EXPORT Session {
   // account_closed*; amount_overflow; insufficient_available*, ceiling_exceeded*;
   // payment_window_full, backpressure. Those with * are recorded: the id keeps this answer.
   // Crash: the payment happened or not; sending the same id again gives the answer.
-  // Cost: two accounts about 0.4 us while cached; no allocation, one system call in 100 ms.
+  // Cost: two accounts about 0.15 us while cached; no allocation, one system call in 100 ms.
   Result<Receipt> pay(const Payment& payment);
   // As pay(), and then waits until the answer is as safe as `level`: the payment, or what a refusal
   // saw. Also: level_unavailable (nothing was done; at once when no daemon serves the book, 10 ms

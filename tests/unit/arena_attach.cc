@@ -257,6 +257,7 @@ TEST_F(Attach, LeavesNoPageFaultsToWhoSaysWhereItWillWrite) {
   request.region_bytes[static_cast<uint32_t>(Region::cells)] = words * 8;
   ASSERT_TRUE(create(request, format_nothing));
   const auto mapping = must_attach(scratch_.path(), "large");
+  EXPECT_LT(faults_of([&] { must_attach(scratch_.path(), "large"); }), 512) << "of 2,048 pages";
   auto* cells = mapping->region<base::AtomicU64>(Region::cells);
   for (uint64_t i = 0; i < words; i += 16 * kPageBytes / 8) base::make_present(&cells[i]);
   const int64_t faults = faults_of([&] {

@@ -135,6 +135,8 @@ add_test(NAME bench_torture COMMAND bench_torture --tiny --only casbook)
 add_test(NAME bench_torture.others
   COMMAND bench_torture --tiny --only robust --only lock --only flock --only ofd --only posix)
 set_tests_properties(bench_torture bench_torture.others PROPERTIES LABELS bench TIMEOUT 300)
+# Beside a benchmark that fills the disk's queue, a sync outlasts a stop and counts as waiting for it.
+set_tests_properties(bench_torture PROPERTIES RUN_SERIAL ON)
 
 find_package(Python3 COMPONENTS Interpreter)
 if(Python3_FOUND)

@@ -75,11 +75,11 @@ TEST(CommitPointsOfPayments, AreThoseOfTheirLane) {
 }
 
 // Of the journal and its daemon: crash/daemon_death.cc, which has a list of its own; and of a
-// book's file that is removed: crash/lost_file.cc.
+// book's file that is removed: crash/lost_file.cc, or resized: crash/resize.cc.
 bool is_of_the_daemon(std::string_view name) {
   for (const std::string_view prefix :
        {"segment_", "entry_", "serve_", "recover_", "checkpoint_", "apply_", "replace_",
-        "follower_arena_", "copy_", "destroy_", "lost_"})
+        "follower_arena_", "copy_", "destroy_", "lost_", "resize_"})
     if (name.starts_with(prefix)) return true;
   return false;
 }

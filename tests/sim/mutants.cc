@@ -19,6 +19,7 @@ struct Seeded {
   const char* name = nullptr;
   bool is_calm = false;      // found sooner where less goes wrong
   bool must_change = false;  // needs changes of the members
+  bool has_blackouts = false;
 };
 
 std::string name_of(const Seeded& seeded) {
@@ -37,6 +38,7 @@ std::string hunt(const Seeded& seeded) {
       const SimReport report = simulate({.seed = seed,
                                          .is_rough = !seeded.is_calm,
                                          .must_change = seeded.must_change,
+                                         .has_blackouts = seeded.has_blackouts,
                                          .bug = seeded.bug});
       if (!report.violation.empty())
         return "seed " + std::to_string(seed) + ": " + report.violation;
@@ -52,6 +54,12 @@ TEST_P(Mutants, IsFound) {
   std::printf("%s\n", found.c_str());
   EXPECT_NE(found, "");
   EXPECT_NE(found, "it never ends");
+}
+
+TEST(Blackouts, LoseNothingWithoutAMutant) {
+  for (uint64_t seed = 1; seed <= 12; ++seed)
+    EXPECT_EQ(simulate({.seed = seed, .is_rough = true, .has_blackouts = true}).violation, "")
+        << seed;
 }
 
 // Not here, and why:
@@ -71,7 +79,7 @@ TEST_P(Mutants, IsFound) {
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7
     {.mutant = Mutant::seal_skipped},
-    {.mutant = Mutant::journal_acknowledges_unsynced},
+    {.mutant = Mutant::journal_acknowledges_unsynced, .has_blackouts = true},
     {.mutant = Mutant::arena_behind_base_kept},
     {.mutant = Mutant::configuration_not_kept, .must_change = true},
     {.mutant = Mutant::transport_first_key_only, .is_calm = true},

@@ -166,7 +166,8 @@ void Cluster::begin() {
   }
   payers_->begin();
   if (keys_) keys_->begin(nodes_);
-  const SimWeights weights = weights_of(random_);
+  SimWeights weights = weights_of(random_);
+  if (options_.has_blackouts) weights.slow_disk = 400, weights.power_of_all = 50;
   const int64_t pause_ms = options_.is_rough ? 50 + some(150) : 60 + some(400);
   if (spare_count_ != 0) members_->begin((100 + some(600)) * kSimMs);
   events_.after(kSimSecond / 2,

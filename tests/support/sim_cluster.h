@@ -12,6 +12,7 @@ struct SimOptions {
   bool is_traced = false;
   bool is_rough = false;  // longer, and more goes wrong at once
   bool must_change = false;  // its members; otherwise by chance
+  bool has_blackouts = false;  // all nodes lose their power often, over slow disks
   SimBug bug = SimBug::none;
 };
 

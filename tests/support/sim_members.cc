@@ -113,7 +113,8 @@ bool SimMembers::can_change() {
     }
   if (request.id == 0)
     for (const Server& server : all.servers)
-      if (server.id != node->id()) request.kind = Kind::remove, request.id = server.id;
+      if (server.id != node->id() && (!server.is_voter() || all.voters() > replicate::kVotersMin))
+        request.kind = Kind::remove, request.id = server.id;
   ask(*node, request);
   return false;
 }

@@ -28,7 +28,8 @@ endfunction()
 
 function(add_bench_test name)
   add_test(NAME ${name} COMMAND ${name} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS bench TIMEOUT 300)
+  # Google Benchmark ends with status 0 after a row that failed.
+  set_tests_properties(${name} PROPERTIES LABELS bench TIMEOUT 300 FAIL_REGULAR_EXPRESSION "ERROR OCCURRED")
 endfunction()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)

@@ -94,7 +94,6 @@ void measure(benchmark::State& state, const std::string& name, Subject subject, 
   const int64_t round_ns = sizes.is_tiny() ? 500'000 : 20'000'000;
   Team team(subject(accounts, sizes), kProcesses);
   if (!team.grow_to(kProcesses)) return state.SkipWithError("a process could not get ready");
-  team.end_growing();
   std::vector<double> alone, both;
   for (auto _ : state) {
     alone.push_back(team.run({.processes = 1, .ns = round_ns}).per_s());

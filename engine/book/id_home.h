@@ -21,8 +21,9 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
   const uint64_t low = key.form.words[0];
   const uint64_t stretch[2] = {low / kStretchIds, key.form.words[1]};
   const uint64_t secret = base::hash_bytes(stretch, sizeof stretch, seed);
-  const uint64_t home =
-      base::reduce(secret + low / kRunIds * kGoldenRatio, buckets) + low % kRunIds;
+  const uint64_t run = secret + low / kRunIds * kGoldenRatio;
+  // Each run is rotated in its buckets, or numbers in steps of a run would lie on a lattice.
+  const uint64_t home = base::reduce(run, buckets) + (low + (run * run >> 54)) % kRunIds;
   key.home = home < buckets ? home : home % buckets;
   key.hash = std::rotl((secret + low) * kGoldenRatio, 16);
 }

@@ -372,7 +372,9 @@ class Run {
   std::vector<PaymentId> ids_;
   std::vector<Lease> grants_;
   std::map<std::pair<uint64_t, uint64_t>, std::string> names_;  // of what was granted
-  int64_t start_ms_ = base::wall_clock_ms();
+  // Clocks step by multiples of 10 s. A second off those, no id is dated at the very millisecond at
+  // which the future begins: the model and the book each read the clock by themselves.
+  int64_t start_ms_ = base::wall_clock_ms() - 1000;
 };
 
 RC_GTEST_PROP(BookModel, AnswersAsTheModelSays, ()) {

@@ -18,13 +18,13 @@
 namespace casbook::bench {
 namespace {
 
-using replicate::LogEntry;
+using raft::LogEntry;
 
 // The entries of one round.
-class RoundEntries : public replicate::EntrySource {
+class RoundEntries : public raft::EntrySource {
  public:
-  explicit RoundEntries(const std::vector<replicate::EntryPtr>& list) : list_(list) {}
-  replicate::EntryPtr entry(uint64_t index) override {
+  explicit RoundEntries(const std::vector<raft::EntryPtr>& list) : list_(list) {}
+  raft::EntryPtr entry(uint64_t index) override {
     const bool is_there =
         !list_.empty() && index >= list_[0]->index && index - list_[0]->index < list_.size();
     return is_there ? list_[index - list_[0]->index] : nullptr;
@@ -32,7 +32,7 @@ class RoundEntries : public replicate::EntrySource {
   uint64_t term_of(uint64_t) override { return 1; }
 
  private:
-  const std::vector<replicate::EntryPtr>& list_;
+  const std::vector<raft::EntryPtr>& list_;
 };
 
 constexpr uint64_t kEntryBytes = 64 << 10;
@@ -138,7 +138,7 @@ class Pair {
   Random random_{1};
   uint64_t next_lsn_ = 0;
   uint64_t index_ = 0, unit_ = 0;
-  std::vector<replicate::EntryPtr> entries_;
+  std::vector<raft::EntryPtr> entries_;
   RoundEntries source_{entries_};
   replicate::Digests digests_;
 };

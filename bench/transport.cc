@@ -9,14 +9,14 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "replicate/keys.h"
-#include "replicate/transport.h"
-#include "replicate/udp_network.h"
+#include "transport/keys.h"
+#include "transport/transport.h"
+#include "transport/udp_network.h"
 
 namespace casbook::bench {
 namespace {
 
-using namespace replicate;
+using namespace transport;
 
 void seal_and_open(benchmark::State& state, Cipher cipher) {
   if (!can_use(cipher)) return state.SkipWithError("not on this machine");

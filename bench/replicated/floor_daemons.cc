@@ -7,15 +7,15 @@
 #include <thread>
 
 #include "durable/disk.h"
-#include "replicate/udp_network.h"
 #include "replicated/sealer.h"
+#include "transport/udp_network.h"
 
 namespace casbook::bench {
 namespace {
 
-using replicate::UdpBatch;
-using replicate::UdpNetwork;
 using test_support::Hosts;
+using transport::UdpBatch;
+using transport::UdpNetwork;
 
 constexpr const char* kPort = ":7500";  // beside the cluster
 constexpr const char* kGroup = "239.192.7.1:7500";
@@ -35,7 +35,7 @@ uint64_t payload_bytes_max(const FloorShape& shape) {
 
 // Casbook's sockets, in the namespace that the process is in. Ends the program without them.
 std::unique_ptr<UdpNetwork> open_network(const FloorShape& shape, uint32_t host, uint32_t hosts) {
-  replicate::UdpOptions options{.address = Hosts::address(host) + kPort,
+  transport::UdpOptions options{.address = Hosts::address(host) + kPort,
                                 .peers = {},
                                 .group = kGroup,
                                 .interface = {},

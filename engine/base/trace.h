@@ -14,7 +14,7 @@
 //   wait    Sleep, deadline (ns, CLOCK_MONOTONIC)    before sleeping in an event
 //   woken   Sleep, arena::WaitEnd                    after it, by the same thread
 //   sync    index of its last entry, ns taken        a sync of the journal completed
-//   elect   node, term, replicate::Role              its role or term changed
+//   elect   node, term, raft::Role              its role or term changed
 #pragma once
 
 #include <cstdint>

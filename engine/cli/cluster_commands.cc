@@ -7,7 +7,7 @@
 #include "cli/arguments.h"
 #include "cli/cluster_json.h"
 #include "cli/stop_signals.h"
-#include "replicate/key_file.h"
+#include "transport/key_file.h"
 
 namespace casbook::cli {
 
@@ -35,17 +35,17 @@ struct KeygenArguments {
 };
 
 ExitCode keygen(const KeygenArguments& arguments, const Common& common) {
-  using replicate::KeyChange;
+  using transport::KeyChange;
   const bool is_change = arguments.must_append || arguments.must_swap || arguments.must_drop;
   const KeyChange change = arguments.must_append ? KeyChange::append
                            : arguments.must_swap ? KeyChange::swap
                                                  : KeyChange::drop;
-  const auto keys = is_change ? replicate::change_keys(arguments.file, change)
-                              : replicate::write_new_key(arguments.file);
+  const auto keys = is_change ? transport::change_keys(arguments.file, change)
+                              : transport::write_new_key(arguments.file);
   if (!keys) return refuse(common, keys.error());
   const auto ids = keys->ids();
-  Json object{{"key_file", arguments.file}, {"sealing", replicate::text_of(ids[0])}};
-  if (ids.size() > 1) object["also"] = replicate::text_of(ids[1]);
+  Json object{{"key_file", arguments.file}, {"sealing", transport::text_of(ids[0])}};
+  if (ids.size() > 1) object["also"] = transport::text_of(ids[1]);
   print_object(object, common.json);
   return ExitCode::done;
 }

@@ -1,4 +1,4 @@
-# The daemon's tower: journal, replicate and daemon, for the command and the tests only.
+# The daemon's tower: the layers from journal to daemon, for the command and the tests only.
 
 enable_language(C)  # the shim to libraft
 find_package(PkgConfig REQUIRED)
@@ -29,8 +29,8 @@ else()
   target_link_libraries(casbook_raft INTERFACE PkgConfig::raft)
 endif()
 
-casbook_list_layers(daemon_sources daemon_headers journal replicate daemon)
-file(GLOB raft_shim CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/replicate/*.c)
+casbook_list_layers(daemon_sources daemon_headers journal raft transport replicate daemon)
+file(GLOB raft_shim CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/raft/*.c)
 
 function(add_daemon target library)
   add_library(${target} STATIC ${raft_shim})

@@ -23,7 +23,7 @@ bool is_of_own_disk(const Error& error) {
 }
 
 CatchUpQuestion question_of(const ClusterConfig& config, const CatchUp::Node& node,
-                            const replicate::Server& server, const OwnLog& own) {
+                            const raft::Server& server, const OwnLog& own) {
   return {.address = server.address,
           .name = {.cluster = node.state.cluster, .client = config.node, .server = server.id},
           .request = {.shape = node.shape_digest,
@@ -59,7 +59,7 @@ journal::OfferedLog offered_by(const CopyTarget& copy) {
 }
 
 CatchUp::CatchUp(const ClusterConfig& config, uint64_t segment_bytes,
-                 const replicate::ClusterKeys& keys, const Node& node)
+                 const transport::ClusterKeys& keys, const Node& node)
     : config_(config), segment_bytes_(segment_bytes), keys_(keys), node_(node) {}
 CatchUp::~CatchUp() { stop(); }
 
@@ -70,7 +70,7 @@ Result<void> CatchUp::serve(CatchUpSupply supply) {
                                .node = config_.node,
                                .shape = node_.shape_digest,
                                .bytes_per_second = config_.catch_up_bytes_per_second};
-  for (const replicate::Server& server : config_.nodes)
+  for (const raft::Server& server : config_.nodes)
     if (server.id == config_.node) options.address = server.address;
   auto server = CatchUpServer::open(options, keys_, supply);
   if (!server) return server.error();
@@ -100,7 +100,7 @@ CatchUpServer::Counts CatchUp::counts() const {
   return server_ ? server_->counts() : CatchUpServer::Counts{};
 }
 
-void CatchUp::set_keys(const replicate::ClusterKeys& keys) {
+void CatchUp::set_keys(const transport::ClusterKeys& keys) {
   keys_ = keys;
   if (server_) server_->set_keys(keys);
 }
@@ -193,11 +193,11 @@ Result<bool> CatchUp::install(const OwnLog& own) {
 // --- a new node ---
 
 Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
-                          const replicate::ClusterKeys& keys,
+                          const transport::ClusterKeys& keys,
                           std::span<const CatchUp::Node> guesses, const StopSignal& stop) {
   // Asked one after the other, for ever: until then there is nothing to serve.
   for (size_t turn = 0;; ++turn) {
-    const replicate::Server& server = config.nodes[turn % config.nodes.size()];
+    const raft::Server& server = config.nodes[turn % config.nodes.size()];
     if (server.id == config.node) continue;
     const CatchUp::Node& node = guesses[turn / config.nodes.size() % guesses.size()];
     bool is_told_to_stop = false;

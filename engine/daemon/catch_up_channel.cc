@@ -10,12 +10,12 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "replicate/udp_address.h"
+#include "transport/udp_address.h"
 
 namespace casbook::daemon {
 
 using arena::OsFile;
-using replicate::SealedStream;
+using transport::SealedStream;
 
 namespace {
 
@@ -88,7 +88,7 @@ Waiting waiting(const OsFile& socket, const ChannelOptions& options,
 }
 
 Result<OsFile> open_connection(const std::string& address, const ChannelOptions& options) {
-  const auto parsed = replicate::parse_udp_address("catch-up server", address);
+  const auto parsed = transport::parse_udp_address("catch-up server", address);
   if (!parsed) return parsed.error();
   OsFile opened(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!opened.is_open()) return broken("socket", errno);
@@ -107,15 +107,15 @@ Result<OsFile> open_connection(const std::string& address, const ChannelOptions&
 }  // namespace
 
 Result<CatchUpChannel> CatchUpChannel::connect(const std::string& address,
-                                               const replicate::ClusterKeys& keys,
-                                               const replicate::StreamName& name,
+                                               const transport::ClusterKeys& keys,
+                                               const transport::StreamName& name,
                                                const ChannelOptions& options) {
   auto opened = open_connection(address, options);
   if (!opened) return opened.error();
   SealedStream stream = SealedStream::connect(keys, name);
   const Waiting steps = waiting(*opened, options, options.handshake_time);
   if (auto done = steps.write(stream.hello()); !done) return done.error();
-  std::array<std::byte, replicate::kStreamWelcomeBytes> welcome;
+  std::array<std::byte, transport::kStreamWelcomeBytes> welcome;
   if (auto done = steps.read(welcome); !done) return done.error();
   if (!stream.take_welcome(welcome))
     return not_believed("who answers has another key, or is another node or version");
@@ -123,21 +123,21 @@ Result<CatchUpChannel> CatchUpChannel::connect(const std::string& address,
   return CatchUpChannel(std::move(*opened), std::move(stream), options, name.server);
 }
 
-Result<CatchUpChannel> CatchUpChannel::accept(OsFile socket, const replicate::ClusterKeys& keys,
-                                              const replicate::StreamName& name,
+Result<CatchUpChannel> CatchUpChannel::accept(OsFile socket, const transport::ClusterKeys& keys,
+                                              const transport::StreamName& name,
                                               const ChannelOptions& options) {
   const Waiting steps = waiting(socket, options, options.handshake_time);
-  std::array<std::byte, replicate::kStreamHelloBytes> hello;
+  std::array<std::byte, transport::kStreamHelloBytes> hello;
   if (auto done = steps.read(hello); !done) return done.error();
   auto stream = SealedStream::accept(keys, name, hello);
   if (!stream) {
     const auto version = SealedStream::version_of(hello);
-    if (version && *version > replicate::kStreamVersion)
+    if (version && *version > transport::kStreamVersion)
       return not_believed("the other speaks a newer version: upgrade this one");
     return not_believed("no greeting of this cluster, for this node, by a key of it");
   }
   if (auto done = steps.write(stream->welcome()); !done) return done.error();
-  std::array<std::byte, replicate::kStreamProofBytes> proof;
+  std::array<std::byte, transport::kStreamProofBytes> proof;
   if (auto done = steps.read(proof); !done) return done.error();
   if (!stream->take_proof(proof)) return not_believed("the other does not know the key");
   const uint64_t peer = stream->client();
@@ -153,7 +153,7 @@ Result<void> CatchUpChannel::send(std::span<const std::byte> plain, bool is_last
 
 Result<void> CatchUpChannel::receive(std::vector<std::byte>& plain, bool& is_last) {
   const Waiting steps = waiting(socket_, options_, options_.frame_time);
-  std::array<std::byte, replicate::kStreamFrameHeadBytes> head;
+  std::array<std::byte, transport::kStreamFrameHeadBytes> head;
   if (auto done = steps.read(head); !done) return done;
   const auto bytes = SealedStream::bytes_of(head);
   if (!bytes) return not_believed("a frame of no length that there is");

@@ -1,4 +1,4 @@
-// One TCP connection between two nodes, sealed (replicate/sealed_stream.h): what the catch-up
+// One TCP connection between two nodes, sealed (transport/sealed_stream.h): what the catch-up
 // server and its clients talk over.
 //
 // Nothing waits for ever: every step has its time, and ends when `must_stop` says so. One thread at
@@ -10,7 +10,7 @@
 #include <string>
 
 #include "arena/os_file.h"
-#include "replicate/sealed_stream.h"
+#include "transport/sealed_stream.h"
 
 namespace casbook::daemon {
 
@@ -27,12 +27,12 @@ class CatchUpChannel {
   // Errors: io_error: nobody answers, or the connection breaks; no_permission: who answers does not
   // know the keys, is another node, or speaks another version; wait_cancelled.
   static Result<CatchUpChannel> connect(const std::string& address,
-                                        const replicate::ClusterKeys& keys,
-                                        const replicate::StreamName& name,
+                                        const transport::ClusterKeys& keys,
+                                        const transport::StreamName& name,
                                         const ChannelOptions& options);
   // Of a connection that was accepted.
-  static Result<CatchUpChannel> accept(arena::OsFile socket, const replicate::ClusterKeys& keys,
-                                       const replicate::StreamName& name,
+  static Result<CatchUpChannel> accept(arena::OsFile socket, const transport::ClusterKeys& keys,
+                                       const transport::StreamName& name,
                                        const ChannelOptions& options);
 
   Result<void> send(std::span<const std::byte> plain, bool is_last = false);
@@ -42,12 +42,12 @@ class CatchUpChannel {
   uint64_t sent_bytes() const { return sent_bytes_; }
 
  private:
-  CatchUpChannel(arena::OsFile socket, replicate::SealedStream stream,
+  CatchUpChannel(arena::OsFile socket, transport::SealedStream stream,
                  const ChannelOptions& options, uint64_t peer)
       : socket_(std::move(socket)), stream_(std::move(stream)), options_(options), peer_(peer) {}
 
   arena::OsFile socket_;
-  replicate::SealedStream stream_;
+  transport::SealedStream stream_;
   ChannelOptions options_;
   uint64_t peer_;
   uint64_t sent_bytes_ = 0;

@@ -15,7 +15,7 @@ Error refused(const CatchUpQuestion& question, std::span<const std::byte> plain)
                     " gives no copy: " + text_of(answer)};
 }
 
-Result<void> fetch(const replicate::ClusterKeys& keys, const CatchUpQuestion& question,
+Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
                    journal::CopyTarget& target) {
   auto channel = CatchUpChannel::connect(question.address, keys, question.name, question.channel);
   if (!channel) return channel.error();
@@ -40,7 +40,7 @@ Result<void> fetch(const replicate::ClusterKeys& keys, const CatchUpQuestion& qu
 }  // namespace
 
 Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(
-    journal::Storage& storage, const replicate::ClusterKeys& keys, const CatchUpQuestion& question,
+    journal::Storage& storage, const transport::ClusterKeys& keys, const CatchUpQuestion& question,
     const journal::CopyTargetOptions& target_options) {
   auto target = journal::CopyTarget::open(storage, target_options);
   if (!target) return target.error();

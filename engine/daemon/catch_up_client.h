@@ -9,7 +9,7 @@ namespace casbook::daemon {
 
 struct CatchUpQuestion {
   std::string address{};  // of the node that is asked
-  replicate::StreamName name{};
+  transport::StreamName name{};
   CatchUpRequest request{};
   ChannelOptions channel{};
 };
@@ -18,7 +18,7 @@ struct CatchUpQuestion {
 // the target; foreign_journal: the server knows this node with another disk; backpressure: it is
 // busy; damaged: it has no copy to give, or of another book. After an error nothing is there of it.
 Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(journal::Storage& storage,
-                                                        const replicate::ClusterKeys& keys,
+                                                        const transport::ClusterKeys& keys,
                                                         const CatchUpQuestion& question,
                                                         const journal::CopyTargetOptions& target);
 

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "daemon/event_log.h"
-#include "replicate/udp_address.h"
+#include "transport/udp_address.h"
 
 namespace casbook::daemon {
 
@@ -57,9 +57,9 @@ Error cannot_listen(const std::string& address, const char* call) {
 }  // namespace
 
 Result<std::unique_ptr<CatchUpServer>> CatchUpServer::open(const CatchUpServerOptions& options,
-                                                           const replicate::ClusterKeys& keys,
+                                                           const transport::ClusterKeys& keys,
                                                            const CatchUpSupply& supply) {
-  const auto address = replicate::parse_udp_address("catch-up server", options.address);
+  const auto address = transport::parse_udp_address("catch-up server", options.address);
   if (!address) return address.error();
   OsFile listening(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!listening.is_open()) return cannot_listen(options.address, "socket");
@@ -94,12 +94,12 @@ void CatchUpServer::count(Change change) {
   change(counts_);
 }
 
-void CatchUpServer::set_keys(const replicate::ClusterKeys& keys) {
+void CatchUpServer::set_keys(const transport::ClusterKeys& keys) {
   const std::lock_guard lock(mutex_);
   keys_ = keys;
 }
 
-replicate::ClusterKeys CatchUpServer::keys() const {
+transport::ClusterKeys CatchUpServer::keys() const {
   const std::lock_guard lock(mutex_);
   return keys_;
 }

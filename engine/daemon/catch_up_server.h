@@ -45,16 +45,16 @@ class CatchUpServer {
 
   // io_error: the address cannot be listened at.
   static Result<std::unique_ptr<CatchUpServer>> open(const CatchUpServerOptions& options,
-                                                     const replicate::ClusterKeys& keys,
+                                                     const transport::ClusterKeys& keys,
                                                      const CatchUpSupply& supply);
   Counts counts() const;
   // For those who ask from here on.
-  void set_keys(const replicate::ClusterKeys& keys);
+  void set_keys(const transport::ClusterKeys& keys);
 
  private:
   using MustStop = Acceptor::MustStop;
 
-  CatchUpServer(const CatchUpServerOptions& options, const replicate::ClusterKeys& keys,
+  CatchUpServer(const CatchUpServerOptions& options, const transport::ClusterKeys& keys,
                 const CatchUpSupply& supply)
       : options_(options), supply_(supply), keys_(keys) {}
   void serve(arena::OsFile socket, const MustStop& must_stop);
@@ -62,7 +62,7 @@ class CatchUpServer {
                     const MustStop& must_stop);
   Result<void> refuse(CatchUpChannel& channel, CatchUpAnswer answer);
   CatchUpAnswer judge(const CatchUpRequest& request, uint64_t node) const;
-  replicate::ClusterKeys keys() const;
+  transport::ClusterKeys keys() const;
   template <class Change>
   void count(Change change);
 
@@ -70,7 +70,7 @@ class CatchUpServer {
   const CatchUpSupply supply_;
 
   mutable std::mutex mutex_;  // of what follows
-  replicate::ClusterKeys keys_;
+  transport::ClusterKeys keys_;
   Counts counts_;
   uint32_t giving_ = 0;
 

@@ -52,13 +52,13 @@ replicate::ReplicatorOptions ClusterNode::options() const {
   const ClusterConfig& cluster = config_.cluster;
   replicate::ReplicatorOptions options;
   options.configuration = configuration_of(cluster);
-  for (const replicate::Server& server : options.configuration.servers) {
+  for (const raft::Server& server : options.configuration.servers) {
     if (server.id == cluster.node)
       options.self = server;
     else
       options.transport.peers.push_back(server.id);
   }
-  for (const replicate::Server& server : cluster.nodes)
+  for (const raft::Server& server : cluster.nodes)
     if (cluster.is_joining && server.id == cluster.node) options.self = server;
   const uint64_t boot = random_number();
   options.consensus.election_timeout_ms = static_cast<uint32_t>(cluster.election_timeout.count());

@@ -32,13 +32,13 @@
 #include "daemon/short_slices.h"
 #include "daemon/stop_signal.h"
 #include "daemon/version_watch.h"
-#include "replicate/udp_network.h"
+#include "transport/udp_network.h"
 
 namespace casbook::daemon {
 
 class ClusterNode {
  public:
-  ClusterNode(const Config& config, Ground ground, std::unique_ptr<replicate::UdpNetwork> network,
+  ClusterNode(const Config& config, Ground ground, std::unique_ptr<transport::UdpNetwork> network,
               LiveKeys& keys, std::unique_ptr<CatchUp> catch_up)
       : config_(config),
         catch_up_(std::move(catch_up)),
@@ -110,7 +110,7 @@ class ClusterNode {
 
   // --- cluster_node_threads.cc
   void receive();
-  int64_t take_in(Result<void> done, const replicate::UdpBatch& batch, uint32_t& taken);
+  int64_t take_in(Result<void> done, const transport::UdpBatch& batch, uint32_t& taken);
   void collect();
   Result<bool> collect_some(int64_t now_ns);
   Result<void> collect_beside(int64_t now_ns);
@@ -127,9 +127,9 @@ class ClusterNode {
   const Config& config_;
   std::unique_ptr<CatchUp> catch_up_;
   std::unique_ptr<HostedArena> arena_;
-  std::unique_ptr<replicate::RaftLog> log_;
+  std::unique_ptr<raft::Log> log_;
   const uint64_t shape_;  // what has to be equal on all nodes
-  std::unique_ptr<replicate::UdpNetwork> network_;
+  std::unique_ptr<transport::UdpNetwork> network_;
   LiveKeys& keys_;  // main thread
 
   std::mutex resizing_;      // one request at a time; taken before the next
@@ -148,7 +148,7 @@ class ClusterNode {
   VersionWatch versions_;
   NetworkWatch network_watch_;
   NodeEvents events_{config_};
-  replicate::Digest made_;  // worker, as what follows
+  transport::Digest made_;  // worker, as what follows
   replicate::Comparison compared_;
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;

@@ -56,8 +56,8 @@ Result<void> ClusterNode::expect_able_to_resize() const {
 
 // Of those that this life has met, a majority among them where it leads. 0: none.
 uint64_t ClusterNode::find_node_unable_to_resize() const {
-  const replicate::Transport& transport = node_->transport();
-  for (const replicate::Server& server : node_->configuration().servers)
+  const transport::Transport& transport = node_->transport();
+  for (const raft::Server& server : node_->configuration().servers)
     if (transport.boot_of(server.id) != 0 && !transport.can_resize(server.id)) return server.id;
   return 0;
 }

@@ -27,7 +27,7 @@ constexpr std::chrono::seconds kSpaceRetry{1};
 
 void ClusterNode::receive() {
   int64_t deadline = base::monotonic_ns();
-  replicate::UdpBatch batch = network_->make_batch();
+  transport::UdpBatch batch = network_->make_batch();
   while (!must_stop()) {
     const int64_t left = std::max<int64_t>(deadline - base::monotonic_ns(), 0);
     const auto received = network_->receive(batch, left);
@@ -40,7 +40,7 @@ void ClusterNode::receive() {
 }
 
 // Some datagrams of the batch, from `taken` on. Returns when to be here again.
-int64_t ClusterNode::take_in(Result<void> done, const replicate::UdpBatch& batch, uint32_t& taken) {
+int64_t ClusterNode::take_in(Result<void> done, const transport::UdpBatch& batch, uint32_t& taken) {
   const int64_t now = base::monotonic_ns();
   const uint32_t end = std::min(taken + kDatagramsAtOnce, batch.count());
   if (is_quiet_) {

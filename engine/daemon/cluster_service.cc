@@ -6,13 +6,13 @@
 
 namespace casbook::daemon {
 
-using replicate::UdpNetwork;
+using transport::UdpNetwork;
 
 namespace {
 
 Result<std::unique_ptr<UdpNetwork>> open_network(const ClusterConfig& cluster) {
-  replicate::UdpOptions options;
-  for (const replicate::Server& server : cluster.nodes) {
+  transport::UdpOptions options;
+  for (const raft::Server& server : cluster.nodes) {
     if (server.id == cluster.node)
       options.address = server.address;
     else

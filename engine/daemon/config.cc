@@ -17,7 +17,7 @@
 #include "base/quote.h"
 #include "daemon/loopback_address.h"
 #include "journal/format.h"
-#include "replicate/udp_address.h"
+#include "transport/udp_address.h"
 
 namespace casbook::daemon {
 
@@ -120,7 +120,7 @@ class Section {
     }
   }
   // [{id = 1, address = "10.0.0.1:7400"}, ...]
-  void servers(const char* key, std::vector<replicate::Server>& into) {
+  void servers(const char* key, std::vector<raft::Server>& into) {
     const toml::node* const node = take(key);
     if (!node) return;
     const toml::array* const list = node->as_array();
@@ -305,9 +305,9 @@ MaybeFault find_fault_of_nodes(const ClusterConfig& cluster) {
                  "expected three or five nodes, got " + std::to_string(cluster.nodes.size())};
   bool is_there = false;
   for (size_t i = 0; i < cluster.nodes.size(); ++i) {
-    const replicate::Server& one = cluster.nodes[i];
+    const raft::Server& one = cluster.nodes[i];
     is_there |= one.id == cluster.node;
-    if (!replicate::parse_udp_address("", one.address))
+    if (!transport::parse_udp_address("", one.address))
       return Fault{"cluster.nodes",
                    "expected an IPv4 address with a port, like \"10.0.0.1:7400\", got " +
                        base::quoted(one.address)};
@@ -335,7 +335,7 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
   if (auto fault = find_fault_of_nodes(cluster)) return fault;
   if (cluster.key_file.empty())
     return Fault{"cluster.key_file", "expected a file made by casbook cluster keygen"};
-  if (!replicate::parse_group_address("", cluster.group))
+  if (!transport::parse_group_address("", cluster.group))
     return Fault{"cluster.group",
                  "expected a multicast address with a port, like \"239.192.7.1:7401\", got " +
                      base::quoted(cluster.group)};

@@ -6,7 +6,7 @@
 
 #include <casbook/book.h>
 
-#include "replicate/consensus.h"
+#include "raft/rules.h"
 
 namespace casbook::daemon {
 
@@ -33,7 +33,7 @@ struct ClusterConfig {
   std::string id{};                        // 1 to 64 bytes; empty: no cluster
   uint64_t node = 0;                       // this one, among `nodes`
   // Three or five; addresses "10.0.0.1:7400". Of an empty directory only: later the log says it.
-  std::vector<replicate::Server> nodes{};
+  std::vector<raft::Server> nodes{};
   std::string interface {};                // its address, for multicast; empty: that of the node
   std::string group = "239.192.7.1:7401";
   bool is_multicast = true;

@@ -126,7 +126,7 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
 }
 
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
-                                     const replicate::LogEntry& entry, journal::Storage& storage,
+                                     const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request) {
   const journal::ResizeOrder order = *journal::decode_resize_order(entry.body);
   const auto planned =

@@ -12,7 +12,7 @@
 #include "daemon/control_socket.h"
 #include "daemon/next_file.h"
 #include "journal/resize_order.h"
-#include "replicate/entry.h"
+#include "raft/entry.h"
 
 namespace casbook::daemon {
 
@@ -31,7 +31,7 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
 // Carries out the order in `entry` as far as the checkpoint at its position. `old` ends right
 // before it. `request`: with the journal's id, and the founding digest in its shape.
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
-                                     const replicate::LogEntry& entry, journal::Storage& storage,
+                                     const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request);
 
 // Registers the subscribers of `old` in `next`, at its first record. The order cannot wait for

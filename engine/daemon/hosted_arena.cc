@@ -64,8 +64,7 @@ struct HostedArena::Arena {
   std::optional<Book> book;  // of the metrics
   std::unique_ptr<MetricsServer> metrics;
   uint64_t first_lsn = 0;  // the end of its log when this daemon took it
-  std::optional<replicate::LogEntry>
-      resize_order;  // behind its last record; under the node's mutex
+  std::optional<raft::LogEntry> resize_order;  // behind its last record; under the node's mutex
 
   Position without_resize_order(Position position) const {
     return resize_order ? std::min(position, Position{resize_order->last().value - 1}) : position;
@@ -271,7 +270,7 @@ void HostedArena::introduce(Arena& arena) {
 
 // --- the book's work ---
 
-Result<void> HostedArena::apply(const replicate::LogEntry& entry) {
+Result<void> HostedArena::apply(const raft::LogEntry& entry) {
   const auto arena = current();
   if (!journal::decode_resize_order(entry.body) || entry.first_lsn != log::log_end(arena->store()))
     return arena->replica->apply(entry);
@@ -289,7 +288,7 @@ Result<void> HostedArena::apply(const replicate::LogEntry& entry) {
   return resized;
 }
 
-Result<void> HostedArena::apply_resize_order(Arena& arena, const replicate::LogEntry& entry) {
+Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry& entry) {
   end_checkpoints(arena);
   auto written = checkpoint_resized_book(
       config_, arena.store(), entry, storage_,
@@ -305,10 +304,10 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const replicate::LogE
 Position HostedArena::append_resize_order(const journal::ResizeOrder& order) {
   const auto arena = current();
   const Position position = Position::of(arena->gate() >> 1, log::log_end(arena->store()));
-  arena->resize_order = replicate::LogEntry{.term = position.term(),
-                                            .first_lsn = position.lsn(),
-                                            .count = 1,
-                                            .body = journal::encode_resize_order(order, position)};
+  arena->resize_order = raft::LogEntry{.term = position.term(),
+                                       .first_lsn = position.lsn(),
+                                       .count = 1,
+                                       .body = journal::encode_resize_order(order, position)};
   return position;
 }
 
@@ -346,19 +345,17 @@ Result<void> HostedArena::promote(uint64_t term) {
   return done;
 }
 
-replicate::Digest HostedArena::make_digest(const replicate::DigestPlan& plan,
-                                           replicate::RaftLog& log) {
+transport::Digest HostedArena::make_digest(const replicate::DigestPlan& plan, raft::Log& log) {
   const auto arena = current();
   return digests_.make(arena->store(), log, plan);
 }
 
-replicate::Comparison HostedArena::compare(const replicate::Digest& digest,
-                                           replicate::RaftLog& log) {
+replicate::Comparison HostedArena::compare(const transport::Digest& digest, raft::Log& log) {
   const auto arena = current();
   if (!arena->shape.is_resized() || digest.position.lsn() >= arena->first_lsn)
     return digests_.compare(arena->store(), log, digest);
   // The leader may have summed cells of the layout before.
-  replicate::Digest of_entries = digest;
+  transport::Digest of_entries = digest;
   of_entries.blocks.clear();
   return digests_.compare(arena->store(), log, of_entries);
 }
@@ -508,7 +505,7 @@ void HostedArena::seal(uint64_t term) {
   if (!is_clean_) replicate::announce_role(arena->store(), ReplicaRole::sealed);
 }
 
-Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, replicate::LogEntry& entry) {
+Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) {
   const auto arena = current();
   if (!arena || !arena->replica) return false;
   if (arena->resize_order && arena->resize_order->first_lsn == from_lsn) {
@@ -546,7 +543,7 @@ void HostedArena::tell_durable(Position position) {
   if (arena->follower) arena->follower->release_up_to(position.lsn() + 1);
 }
 
-void HostedArena::tell_leader(const std::optional<replicate::Server>& leader, uint64_t term) {
+void HostedArena::tell_leader(const std::optional<raft::Server>& leader, uint64_t term) {
   const auto arena = current();
   if (!arena) return;
   replicate::announce_leader(

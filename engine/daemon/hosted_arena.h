@@ -36,14 +36,14 @@ class HostedArena : public replicate::HostedBook {
   // have more; it takes the place of the one that is there.
   Result<void> rebuild(Position committed);
   // Applies its records. An order to resize exchanges the arena, as rebuild() does.
-  Result<void> apply(const replicate::LogEntry& entry);
+  Result<void> apply(const raft::LogEntry& entry);
   // Has take() give the order as the record behind the SEAL, and returns its position. The arena
   // does not get it. Under the node's mutex; the term is sealed.
   Position append_resize_order(const journal::ResizeOrder& order);
   // Opens the term, gives all leases their whole TTL.
   Result<void> promote(uint64_t term);
-  replicate::Digest make_digest(const replicate::DigestPlan& plan, replicate::RaftLog& log);
-  replicate::Comparison compare(const replicate::Digest& digest, replicate::RaftLog& log);
+  transport::Digest make_digest(const replicate::DigestPlan& plan, raft::Log& log);
+  replicate::Comparison compare(const transport::Digest& digest, raft::Log& log);
   // By whomever and whenever; the gate is shut.
   bool is_quarantined() const;
   // Of the cell or entry, in the words of this book's tables.
@@ -94,12 +94,12 @@ class HostedArena : public replicate::HostedBook {
   Lines lines() const;
 
   void seal(uint64_t term) override;
-  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, replicate::LogEntry& entry) override;
+  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
-  void tell_leader(const std::optional<replicate::Server>& leader, uint64_t term) override;
+  void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;
   void tell_leading_until(int64_t ns) override;
   uint64_t confirm_asked() const override;
   void tell_confirmed(uint64_t asked) override;
@@ -111,7 +111,7 @@ class HostedArena : public replicate::HostedBook {
   Result<std::shared_ptr<Arena>> open_arena();
   static Result<void> begin_following(Arena& arena);
   void end_checkpoints(Arena& arena);
-  Result<void> apply_resize_order(Arena& arena, const replicate::LogEntry& entry);
+  Result<void> apply_resize_order(Arena& arena, const raft::LogEntry& entry);
   Result<void> load_founding_digest();
   bool must_stop() const;
   void install(std::shared_ptr<Arena> arena);

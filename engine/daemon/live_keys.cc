@@ -1,27 +1,27 @@
 #include "daemon/live_keys.h"
 
 #include "daemon/event_log.h"
-#include "replicate/key_file.h"
+#include "transport/key_file.h"
 
 namespace casbook::daemon {
 
-using replicate::ClusterKeys;
+using transport::ClusterKeys;
 
 namespace {
 
 void tell(std::string_view event, const ClusterKeys& keys) {
   const auto ids = keys.ids();
   log_event(Severity::info, event,
-            {{"sealing", replicate::text_of(ids[0])},
-             {"also", ids.size() > 1 ? replicate::text_of(ids[1]) : "none"}});
+            {{"sealing", transport::text_of(ids[0])},
+             {"also", ids.size() > 1 ? transport::text_of(ids[1]) : "none"}});
 }
 
 Result<ClusterKeys> read_next(const std::string& file, const ClusterKeys& now) {
-  auto keys = replicate::read_keys(file);
+  auto keys = transport::read_keys(file);
   if (keys && !keys->find(now.sealing_id()))
     return Error{.code = Code::bad_argument,
                  .detail = "key file " + file + ": expected key " +
-                           replicate::text_of(now.sealing_id()) +
+                           transport::text_of(now.sealing_id()) +
                            " among its keys, which this node seals with: swap before you drop, or "
                            "restart the daemon"};
   return keys;
@@ -30,7 +30,7 @@ Result<ClusterKeys> read_next(const std::string& file, const ClusterKeys& now) {
 }  // namespace
 
 Result<LiveKeys> LiveKeys::read(const std::string& file) {
-  auto keys = replicate::read_keys(file);
+  auto keys = transport::read_keys(file);
   if (!keys) return keys.error();
   tell("keys", *keys);
   return LiveKeys(file, *keys);

@@ -6,15 +6,15 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "replicate/udp_address.h"
+#include "transport/udp_address.h"
 
 namespace casbook::daemon {
 
 using base::bad_argument;
-using replicate::Configuration;
+using raft::Configuration;
+using raft::Server;
+using raft::ServerRole;
 using replicate::MemberRequest;
-using replicate::Server;
-using replicate::ServerRole;
 using Kind = MemberRequest::Kind;
 
 namespace {
@@ -45,7 +45,7 @@ Result<MemberRequest> request_of(Kind kind, const Json& request) {
   if (address == request.end() || !address->is_string())
     return bad_argument("address: expected one like \"10.0.0.4:7400\"");
   asked.address = address->get<std::string>();
-  if (!replicate::parse_udp_address("", asked.address))
+  if (!transport::parse_udp_address("", asked.address))
     return bad_argument("ADDRESS: expected an IPv4 address with a port, like 10.0.0.4:7400, got " +
                         base::quoted(asked.address));
   if (const auto standby = request.find("standby"); standby != request.end())

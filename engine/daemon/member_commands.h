@@ -22,9 +22,9 @@ struct MemberDoor {
 
 void add_member_commands(ControlCommands& commands, const MemberDoor& door);
 
-Json json_of(const replicate::Configuration& configuration);
-const char* name_of(replicate::ServerRole role);
+Json json_of(const raft::Configuration& configuration);
+const char* name_of(raft::ServerRole role);
 // "1 at 10.0.0.1:7400, 4 at 10.0.0.4:7400 (joining)"
-std::string text_of(const replicate::Configuration& configuration);
+std::string text_of(const raft::Configuration& configuration);
 
 }  // namespace casbook::daemon

@@ -14,7 +14,7 @@ std::string list_of(const std::vector<uint64_t>& nodes) {
 
 }  // namespace
 
-void NetworkWatch::look(const replicate::Transport& transport, int64_t now_ns) {
+void NetworkWatch::look(const transport::Transport& transport, int64_t now_ns) {
   if (now_ns < next_ns_) return;
   const auto deaf = transport.deaf_peers();
   const uint32_t bytes = transport.datagram_bytes();

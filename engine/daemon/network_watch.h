@@ -2,7 +2,7 @@
 // how large a datagram may be. What changes back within a second is not told.
 #pragma once
 
-#include "replicate/transport.h"
+#include "transport/transport.h"
 
 namespace casbook::daemon {
 
@@ -10,7 +10,7 @@ class NetworkWatch {
  public:
   static constexpr int64_t kSpacingNs = 1'000'000'000;
 
-  void look(const replicate::Transport& transport, int64_t now_ns);
+  void look(const transport::Transport& transport, int64_t now_ns);
 
  private:
   void tell_deaf(const std::vector<uint64_t>& deaf);

@@ -37,7 +37,7 @@ void NodeEvents::look(const replicate::Replicator& node, HostedArena& arena) {
 void NodeEvents::look_for_service(const replicate::Replicator& node) {
   tell_refused_disk(node);
   const auto leader = node.leader();
-  const bool is_led = node.role() == replicate::Role::leader
+  const bool is_led = node.role() == raft::Role::leader
                           ? node.standing() == Standing::leading
                           : leader && node.standing() == Standing::following;
   if (is_serving_ || !is_led) return;
@@ -64,7 +64,7 @@ void NodeEvents::tell_role(const replicate::Replicator& node) const {
 void NodeEvents::tell_members(const replicate::Replicator& node) {
   if (configuration_version_ == node.configuration_version()) return;
   configuration_version_ = node.configuration_version();
-  const replicate::Configuration& all = node.committed_configuration();
+  const raft::Configuration& all = node.committed_configuration();
   if (all == members_) return;
   const uint64_t self = config_.cluster.node;
   const bool was_one = members_.find(self);

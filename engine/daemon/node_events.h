@@ -25,9 +25,9 @@ class NodeEvents {
 
   const Config& config_;
   replicate::Standing standing_ = replicate::Standing::following;
-  replicate::Role role_ = replicate::Role::follower;
+  raft::Role role_ = raft::Role::follower;
   uint64_t configuration_version_ = UINT64_MAX;
-  replicate::Configuration members_;
+  raft::Configuration members_;
   bool is_quarantined_ = false, is_serving_ = false;
   uint64_t refused_node_ = 0;
 };

@@ -7,15 +7,15 @@ namespace casbook::daemon {
 
 namespace {
 
-uint64_t number_of(std::optional<replicate::ServerRole> role) {
+uint64_t number_of(std::optional<raft::ServerRole> role) {
   using arena::MemberRole;
   if (!role) return static_cast<uint64_t>(MemberRole::none);
   switch (*role) {
-    case replicate::ServerRole::voter:
+    case raft::ServerRole::voter:
       return static_cast<uint64_t>(MemberRole::voter);
-    case replicate::ServerRole::standby:
+    case raft::ServerRole::standby:
       return static_cast<uint64_t>(MemberRole::standby);
-    case replicate::ServerRole::joining:
+    case raft::ServerRole::joining:
       return static_cast<uint64_t>(MemberRole::joining);
   }
   return static_cast<uint64_t>(MemberRole::none);
@@ -23,7 +23,7 @@ uint64_t number_of(std::optional<replicate::ServerRole> role) {
 
 }  // namespace
 
-void publish_figures(const replicate::Replicator& node, replicate::RaftLog& log,
+void publish_figures(const replicate::Replicator& node, raft::Log& log,
                      const HostedArena::Lines& lines) {
   if (!lines.replication) return;
   arena::ReplicationLines& to = *lines.replication;

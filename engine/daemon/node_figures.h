@@ -5,7 +5,7 @@
 
 namespace casbook::daemon {
 
-void publish_figures(const replicate::Replicator& node, replicate::RaftLog& log,
+void publish_figures(const replicate::Replicator& node, raft::Log& log,
                      const HostedArena::Lines& lines);
 
 }  // namespace casbook::daemon

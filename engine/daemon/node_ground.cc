@@ -9,7 +9,7 @@
 namespace casbook::daemon {
 
 using base::error_of;
-using replicate::RaftLog;
+using raft::Log;
 
 namespace {
 
@@ -61,8 +61,8 @@ Result<journal::BookShape> find_shape(Ground& ground, journal::Storage& storage,
 
 }  // namespace
 
-replicate::Configuration configuration_of(const ClusterConfig& cluster) {
-  replicate::Configuration configuration{cluster.nodes};
+raft::Configuration configuration_of(const ClusterConfig& cluster) {
+  raft::Configuration configuration{cluster.nodes};
   // Who joins is no member until the others say so.
   if (cluster.is_joining)
     std::erase_if(configuration.servers,
@@ -85,9 +85,9 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   auto shape = find_shape(ground, storage, has_book);
   if (!shape) return shape.error();
   const auto first =
-      config.cluster.is_joining ? replicate::Configuration{} : configuration_of(config.cluster);
-  auto log = RaftLog::open(storage, ground.state.journal_id, *shape, first,
-                           {.appender = {.segment_bytes = config.journal.segment_bytes}});
+      config.cluster.is_joining ? raft::Configuration{} : configuration_of(config.cluster);
+  auto log = Log::open(storage, ground.state.journal_id, *shape, first,
+                       {.appender = {.segment_bytes = config.journal.segment_bytes}});
   if (!log) return log.error();
   ground.log = std::move(*log);
   ground.shape = *shape;
@@ -107,7 +107,7 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
 
 // A new node that has no journal yet. False: told to stop before it got one.
 Result<bool> join_if_new(const Config& config, journal::Storage& storage,
-                         const replicate::ClusterKeys& keys, const StopSignal& stop) {
+                         const transport::ClusterKeys& keys, const StopSignal& stop) {
   if (!config.cluster.is_joining) return true;
   auto segments = journal::list_segments(storage, 0);
   if (!segments) return segments.error();

@@ -3,14 +3,14 @@
 
 #include "daemon/catch_up.h"
 #include "daemon/hosted_arena.h"
-#include "replicate/raft_log.h"
+#include "raft/log.h"
 
 namespace casbook::daemon {
 
 struct Ground {
   journal::JournalState state;
   std::unique_ptr<HostedArena> arena;
-  std::unique_ptr<replicate::RaftLog> log;
+  std::unique_ptr<raft::Log> log;
   journal::BookShape shape{};
   uint64_t applied = 0;
   bool needs_rebuild = false;
@@ -22,11 +22,11 @@ struct Ground {
 Result<Ground> find_ground(const Config& config, journal::Storage& storage);
 
 // The members that a log begins with.
-replicate::Configuration configuration_of(const ClusterConfig& cluster);
+raft::Configuration configuration_of(const ClusterConfig& cluster);
 
 // A new node that has no journal yet gets a copy of another's. False: told to stop before it had
 // one. Errors: those of join_cluster().
 Result<bool> join_if_new(const Config& config, journal::Storage& storage,
-                         const replicate::ClusterKeys& keys, const StopSignal& stop);
+                         const transport::ClusterKeys& keys, const StopSignal& stop);
 
 }  // namespace casbook::daemon

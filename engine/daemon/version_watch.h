@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "replicate/udp_network.h"
+#include "transport/udp_network.h"
 
 namespace casbook::daemon {
 
@@ -16,7 +16,7 @@ class VersionWatch {
 
   // Of each datagram that came. A node of a newer version is told as an error, for it is this one
   // that stays behind; of an older one as a warning.
-  void look(std::span<const std::byte> datagram, const replicate::UdpNetwork& network,
+  void look(std::span<const std::byte> datagram, const transport::UdpNetwork& network,
             const sockaddr_in& from, int64_t now_ns);
 
  private:

@@ -15,7 +15,7 @@
 
 #include "commit/store.h"
 #include "replicate/entry_sums.h"
-#include "replicate/message.h"
+#include "replicate/vocabulary.h"
 
 namespace casbook::replicate {
 

@@ -5,8 +5,8 @@
 
 #include <deque>
 
-#include "replicate/entry.h"
 #include "replicate/place_sums.h"
+#include "replicate/vocabulary.h"
 
 namespace casbook::replicate {
 

@@ -89,7 +89,7 @@ Result<Configuration> changed_by(const MemberRequest& request, const Configurati
   if (const auto sound = check(less); !sound)
     return bad_argument("ID " + std::to_string(request.id) + ": without it the cluster has " +
                         std::to_string(less.voters()) + " voters; expected " +
-                        std::to_string(kVotersMin) + " at least");
+                        std::to_string(raft::kVotersMin) + " at least");
   return less;
 }
 

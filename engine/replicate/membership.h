@@ -18,7 +18,7 @@
 #include <map>
 #include <optional>
 
-#include "replicate/consensus.h"
+#include "replicate/vocabulary.h"
 
 namespace casbook::replicate {
 

@@ -9,12 +9,9 @@
 #include <cstdint>
 #include <optional>
 
-namespace casbook::replicate {
+#include "replicate/vocabulary.h"
 
-struct PlaceSums {
-  uint64_t plain = 0, weighted = 0;  // below the prime
-  bool operator==(const PlaceSums&) const = default;
-};
+namespace casbook::replicate {
 
 class PlaceSummer {
  public:

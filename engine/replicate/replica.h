@@ -20,7 +20,7 @@
 
 #include "arena/attachment.h"
 #include "log/log_writer.h"
-#include "replicate/entry.h"
+#include "replicate/vocabulary.h"
 
 namespace casbook::replicate {
 

@@ -22,8 +22,8 @@ constexpr int64_t kRefusedNs = 300 * kNsPerMs;
 }  // namespace
 
 Replicator::Replicator(const ReplicatorOptions& options, journal::Storage& storage,
-                       const journal::JournalState& state, RaftLog& log, Network& network,
-                       HostedBook& book, PeerDisks disks)
+                       const journal::JournalState& state, raft::Log& log,
+                       transport::Network& network, HostedBook& book, transport::PeerDisks disks)
     : options_(options),
       storage_(storage),
       state_(state),
@@ -37,29 +37,29 @@ Replicator::Replicator(const ReplicatorOptions& options, journal::Storage& stora
 
 Result<std::unique_ptr<Replicator>> Replicator::open(
     const ReplicatorOptions& options, journal::Storage& storage, const journal::JournalState& state,
-    RaftLog& log, Network& network, const ClusterKeys& keys, HostedBook& book, uint64_t applied,
-    bool needs_rebuild, int64_t now_ns) {
-  auto disks = PeerDisks::open(storage);
+    raft::Log& log, transport::Network& network, const transport::ClusterKeys& keys,
+    HostedBook& book, uint64_t applied, bool needs_rebuild, int64_t now_ns) {
+  auto disks = transport::PeerDisks::open(storage);
   if (!disks) return disks.error();
   auto node = std::unique_ptr<Replicator>(
       new Replicator(options, storage, state, log, network, book, std::move(*disks)));
   node->now_ns_ = now_ns;
   node->applied_ = applied;
   node->persisted_ = log.persisted_index();
-  Recovered recovered{.node = options.self.id,
-                      .term = std::max<uint64_t>(state.reserved_term, 1),
-                      .voted_for = state.voted_for,
-                      .base_index = log.base_index(),
-                      .base_term = log.base_term(),
-                      .configuration = options.configuration,
-                      .entries = log.recovered_entries()};
+  raft::Recovered recovered{.node = options.self.id,
+                            .term = std::max<uint64_t>(state.reserved_term, 1),
+                            .voted_for = state.voted_for,
+                            .base_index = log.base_index(),
+                            .base_term = log.base_term(),
+                            .configuration = options.configuration,
+                            .entries = log.recovered_entries()};
   if (auto done = node->recover_configuration(recovered, applied); !done) return done.error();
-  auto consensus = Consensus::open(recovered, options.consensus, node->now_ms());
+  auto consensus = raft::Rules::open(recovered, options.consensus, node->now_ms());
   if (!consensus) return consensus.error();
   node->consensus_ = std::move(*consensus);
-  TransportOptions transport = options.transport;
+  transport::TransportOptions transport = options.transport;
   transport.storage_id = state.storage_id, transport.disks = &node->disks_;
-  node->transport_ = std::make_unique<Transport>(
+  node->transport_ = std::make_unique<transport::Transport>(
       transport, keys, network, log, [raw = node.get()](uint64_t from, Message&& message) {
         raw->on_message(from, std::move(message));
       });
@@ -204,7 +204,7 @@ Result<bool> Replicator::collect(int64_t now_ns) {
 }
 
 // In the order that Raft's proof needs: term and vote, log, messages.
-Result<void> Replicator::carry_out(Result<Update>&& update) {
+Result<void> Replicator::carry_out(Result<raft::Update>&& update) {
   if (!update) return update.error();
   if (update->has_term_or_vote) {
     state_.reserved_term = update->term, state_.voted_for = update->voted_for;
@@ -219,10 +219,13 @@ Result<void> Replicator::carry_out(Result<Update>&& update) {
   }
   if (auto done = note_configuration(); !done) return done;
   note_role();
-  for (Outgoing& out : update->messages)
+  std::vector<Outgoing> messages;
+  for (auto& out : update->messages) {
     if (auto* append = std::get_if<AppendEntries>(&out.message)) append->round = round_;
-  spare_laggards(update->messages);
-  if (!update->messages.empty()) transport_->send(update->messages, now_ns_);
+    messages.push_back(transport::to_outgoing(std::move(out)));
+  }
+  spare_laggards(messages);
+  if (!messages.empty()) transport_->send(messages, now_ns_);
   tell_progress();
   return {};
 }

@@ -25,14 +25,14 @@
 #include "base/probe.h"
 #include "journal/configuration_file.h"
 #include "journal/state_file.h"
+#include "raft/log.h"
+#include "raft/write_delay.h"
 #include "replicate/announce.h"
 #include "replicate/divergence_watch.h"
 #include "replicate/laggards.h"
 #include "replicate/membership.h"
-#include "replicate/peer_disks.h"
-#include "replicate/raft_log.h"
-#include "replicate/transport.h"
-#include "replicate/write_delay.h"
+#include "transport/peer_disks.h"
+#include "transport/transport.h"
 
 namespace casbook::replicate {
 
@@ -71,14 +71,14 @@ struct ReplicatorOptions {
   // Where the log's own is not known: of a journal whose base is older than the file that keeps it
   // (journal/configuration_file.h); whom a node without a log hears first.
   Configuration configuration;
-  ConsensusOptions consensus{};
-  TransportOptions transport{};
+  raft::ConsensusOptions consensus{};
+  transport::TransportOptions transport{};
   uint64_t entry_bytes_max = 32 << 10;
   // Not committed yet, at most; bounds what a deposed leader has to unlearn entry by entry (D4).
   uint64_t window_entries = 4096;
   uint64_t window_bytes = 4ull << 20;
   LagLimits lag{};
-  WriteDelayLimits write{};
+  raft::WriteDelayLimits write{};
   uint64_t digest_bytes_per_second = 8ull << 20;  // of cells that are compared; 0: none are
 };
 
@@ -108,8 +108,9 @@ class Replicator {
   // none.
   static Result<std::unique_ptr<Replicator>> open(const ReplicatorOptions& options,
                                                   journal::Storage& storage,
-                                                  const journal::JournalState& state, RaftLog& log,
-                                                  Network& network, const ClusterKeys& keys,
+                                                  const journal::JournalState& state,
+                                                  raft::Log& log, transport::Network& network,
+                                                  const transport::ClusterKeys& keys,
                                                   HostedBook& book, uint64_t applied,
                                                   bool needs_rebuild, int64_t now_ns);
 
@@ -123,7 +124,7 @@ class Replicator {
   Result<void> disk_moved(int64_t now_ns);
   // The node is going to end: from here on entries wait for nothing on their way to the disk.
   Result<void> write_at_once(int64_t now_ns);
-  void set_keys(const ClusterKeys& keys) { transport_->set_keys(keys); }
+  void set_keys(const transport::ClusterKeys& keys) { transport_->set_keys(keys); }
   // False: this node has no room on its disk. It leads no longer than another can, and stands for
   // no election, but follows.
   Result<void> set_able(bool is_able, int64_t now_ns);
@@ -188,8 +189,8 @@ class Replicator {
     uint64_t elections = 0, step_downs = 0;
   };
   const Counts& counts() const { return counts_; }
-  const Transport& transport() const { return *transport_; }
-  PeerDisks& disks() { return disks_; }
+  const transport::Transport& transport() const { return *transport_; }
+  transport::PeerDisks& disks() { return disks_; }
   const std::optional<Quarantine>& quarantine() const { return quarantine_; }
   const DivergenceWatch::Counts& digests() const { return divergence_.counts(); }
 
@@ -213,8 +214,8 @@ class Replicator {
   };
 
   Replicator(const ReplicatorOptions& options, journal::Storage& storage,
-             const journal::JournalState& state, RaftLog& log, Network& network, HostedBook& book,
-             PeerDisks disks);
+             const journal::JournalState& state, raft::Log& log, transport::Network& network,
+             HostedBook& book, transport::PeerDisks disks);
   // What another node says against the rules is dropped.
   static bool is_fatal(const Error& error) {
     return error.code == Code::damaged || error.code == Code::no_memory ||
@@ -222,7 +223,7 @@ class Replicator {
   }
   Result<void> hand_over();
   Result<void> check_disks();
-  Result<void> carry_out(Result<Update>&& update);
+  Result<void> carry_out(Result<raft::Update>&& update);
   void note_role();
   void lead();
   void step_down();
@@ -283,7 +284,7 @@ class Replicator {
 
   // --- replicator_members.cc
   bool is_there(uint64_t node) const;
-  Result<void> recover_configuration(Recovered& recovered, uint64_t applied);
+  Result<void> recover_configuration(raft::Recovered& recovered, uint64_t applied);
   Result<void> keep_configuration(uint64_t index, const Configuration& configuration);
   Result<void> note_configuration();
   Result<void> name_peers();
@@ -298,12 +299,12 @@ class Replicator {
   const ReplicatorOptions options_;
   journal::Storage& storage_;
   journal::JournalState state_;
-  RaftLog& log_;
-  Network& network_;
+  raft::Log& log_;
+  transport::Network& network_;
   HostedBook& book_;
-  std::unique_ptr<Consensus> consensus_;
-  PeerDisks disks_;
-  std::unique_ptr<Transport> transport_;
+  std::unique_ptr<raft::Rules> consensus_;
+  transport::PeerDisks disks_;
+  std::unique_ptr<transport::Transport> transport_;
   std::optional<Error> failure_;  // met inside a delivery
   int64_t refused_since_ns_ = 0;  // for its disk; 0: not
   int64_t now_ns_ = 0;
@@ -317,7 +318,7 @@ class Replicator {
   int64_t next_hand_over_ns_ = 0;
   int64_t leaderless_since_ns_ = 0;  // 0: it is known who leads
   uint64_t handed_to_ = 0;           // the last time, to whom
-  WriteDelay write_delay_;
+  raft::WriteDelay write_delay_;
   uint64_t disk_wanted_ = 0;  // as a leader: up to where the disk was asked for
   uint64_t applied_ = 0, persisted_ = 0;
   uint64_t window_bytes_ = 0;                            // of entries that are not committed

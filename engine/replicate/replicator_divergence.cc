@@ -1,6 +1,6 @@
 // Whether the books of the nodes are the same, and what a node does whose book is not.
 #include "replicate/replicator.h"
-#include "replicate/wire.h"
+#include "transport/wire.h"
 
 namespace casbook::replicate {
 
@@ -12,10 +12,10 @@ Task Replicator::next_comparison() {
               .committed = {},
               .digest = std::move(digest)};
   if (standing_ != Standing::leading || quarantine_) return {};
-  const uint32_t room = transport_->frame_bytes_max() - kDigestHeadBytes;
+  const uint32_t room = transport_->frame_bytes_max() - transport::kDigestHeadBytes;
   const uint64_t index = log_.last_index();
-  const auto plan =
-      divergence_.plan(index, log_.position_at(index), room / kDigestBlockBytes, now_ns_);
+  const auto plan = divergence_.plan(index, log_.position_at(index),
+                                     room / transport::kDigestBlockBytes, now_ns_);
   if (!plan) return {};
   return {.kind = Task::Kind::digest, .entry = nullptr, .committed = {}, .plan = *plan};
 }

@@ -22,11 +22,11 @@ constexpr int64_t kLonely = 4;
 // The file has the configuration as of the log's base, or a later one that was committed. Where it
 // is older than what this node's book has applied, a crash came between: it is written now, before
 // a checkpoint can make the entry superfluous.
-Result<void> Replicator::recover_configuration(Recovered& recovered, uint64_t applied) {
+Result<void> Replicator::recover_configuration(raft::Recovered& recovered, uint64_t applied) {
   auto kept = journal::read_configuration(storage_);
   if (!kept && kept.error().code != Code::book_missing) return kept.error();
   if (kept) {
-    auto configuration = decode_configuration(kept->body);
+    auto configuration = raft::decode_configuration(kept->body);
     if (!configuration)
       return Error{.code = configuration.error().code,
                    .detail = storage_.describe() + "/" + journal::kConfigurationName + ": " +
@@ -37,7 +37,7 @@ Result<void> Replicator::recover_configuration(Recovered& recovered, uint64_t ap
   for (const EntryPtr& entry : recovered.entries) {
     if (entry->type != journal::EntryType::change || entry->index > std::max<uint64_t>(applied, 1))
       continue;
-    const auto configuration = decode_configuration(entry->body);
+    const auto configuration = raft::decode_configuration(entry->body);
     if (!configuration) return configuration.error();
     if (auto done = keep_configuration(entry->index, *configuration); !done) return done;
   }

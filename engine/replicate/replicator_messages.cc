@@ -23,10 +23,11 @@ void Replicator::on_message(uint64_t from, Message&& message) {
     return;
   }
   if (const auto* result = std::get_if<AppendResult>(&message)) note_result(from, *result);
-  auto update = consensus_->receive(from, message, now_ms());
+  const auto rpc = transport::take_rpc(message);
+  auto update = consensus_->receive(from, *rpc, now_ms());
   bool is_rejected = false;
   if (update)
-    for (const Outgoing& out : update->messages)
+    for (const auto& out : update->messages)
       if (const auto* result = std::get_if<AppendResult>(&out.message))
         is_rejected |= result->rejected != 0;
   if (!update && !is_fatal(update.error())) return;
@@ -34,7 +35,7 @@ void Replicator::on_message(uint64_t from, Message&& message) {
     failure_ = done.error();
     return;
   }
-  const auto* const append = std::get_if<AppendEntries>(&message);
+  const auto* const append = std::get_if<AppendEntries>(&*rpc);
   if (!append) return;
   // First what takes longest, where somebody waits for it; else after the answer.
   if (write_delay_.is_awaited())

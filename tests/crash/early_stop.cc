@@ -10,10 +10,10 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
-#include "replicate/key_file.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
 #include "support/random.h"
+#include "transport/key_file.h"
 
 namespace casbook::early_stop_test {
 namespace {
@@ -33,7 +33,7 @@ class EarlyStop : public testing::Test {
   DaemonPlace place_of_node() {
     DaemonPlace node = place();
     const std::string key = disk_.path() + "/key";
-    if (!std::filesystem::exists(key) && !replicate::write_new_key(key)) std::abort();
+    if (!std::filesystem::exists(key) && !transport::write_new_key(key)) std::abort();
     std::string nodes;
     for (const char* id : {"1", "2", "3"})
       nodes += std::string(nodes.empty() ? "" : ", ") + "{id = " + id +

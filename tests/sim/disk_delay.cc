@@ -11,7 +11,7 @@
 namespace casbook::test::disk_delay_test {
 namespace {
 
-constexpr int64_t kDelayNs = replicate::WriteDelayLimits{}.delay_ns;
+constexpr int64_t kDelayNs = raft::WriteDelayLimits{}.delay_ns;
 
 class Scene : public SimScene {
  public:

@@ -12,7 +12,7 @@
 namespace casbook::test::divergence_test {
 namespace {
 
-using replicate::Role;
+using raft::Role;
 using replicate::Standing;
 using testing::HasSubstr;
 

@@ -19,9 +19,9 @@
 namespace casbook::test::late_messages_test {
 namespace {
 
-using replicate::AppendResult;
-using replicate::Frame;
-using replicate::ReferenceFrame;
+using raft::AppendResult;
+using transport::Frame;
+using transport::ReferenceFrame;
 
 class LateScene : public SimScene {
  public:

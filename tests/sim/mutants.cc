@@ -67,14 +67,17 @@ TEST(Blackouts, LoseNothingWithoutAMutant) {
 //   consensus_change_mid_batch   D1: scenes.cc; so are quorum_counts_standby,
 //   consensus_standby_votes, consensus_steps_back_singly (D4) and round_unproven
 //   consensus_changes_overlap, consensus_change_early, consensus_change_forgotten: rules of changes
-//                                that meet only in a row of failures; unit_replicate_changes, where
+//                                that meet only in a row of failures; unit_raft_changes, where
 //                                consensus alone runs a thousand times as often
-//   consensus_commit_falls (D2), transport_unordered (D3): late_messages.cc. A leader goes back behind
-//                                what a follower knows to be committed where its log begins behind the
-//                                last answer of that one; and libraft believes a late rejection only
-//                                of a follower that was silent for an election timeout, and of exactly
-//                                the entry that it has matched: not in 30 changes of leader by chance
-//   copy_installed_unruled       copies.cc: the old leader has to stand still in the middle of a copy
+//   consensus_commit_falls (D2), transport_unordered (D3): late_messages.cc. A leader goes back
+//   behind
+//                                what a follower knows to be committed where its log begins behind
+//                                the last answer of that one; and libraft believes a late rejection
+//                                only of a follower that was silent for an election timeout, and of
+//                                exactly the entry that it has matched: not in 30 changes of leader
+//                                by chance
+//   copy_installed_unruled       copies.cc: the old leader has to stand still in the middle of a
+//   copy
 //                                until another leads, and to go on unseen by that one
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7

@@ -7,21 +7,21 @@
 
 #include <gtest/gtest.h>
 
-#include "replicate/key_file.h"
-#include "replicate/udp_address.h"
-#include "replicate/wire.h"
 #include "support/cluster_run.h"
 #include "support/gap_watch.h"
 #include "support/hosts/interfaces.h"
 #include "support/hosts/sniffer.h"
 #include "support/run_settings.h"
+#include "transport/key_file.h"
+#include "transport/udp_address.h"
+#include "transport/wire.h"
 
 namespace casbook::cluster_life_test {
 namespace {
 
 namespace fs = std::filesystem;
 using namespace test_support;
-using replicate::KeyChange;
+using transport::KeyChange;
 
 uint64_t rounds() { return test_support::number_from("CASBOOK_LIFE_ROUNDS", 1); }
 
@@ -142,7 +142,7 @@ class ClusterKeyChange : public ClusterLife {
   // The next step of all hosts, one after the other.
   void step(KeyChange change) {
     SCOPED_TRACE("step " + std::to_string(static_cast<int>(change)));
-    ASSERT_TRUE(replicate::change_keys(load.key_file(1), change));
+    ASSERT_TRUE(transport::change_keys(load.key_file(1), change));
     for (uint32_t host = 1; host <= load.count(); ++host) {
       if (host > 1)
         fs::copy_file(load.key_file(1), load.key_file(host), fs::copy_options::overwrite_existing);
@@ -222,8 +222,8 @@ class ClusterVersions : public ClusterLife {
   void say(uint32_t host, uint32_t to, uint8_t version, int times) {
     EXPECT_TRUE(fork_on(load.hosts(), host, [&] {
                   const int fd = socket(AF_INET, SOCK_DGRAM, 0);
-                  const auto from = replicate::parse_udp_address("from", cluster_address(host));
-                  const auto there = replicate::parse_udp_address("to", cluster_address(to));
+                  const auto from = transport::parse_udp_address("from", cluster_address(host));
+                  const auto there = transport::parse_udp_address("to", cluster_address(to));
                   const auto raw = [](const auto& address) {
                     return reinterpret_cast<const sockaddr*>(&*address);
                   };
@@ -276,7 +276,7 @@ TEST_F(ClusterVersions, ANodeOfAnotherReleaseIsCountedAndToldOnce) {
   ASSERT_TRUE(await([&] { return load.look(1).dropped_newer == 50; })) << load.all_events();
   EXPECT_EQ(told(1, "newer_node"), 1u);
   const std::string line = "event=newer_node node=3 address=" + cluster_address(3) +
-                           " version=9 own_version=" + std::to_string(replicate::kWireVersion) +
+                           " version=9 own_version=" + std::to_string(transport::kWireVersion) +
                            " upgrade=\"this node\"";
   EXPECT_NE(load.daemons().events(1).find(line), std::string::npos) << load.all_events();
   ASSERT_NO_FATAL_FAILURE(say(3, 2, 1, 50));

@@ -45,10 +45,9 @@ class ClusterResize : public ClusterFaults {
       const auto config = must(daemon::read_config("casbook.toml"));
       const auto request = must(plan_group_book(config, daemon::Founded::by_former_release));
       const auto storage = must(journal::DirectoryStorage::open(config.journal.directory));
-      must(replicate::RaftLog::open(*storage, journal_id_of(config.cluster),
-                                    must(journal::shape_of(request)),
-                                    configuration_of(config.cluster),
-                                    {.appender = {.segment_bytes = journal::kSegmentBytesMin}}));
+      must(raft::Log::open(*storage, journal_id_of(config.cluster),
+                           must(journal::shape_of(request)), configuration_of(config.cluster),
+                           {.appender = {.segment_bytes = journal::kSegmentBytesMin}}));
     }));
   }
 

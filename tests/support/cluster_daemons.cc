@@ -3,8 +3,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "replicate/key_file.h"
 #include "support/daemon_process.h"
+#include "transport/key_file.h"
 
 namespace casbook::test_support {
 
@@ -12,7 +12,7 @@ ClusterDaemons::ClusterDaemons(const Hosts& hosts, std::string program, ClusterP
     : hosts_(hosts), program_(std::move(program)), plan_(std::move(plan)), daemons_(hosts.count()) {
   if (plan_.key_file.empty()) {
     plan_.key_file = hosts.disk(1) + "/cluster.key";
-    if (!replicate::write_new_key(plan_.key_file)) std::abort();
+    if (!transport::write_new_key(plan_.key_file)) std::abort();
   }
   for (uint32_t host = 1; host <= hosts.count(); ++host) {
     std::filesystem::create_directory(hosts.disk(host) + "/journal");

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "replicate/key_file.h"
+#include "transport/key_file.h"
 
 #include "support/places.h"
 
@@ -49,7 +49,7 @@ ClusterRun::ClusterRun(const HostsOptions& options) : hosts_(options), payers_(o
 
 void ClusterRun::make_daemons(ClusterPlan plan) {
   plan.key_file = "cluster.key";  // in the folder of each
-  require(static_cast<bool>(replicate::write_new_key(key_file(1))), "no key");
+  require(static_cast<bool>(transport::write_new_key(key_file(1))), "no key");
   for (uint32_t host = 2; host <= count(); ++host)
     std::filesystem::copy_file(key_file(1), key_file(host));
   daemons_.emplace(hosts_, instrumented_command_path(), plan);

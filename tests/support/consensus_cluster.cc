@@ -6,7 +6,7 @@
 
 namespace casbook::test {
 
-using namespace replicate;
+using namespace raft;
 using journal::EntryType;
 
 namespace {
@@ -67,7 +67,7 @@ void ConsensusCluster::restart(uint64_t id) {
   }
   recovered.entries.assign(node.disk.begin() + static_cast<ptrdiff_t>(node.base), node.disk.end());
   const ConsensusOptions options{.inflight_max = 64, .seed = static_cast<uint32_t>(random_.next())};
-  auto opened = Consensus::open(recovered, options, now_ms_);
+  auto opened = Rules::open(recovered, options, now_ms_);
   if (!opened) return fail("open: " + opened.error().message());
   node.consensus = *std::move(opened);
 }
@@ -180,7 +180,7 @@ void ConsensusCluster::turn_disk(uint64_t id) {
   }
 }
 
-void ConsensusCluster::send(uint64_t from, Outgoing&& outgoing) {
+void ConsensusCluster::send(uint64_t from, OutgoingRpc&& outgoing) {
   ++messages_sent_;
   if (auto* append = std::get_if<AppendEntries>(&outgoing.message)) {
     const auto& log = nodes_.at(from).log;
@@ -224,7 +224,7 @@ void ConsensusCluster::carry_out(uint64_t id, Result<Update> update) {
     node.writes.push_back(
         {update->entries, now_ms_ + static_cast<int64_t>(random_.below(faults_.disk_ms_max + 1))});
   }
-  for (Outgoing& outgoing : update->messages) send(id, std::move(outgoing));
+  for (OutgoingRpc& outgoing : update->messages) send(id, std::move(outgoing));
   check(id);
 }
 
@@ -276,7 +276,7 @@ uint64_t ConsensusCluster::leader() const {
 }
 
 void ConsensusCluster::check(uint64_t id) {
-  const Consensus& consensus = *nodes_.at(id).consensus;
+  const Rules& consensus = *nodes_.at(id).consensus;
   if (consensus.last_index() != nodes_.at(id).log.size()) fail("the log has another length");
   if (consensus.role() == Role::leader) {
     const uint64_t leads = leaders_.try_emplace(consensus.term(), id).first->second;

@@ -12,7 +12,7 @@
 #include <set>
 #include <string>
 
-#include "replicate/consensus.h"
+#include "raft/rules.h"
 #include "support/random.h"
 
 namespace casbook::test {
@@ -40,13 +40,13 @@ class ConsensusCluster {
   // members. Empty: all of it comes, and no rule was broken.
   std::string recover();
 
-  replicate::Consensus& at(uint64_t node) { return *nodes_.at(node).consensus; }
+  raft::Rules& at(uint64_t node) { return *nodes_.at(node).consensus; }
   bool is_up(uint64_t node) const { return nodes_.at(node).consensus != nullptr; }
   uint64_t leader() const;  // of the highest term; 0: none
   // Index of the entry; 0: refused.
   uint64_t submit(uint64_t node);
-  uint64_t submit(uint64_t node, const replicate::Configuration& change);
-  void carry_out(uint64_t node, Result<replicate::Update> update);
+  uint64_t submit(uint64_t node, const raft::Configuration& change);
+  void carry_out(uint64_t node, Result<raft::Update> update);
 
   void crash(uint64_t node);  // what is not on disk is gone
   void restart(uint64_t node);
@@ -61,19 +61,19 @@ class ConsensusCluster {
 
   uint64_t nodes() const { return nodes_.size(); }
   int64_t now_ms() const { return now_ms_; }
-  const std::vector<replicate::EntryPtr>& log(uint64_t node) const { return nodes_.at(node).log; }
+  const std::vector<raft::EntryPtr>& log(uint64_t node) const { return nodes_.at(node).log; }
   uint64_t committed() const { return agreed_.size(); }
   uint64_t committed_on_all_disks() const;
   uint64_t messages_sent() const { return messages_sent_; }
   uint64_t rejections() const { return rejections_; }
   const std::string& violation() const { return violation_; }  // the first one
 
-  static replicate::Configuration configuration(uint64_t nodes);
-  static replicate::EntryPtr first_entry(uint64_t nodes);
+  static raft::Configuration configuration(uint64_t nodes);
+  static raft::EntryPtr first_entry(uint64_t nodes);
 
  private:
   struct Write {
-    std::vector<replicate::EntryPtr> entries;
+    std::vector<raft::EntryPtr> entries;
     int64_t done_ms;
   };
   struct Report {
@@ -81,9 +81,9 @@ class ConsensusCluster {
     int64_t due_ms;
   };
   struct Node {
-    std::unique_ptr<replicate::Consensus> consensus;
-    std::vector<replicate::EntryPtr> log;  // as consensus has it; entry i at i - 1
-    std::vector<replicate::EntryPtr> disk;
+    std::unique_ptr<raft::Rules> consensus;
+    std::vector<raft::EntryPtr> log;  // as consensus has it; entry i at i - 1
+    std::vector<raft::EntryPtr> disk;
     uint64_t term = 1, voted_for = 0;  // on disk
     uint64_t base = 0;                 // compacted up to here; the entries stay, to compare
     std::map<uint64_t, uint64_t> votes;
@@ -94,17 +94,17 @@ class ConsensusCluster {
   };
   struct Envelope {
     uint64_t from, to;
-    replicate::Message message;
+    raft::Rpc message;
     int64_t due_ms;
   };
 
   void fail(const std::string& what);
   void check(uint64_t id);
   void check_commit(uint64_t id);
-  void send(uint64_t from, replicate::Outgoing&& outgoing);
+  void send(uint64_t from, raft::OutgoingRpc&& outgoing);
   void deliver();
   void turn_disk(uint64_t id);
-  uint64_t submit(uint64_t node, replicate::LogEntry entry);
+  uint64_t submit(uint64_t node, raft::LogEntry entry);
 
   Random random_;
   ClusterFaults faults_;
@@ -113,7 +113,7 @@ class ConsensusCluster {
   std::vector<Envelope> network_;
   std::set<std::pair<uint64_t, uint64_t>> cut_;
   std::map<uint64_t, uint64_t> leaders_;     // by term
-  std::vector<replicate::EntryPtr> agreed_;  // committed, entry i at i - 1
+  std::vector<raft::EntryPtr> agreed_;       // committed, entry i at i - 1
   uint64_t next_body_ = 1, messages_sent_ = 0, rejections_ = 0;
   std::string violation_;
 };

@@ -6,12 +6,12 @@
 
 #include "journal/copy_source.h"
 #include "journal/copy_target.h"
-#include "replicate/raft_log.h"
+#include "raft/log.h"
 #include "support/twin.h"
 
 namespace casbook::test_support {
 
-inline const replicate::Configuration kCopyConfiguration{{{1, "10.0.0.1:1"}, {2, "10.0.0.2:1"}}};
+inline const raft::Configuration kCopyConfiguration{{{1, "10.0.0.1:1"}, {2, "10.0.0.2:1"}}};
 constexpr uint64_t kCopySegmentBytes = 64 * journal::kBlockBytes;
 
 class CopiedLog {
@@ -20,19 +20,18 @@ class CopiedLog {
       : storage_(storage), journal_id_(journal_id), shape_(shape) {}
 
   Result<void> open() {
-    auto log =
-        replicate::RaftLog::open(storage_, journal_id_, shape_, kCopyConfiguration,
-                                 {.appender = {.segment_bytes = kCopySegmentBytes, .buffers = 3}});
+    auto log = raft::Log::open(storage_, journal_id_, shape_, kCopyConfiguration,
+                               {.appender = {.segment_bytes = kCopySegmentBytes, .buffers = 3}});
     if (!log) return log.error();
     log_ = std::move(*log);
     return {};
   }
   void close() { log_.reset(); }
-  replicate::RaftLog& log() { return *log_; }
+  raft::Log& log() { return *log_; }
 
   // Of bytes of its own; now and then one of consensus's.
-  static replicate::EntryPtr make(uint64_t index, uint64_t term, uint64_t first_lsn) {
-    auto entry = std::make_shared<replicate::LogEntry>();
+  static raft::EntryPtr make(uint64_t index, uint64_t term, uint64_t first_lsn) {
+    auto entry = std::make_shared<raft::LogEntry>();
     entry->index = index, entry->term = term, entry->first_lsn = first_lsn;
     if (index % 7 == 0) {
       entry->type = journal::EntryType::barrier;
@@ -46,9 +45,9 @@ class CopiedLog {
   void append(uint64_t count, uint64_t term) { replace(log_->last_index() + 1, count, term); }
   // From that index on, as another leader's entries do.
   void replace(uint64_t from, uint64_t count, uint64_t term) {
-    const replicate::EntryPtr there = log_->entry(from);
+    const raft::EntryPtr there = log_->entry(from);
     uint64_t lsn = there ? there->first_lsn : log_->next_lsn();
-    std::vector<replicate::EntryPtr> entries;
+    std::vector<raft::EntryPtr> entries;
     for (uint64_t index = from; index < from + count; ++index) {
       entries.push_back(make(index, term, lsn));
       lsn += entries.back()->count;
@@ -60,7 +59,7 @@ class CopiedLog {
     while (log_->next_lsn() < end_lsn) {
       const uint64_t from = log_->next_lsn();
       const auto records = records_of(book, from, std::min(end_lsn, from + per_entry));
-      auto entry = std::make_shared<replicate::LogEntry>();
+      auto entry = std::make_shared<raft::LogEntry>();
       entry->index = log_->last_index() + 1, entry->first_lsn = from;
       entry->term = Position{records.front()[2]}.term();
       for (const auto& record : records) {
@@ -69,7 +68,7 @@ class CopiedLog {
         entry->body.insert(entry->body.end(), bytes.begin(), bytes.end());
         ++entry->count;
       }
-      const replicate::EntryPtr whole = entry;
+      const raft::EntryPtr whole = entry;
       log_->append({&whole, 1});
     }
   }
@@ -92,7 +91,7 @@ class CopiedLog {
   std::vector<std::string> said(uint64_t from = 1) {
     std::vector<std::string> all;
     for (uint64_t index = from; index <= log_->last_index(); ++index) {
-      const replicate::EntryPtr entry = log_->entry(index);
+      const raft::EntryPtr entry = log_->entry(index);
       std::string text = entry ? std::to_string(entry->term) + " " +
                                      std::to_string(static_cast<int>(entry->type)) + " " +
                                      std::to_string(entry->first_lsn) + " " +
@@ -108,7 +107,7 @@ class CopiedLog {
   journal::Storage& storage_;
   const uint64_t journal_id_;
   const journal::BookShape shape_;
-  std::unique_ptr<replicate::RaftLog> log_;
+  std::unique_ptr<raft::Log> log_;
 };
 
 using CopyMessages = std::vector<std::vector<std::byte>>;

@@ -5,9 +5,9 @@
 
 namespace casbook::test_support {
 
-using replicate::Transport;
+using transport::Transport;
 
-struct Mesh::Port final : replicate::Network {
+struct Mesh::Port final : transport::Network {
   Port(Mesh& of, uint64_t of_node) : mesh(of), node(of_node) {}
 
   void multicast(std::span<const std::byte> datagram) override {
@@ -46,7 +46,7 @@ Mesh::Mesh(const MeshOptions& options)
 
 Mesh::~Mesh() = default;
 
-replicate::TransportOptions Mesh::options_of(uint64_t node) const {
+transport::TransportOptions Mesh::options_of(uint64_t node) const {
   std::vector<uint64_t> peers;
   for (const auto& [other, its] : nodes_)
     if (other != node) peers.push_back(other);
@@ -65,7 +65,7 @@ void Mesh::start(uint64_t node) {
   ++its.boots;
   its.transport =
       std::make_unique<Transport>(options_of(node), key, *its.port, its.log,
-                                  [this, node](uint64_t from, replicate::Message&& message) {
+                                  [this, node](uint64_t from, transport::Message&& message) {
                                     if (got) got(node, from, std::move(message));
                                   });
 }

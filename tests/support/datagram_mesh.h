@@ -7,8 +7,8 @@
 #include <memory>
 #include <queue>
 
-#include "replicate/transport.h"
 #include "support/random.h"
+#include "transport/transport.h"
 
 namespace casbook::test_support {
 
@@ -30,27 +30,27 @@ struct MeshOptions {
   MeshFaults faults = {};
 };
 
-class MeshLog final : public replicate::EntrySource {
+class MeshLog final : public raft::EntrySource {
  public:
-  replicate::EntryPtr entry(uint64_t index) override {
+  raft::EntryPtr entry(uint64_t index) override {
     return index == 0 || index > entries.size() ? nullptr : entries[index - 1];
   }
   uint64_t last_index() const { return entries.size(); }
   uint64_t term_at(uint64_t index) { return index == 0 ? 0 : entry(index)->term; }
 
-  std::vector<replicate::EntryPtr> entries;
+  std::vector<raft::EntryPtr> entries;
 };
 
 class Mesh {
  public:
-  using Got = std::function<void(uint64_t node, uint64_t from, replicate::Message&& message)>;
+  using Got = std::function<void(uint64_t node, uint64_t from, transport::Message&& message)>;
   // Null: passes. Sees each datagram once, with its receivers still to come.
   using Tap = std::function<void(uint64_t from, uint64_t to, const Bytes& datagram)>;
 
   explicit Mesh(const MeshOptions& options);
   ~Mesh();
 
-  replicate::Transport& transport(uint64_t node) { return *nodes_.at(node)->transport; }
+  transport::Transport& transport(uint64_t node) { return *nodes_.at(node)->transport; }
   MeshLog& log(uint64_t node) { return nodes_.at(node)->log; }
   // A new run of the process: nothing but the log is left.
   void restart(uint64_t node);
@@ -62,7 +62,7 @@ class Mesh {
   int64_t now_ns() const { return now_ns_; }
   // As if it came from the network.
   void inject(uint64_t to, const Bytes& datagram);
-  replicate::TransportOptions options_of(uint64_t node) const;
+  transport::TransportOptions options_of(uint64_t node) const;
 
   MeshFaults faults;
   Got got;
@@ -71,14 +71,14 @@ class Mesh {
   std::function<bool(uint64_t from, uint64_t to, size_t bytes)> carries;
   uint32_t refused_above = 0;  // larger datagrams are refused by their own node; 0: none
   uint64_t lost_bytes = 0, lost_datagrams = 0, carried_datagrams = 0;
-  replicate::ClusterKey key;
+  transport::ClusterKey key;
 
  private:
   struct Port;
   struct Node {
     MeshLog log;
     std::unique_ptr<Port> port;
-    std::unique_ptr<replicate::Transport> transport;
+    std::unique_ptr<transport::Transport> transport;
     uint64_t boots = 0;
   };
   struct Arrival {

@@ -4,7 +4,7 @@
 
 namespace casbook::test_support {
 
-using namespace replicate;
+using namespace transport;
 
 namespace {
 

@@ -29,9 +29,9 @@ class MeshLeader {
     int64_t heard_ns = 0;
   };
 
-  void got(uint64_t node, uint64_t from, replicate::Message&& message);
-  void follow(uint64_t node, uint64_t from, const replicate::AppendEntries& message);
-  void answered(uint64_t from, const replicate::AppendResult& message);
+  void got(uint64_t node, uint64_t from, transport::Message&& message);
+  void follow(uint64_t node, uint64_t from, const raft::AppendEntries& message);
+  void answered(uint64_t from, const raft::AppendResult& message);
 
   Mesh& mesh_;
   uint64_t leader_, term_;

@@ -5,7 +5,7 @@
 
 namespace casbook::test_support {
 
-using replicate::LogEntry;
+using raft::LogEntry;
 
 FollowerBook::FollowerBook(const arena::Mapping& leader) {
   auto request = must(journal::request_of(must(journal::shape_of(leader)), directory()));

@@ -59,7 +59,7 @@ class BusyLeader {
 
   const commit::Store& store() const { return replica.store(); }
   // Everything up to now, cut into entries of `bytes_max`; indices from 1.
-  std::vector<replicate::LogEntry> entries(uint64_t bytes_max = 4096) const;
+  std::vector<raft::LogEntry> entries(uint64_t bytes_max = 4096) const;
 
   SmallBook book;
   ReplicaArena replica;

@@ -15,7 +15,7 @@
 namespace casbook::test {
 
 using arena::ReplicaRole;
-using replicate::LogEntry;
+using raft::LogEntry;
 
 namespace {
 
@@ -102,7 +102,7 @@ void SimBook::undo_in_place() {
   log::set_journal(arena_.core->store, {options_.journal_id, 1});
 }
 
-Result<void> SimBook::rebuild(replicate::RaftLog& log, Position committed) {
+Result<void> SimBook::rebuild(raft::Log& log, Position committed) {
   const bool is_in_place = options_.bug == SimBug::undone_in_place && is_open();
   if (is_in_place) {
     undo_in_place();
@@ -119,7 +119,7 @@ Result<void> SimBook::rebuild(replicate::RaftLog& log, Position committed) {
   if (auto begun = begin_following(); !begun) return begun;
   // Bounded by the log.
   for (uint64_t index = log.base_index() + 1; index <= log.last_index(); ++index) {
-    const replicate::EntryPtr entry = log.entry(index);
+    const raft::EntryPtr entry = log.entry(index);
     if (!entry) return Error{.code = Code::io_error, .detail = "an entry that the log has"};
     if (entry->count != 0 && entry->last().lsn() > committed.lsn()) break;
     if (auto applied = apply(*entry); !applied) return applied;
@@ -238,7 +238,7 @@ void SimBook::tell_quorum(Position position) {
 void SimBook::tell_durable(Position position) {
   if (is_open()) log::publish_durable(store(), position);
 }
-void SimBook::tell_leader(const std::optional<replicate::Server>& leader, uint64_t term) {
+void SimBook::tell_leader(const std::optional<raft::Server>& leader, uint64_t term) {
   if (!is_open()) return;
   replicate::announce_leader(
       store(), {.node = leader ? leader->id : 0,

@@ -34,17 +34,17 @@ class SimBook final : public replicate::HostedBook {
   // What memory has, where it has never led since it was built. False: nothing of use is there.
   Result<bool> attach();
   // A new arena of the entries up to `committed` of the log, in the place of the one there.
-  Result<void> rebuild(replicate::RaftLog& log, Position committed);
+  Result<void> rebuild(raft::Log& log, Position committed);
   // The same from checkpoint and journal, at least up to the checkpoint.
   Result<void> rebuild_from(journal::Storage& storage, uint64_t promised_term, Position committed);
   // An empty one, where nothing is.
   Result<void> make_empty();
-  Result<void> apply(const replicate::LogEntry& entry);
+  Result<void> apply(const raft::LogEntry& entry);
   Result<void> promote(uint64_t term);
-  replicate::Digest make_digest(const replicate::DigestPlan& plan, replicate::RaftLog& log) {
+  transport::Digest make_digest(const replicate::DigestPlan& plan, raft::Log& log) {
     return digests_.make(store(), log, plan);
   }
-  replicate::Comparison compare(const replicate::Digest& digest, replicate::RaftLog& log) {
+  replicate::Comparison compare(const transport::Digest& digest, raft::Log& log) {
     return digests_.compare(store(), log, digest);
   }
   // The daemon is gone; the arena stays.
@@ -65,12 +65,12 @@ class SimBook final : public replicate::HostedBook {
   const std::string& directory() const { return options_.directory; }
 
   void seal(uint64_t term) override;
-  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, replicate::LogEntry& entry) override;
+  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
-  void tell_leader(const std::optional<replicate::Server>& leader, uint64_t term) override;
+  void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;
   void tell_leading_until(int64_t ns) override;
   uint64_t confirm_asked() const override;
   void tell_confirmed(uint64_t asked) override;

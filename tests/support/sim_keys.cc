@@ -19,18 +19,18 @@ SimKeys::SimKeys(SimEvents& events, std::string directory, uint64_t nodes, uint6
 }
 
 // Not by the daemon's own code, which would ask the machine for a key: a seed is one run.
-replicate::ClusterKey SimKeys::random_key() {
+transport::ClusterKey SimKeys::random_key() {
   for (;;) {
-    replicate::ClusterKey key;
+    transport::ClusterKey key;
     for (std::byte& byte : key.bytes) byte = static_cast<std::byte>(random_.below(256));
-    if (keys_.empty() || replicate::id_of(key) != replicate::id_of(keys_[0])) return key;
+    if (keys_.empty() || transport::id_of(key) != transport::id_of(keys_[0])) return key;
   }
 }
 
 void SimKeys::write(uint64_t id) const {
   {
     std::ofstream stream(file(id) + ".new");
-    for (const replicate::ClusterKey& key : keys_) {
+    for (const transport::ClusterKey& key : keys_) {
       stream << "casbook-cluster-key-1 ";
       for (const std::byte byte : key.bytes) {
         constexpr char kDigits[] = "0123456789abcdef";

@@ -34,7 +34,7 @@ class SimKeys {
   void look();
   bool has_loaded(uint64_t id) const;
   void write(uint64_t id) const;
-  replicate::ClusterKey random_key();
+  transport::ClusterKey random_key();
   SimNode& node(uint64_t id) const { return *(*nodes_)[id - 1]; }
   int64_t some(int64_t ns) {
     return static_cast<int64_t>(random_.below(static_cast<uint64_t>(ns) + 1));
@@ -44,7 +44,7 @@ class SimKeys {
   const std::string directory_;
   Random random_;
   std::vector<std::unique_ptr<SimNode>>* nodes_ = nullptr;
-  std::vector<replicate::ClusterKey> keys_;  // of the step that is under way
+  std::vector<transport::ClusterKey> keys_;  // of the step that is under way
   Step next_ = Step::append;
   struct Place {
     Host host = Host::waits;

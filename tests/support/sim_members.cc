@@ -2,9 +2,9 @@
 
 namespace casbook::test {
 
-using replicate::Configuration;
+using raft::Configuration;
+using raft::Server;
 using replicate::MemberRequest;
-using replicate::Server;
 using Kind = MemberRequest::Kind;
 
 namespace {
@@ -113,7 +113,7 @@ bool SimMembers::can_change() {
     }
   if (request.id == 0)
     for (const Server& server : all.servers)
-      if (server.id != node->id() && (!server.is_voter() || all.voters() > replicate::kVotersMin))
+      if (server.id != node->id() && (!server.is_voter() || all.voters() > raft::kVotersMin))
         request.kind = Kind::remove, request.id = server.id;
   ask(*node, request);
   return false;

@@ -29,9 +29,9 @@ class SimMembers {
   void act();
   void ask(SimNode& leader, const replicate::MemberRequest& request);
   void take_answers();
-  replicate::MemberRequest choose(const replicate::Configuration& all);
+  replicate::MemberRequest choose(const raft::Configuration& all);
   SimNode* leader();
-  const replicate::Configuration& members();
+  const raft::Configuration& members();
 
   SimEvents& events_;
   std::vector<std::unique_ptr<SimNode>>& nodes_;
@@ -41,7 +41,7 @@ class SimMembers {
   uint64_t made_ = 0, asked_of_ = 0, asked_life_ = 0;
   std::optional<uint64_t> ticket_;
   std::string last_error_ = "nobody leads";
-  replicate::Configuration members_;
+  raft::Configuration members_;
 };
 
 }  // namespace casbook::test

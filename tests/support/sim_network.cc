@@ -9,7 +9,7 @@ constexpr uint32_t kDatagramBytes = 1400;
 }
 
 // Holds back what is handed over until flush(), as a socket's caller may.
-class SimNetwork::Port final : public replicate::Network {
+class SimNetwork::Port final : public transport::Network {
  public:
   Port(SimNetwork& network, uint64_t node) : network_(network), node_(node) {}
 

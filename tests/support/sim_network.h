@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "replicate/network.h"
 #include "support/random.h"
 #include "support/sim_events.h"
+#include "transport/network.h"
 
 namespace casbook::test {
 
@@ -32,7 +32,7 @@ class SimNetwork {
   SimNetwork(SimEvents& events, uint64_t seed, uint64_t nodes, Receive receive);
 
   // What `node` sends through. It lives as long as the network.
-  replicate::Network& port(uint64_t node) { return *ports_.at(node - 1); }
+  transport::Network& port(uint64_t node) { return *ports_.at(node - 1); }
   SimLink& link(uint64_t from, uint64_t to) { return links_[from * 64 + to]; }
   void set_all(const SimLink& link);
   void heal() { set_all({}); }
@@ -55,7 +55,7 @@ class SimNetwork {
   Random random_;
   Receive receive_;
   Tap tap_;
-  std::vector<std::unique_ptr<replicate::Network>> ports_;
+  std::vector<std::unique_ptr<transport::Network>> ports_;
   std::map<uint64_t, SimLink> links_;
   Counts counts_;
 };

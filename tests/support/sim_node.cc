@@ -9,9 +9,9 @@
 namespace casbook::test {
 
 using journal::Appender;
-using replicate::RaftLog;
+using raft::Log;
+using raft::Role;
 using replicate::Replicator;
-using replicate::Role;
 using replicate::Standing;
 using replicate::Task;
 
@@ -25,8 +25,8 @@ constexpr uint64_t kSegmentBytes = 64 * journal::kBlockBytes;
 
 }  // namespace
 
-replicate::Configuration sim_configuration(uint64_t nodes) {
-  replicate::Configuration configuration;
+raft::Configuration sim_configuration(uint64_t nodes) {
+  raft::Configuration configuration;
   for (uint64_t id = 1; id <= nodes; ++id)
     configuration.servers.push_back({id, "10.0.0." + std::to_string(id) + ":7400"});
   return configuration;
@@ -122,10 +122,10 @@ Result<void> SimNode::open() {
     shape = book_.shape();
   }
   const bool joins = options_.id > options_.nodes;
-  const auto first = joins ? replicate::Configuration{} : sim_configuration(options_.nodes);
-  auto log = RaftLog::open(storage_, state_.journal_id, shape, first,
-                           {.appender = {.segment_bytes = kSegmentBytes, .buffers = 2},
-                            .memory_bytes = options_.memory_bytes});
+  const auto first = joins ? raft::Configuration{} : sim_configuration(options_.nodes);
+  auto log = Log::open(storage_, state_.journal_id, shape, first,
+                       {.appender = {.segment_bytes = kSegmentBytes, .buffers = 2},
+                        .memory_bytes = options_.memory_bytes});
   if (!log) return log.error();
   log_ = std::move(*log);
   const bool needs_rebuild =
@@ -148,8 +148,8 @@ Result<void> SimNode::open() {
   return {};
 }
 
-Result<replicate::ClusterKeys> SimNode::open_keys() {
-  if (options_.key_file.empty()) return replicate::ClusterKeys(replicate::ClusterKey{});
+Result<transport::ClusterKeys> SimNode::open_keys() {
+  if (options_.key_file.empty()) return transport::ClusterKeys(transport::ClusterKey{});
   auto keys = daemon::LiveKeys::read(options_.key_file);
   if (!keys) return keys.error();
   keys_ = std::move(*keys);
@@ -499,7 +499,7 @@ bool SimNode::observe_committed(uint64_t commit) {
   is_blind_ = false;
   // Progress: each round takes one.
   while (commit_seen_ < commit) {
-    const replicate::EntryPtr entry = log_->entry(commit_seen_ + 1);
+    const raft::EntryPtr entry = log_->entry(commit_seen_ + 1);
     is_blind_ = !entry;
     if (!entry && !storage_.fault_has_struck())
       truth_.fail("node " + std::to_string(options_.id) + " has not the entry " +
@@ -521,7 +521,7 @@ void SimNode::observe_told() {
   quorum_seen_ = quorum;
   const uint64_t index = log_->index_of(quorum.lsn());
   std::vector<uint64_t> voters;
-  for (const replicate::Server& server : node_->configuration().servers)
+  for (const raft::Server& server : node_->configuration().servers)
     if (server.is_voter()) voters.push_back(server.id);
   truth_.told_quorum(quorum, index, log_->term_at(index), std::move(voters));
 }

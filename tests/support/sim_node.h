@@ -30,7 +30,7 @@ struct SimNodeOptions {
   std::string key_file{};  // read at each start, and again when it is told to; none: one key for good
 };
 
-replicate::Configuration sim_configuration(uint64_t nodes);
+raft::Configuration sim_configuration(uint64_t nodes);
 
 class SimNode {
  public:
@@ -53,7 +53,7 @@ class SimNode {
   std::optional<Result<void>> take_answer(uint64_t ticket) { return node_->take_answer(ticket); }
   // SIGHUP.
   void reload_keys() { run(&SimNode::on_reload_keys); }
-  const replicate::ClusterKeys& keys() const { return keys_->keys(); }
+  const transport::ClusterKeys& keys() const { return keys_->keys(); }
   uint64_t dropped_forged() const { return node_ ? node_->transport().counts().dropped_forged : 0; }
   // Somebody who pays waits for an answer.
   void demand();
@@ -95,7 +95,7 @@ class SimNode {
   Result<void> open();
   Result<journal::JournalState> open_state();
   Result<replicate::ReplicatorOptions> node_options();
-  Result<replicate::ClusterKeys> open_keys();
+  Result<transport::ClusterKeys> open_keys();
   // An event of this life of the daemon; waits while it is stopped.
   void after(int64_t ns, void (SimNode::*event)());
   void run(void (SimNode::*event)());
@@ -176,20 +176,20 @@ class SimNode {
   std::vector<void (SimNode::*)()> held_;
   std::deque<std::vector<std::byte>> socket_;  // while it is stopped
   journal::JournalState state_;
-  std::unique_ptr<replicate::RaftLog> log_;
+  std::unique_ptr<raft::Log> log_;
   std::unique_ptr<replicate::Replicator> node_;
   std::optional<daemon::LiveKeys> keys_;
   replicate::Task task_;
   std::unique_ptr<Copying> copying_;
   int64_t next_copy_ns_ = 0;
-  replicate::Digest made_;
+  transport::Digest made_;
   replicate::Comparison compared_;
   bool is_task_carried_out_ = false, is_full_ = false, is_blind_ = false;
   int64_t tick_at_ = 0;
   bool is_disk_scheduled_ = false, is_prepare_scheduled_ = false, is_task_scheduled_ = false;
   bool is_collect_scheduled_ = false, is_flush_scheduled_ = false, is_read_scheduled_ = false;
   uint64_t commit_seen_ = 0, commit_reached_ = 0, term_seen_ = 0;
-  replicate::Role role_seen_ = replicate::Role::follower;
+  raft::Role role_seen_ = raft::Role::follower;
   replicate::Standing standing_seen_ = replicate::Standing::following;
   Position durable_seen_, quorum_seen_;
 };

@@ -7,7 +7,7 @@
 namespace casbook::test {
 
 using commit::Kind;
-using replicate::LogEntry;
+using raft::LogEntry;
 
 namespace {
 
@@ -36,8 +36,8 @@ void SimTruth::know_tables(const commit::Store& store) {
 
 // --- nodes ---
 
-void SimTruth::on_role(uint64_t node, uint64_t term, replicate::Role role) {
-  if (role != replicate::Role::leader) return;
+void SimTruth::on_role(uint64_t node, uint64_t term, raft::Role role) {
+  if (role != raft::Role::leader) return;
   const auto [it, is_new] = leaders_.try_emplace(term, node);
   if (it->second != node)
     fail("nodes " + std::to_string(it->second) + " and " + std::to_string(node) +

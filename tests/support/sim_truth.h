@@ -37,13 +37,13 @@ class SimTruth {
   void know_tables(const commit::Store& store);
 
   // --- nodes ---
-  void on_role(uint64_t node, uint64_t term, replicate::Role role);
+  void on_role(uint64_t node, uint64_t term, raft::Role role);
   void on_opened(uint64_t node, uint64_t term);
   // Whether the node's log has an entry of that term at that index, now or when it went down.
   using Holds = std::function<bool(uint64_t node, uint64_t index, uint64_t term)>;
   // `lost`: it had it, and a crash took it.
   void set_holds(Holds holds, Holds lost) { holds_ = std::move(holds), lost_ = std::move(lost); }
-  void on_committed(uint64_t node, const replicate::LogEntry& entry);
+  void on_committed(uint64_t node, const raft::LogEntry& entry);
   // A node is back from a crash with what its disk had.
   void on_restarted();
   uint64_t committed_index() const { return entries_.size(); }
@@ -92,7 +92,7 @@ class SimTruth {
   };
   // At the moment, or before crashes took it.
   bool had_majority(const Told& told) const;
-  void take_records(const replicate::LogEntry& entry);
+  void take_records(const raft::LogEntry& entry);
   void take_record(std::span<const uint64_t> words);
   void take_change(const log::Record& record, const log::Change& change, int64_t& sum);
   void take_payment(const log::Record& record);

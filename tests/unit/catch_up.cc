@@ -11,11 +11,11 @@
 #include "base/clock.h"
 #include "daemon/catch_up_client.h"
 #include "daemon/catch_up_server.h"
-#include "replicate/udp_address.h"
 #include "support/child_process.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"
 #include "support/random.h"
+#include "transport/udp_address.h"
 
 namespace casbook::daemon::catch_up_test {
 namespace {
@@ -23,9 +23,9 @@ namespace {
 using namespace test_support;
 using arena::OsFile;
 using journal::CopyTarget;
-using replicate::ClusterKey;
 using test::FaultyStorage;
 using testing::HasSubstr;
+using transport::ClusterKey;
 
 constexpr uint64_t kCluster = 77, kServer = 1, kClient = 3, kShape = 5;
 
@@ -44,11 +44,11 @@ std::string free_address() {
   if (bind(probe.fd(), reinterpret_cast<sockaddr*>(&address), size) != 0 ||
       getsockname(probe.fd(), reinterpret_cast<sockaddr*>(&address), &size) != 0)
     std::abort();
-  return replicate::text_of(address);
+  return transport::text_of(address);
 }
 
 OsFile connect_to(const std::string& address) {
-  const auto parsed = must(replicate::parse_udp_address("", address));
+  const auto parsed = must(transport::parse_udp_address("", address));
   OsFile connected(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (connect(connected.fd(), reinterpret_cast<const sockaddr*>(&parsed), sizeof parsed) != 0)
     std::abort();
@@ -61,7 +61,7 @@ class Between {
  public:
   Between(const std::string& server, uint64_t cut_at, uint64_t flip_at)
       : server_(server), cut_at_(cut_at), flip_at_(flip_at) {
-    const auto parsed = must(replicate::parse_udp_address("", address_));
+    const auto parsed = must(transport::parse_udp_address("", address_));
     listening_ = OsFile(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const int yes = 1;
     (void)setsockopt(listening_.fd(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);

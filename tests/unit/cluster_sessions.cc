@@ -310,7 +310,7 @@ class Moving : public Cluster {
     cut(committed_);
   }
   // To its `count`.
-  static void cut(replicate::LogEntry& entry) {
+  static void cut(raft::LogEntry& entry) {
     size_t bytes = 0;
     for (uint32_t i = 0; i < entry.count; ++i) {
       uint64_t head;
@@ -339,7 +339,7 @@ class Moving : public Cluster {
   }
 
   Position kept_, undone_;
-  replicate::LogEntry committed_;
+  raft::LogEntry committed_;
   std::optional<ReplicaArena> next_;
 };
 
@@ -453,7 +453,7 @@ TEST_F(Moving, ALeaseKeepsWorkingByItsToken) {
   EXPECT_EQ(code_of(book_.session.pay(payment(9).guard(undone))), Code::lease_missing);
   const Lease lease = must(book_.session.try_acquire("late", {.ttl = std::chrono::hours(1)})).lease;
   // And on to a third file that has it.
-  const replicate::LogEntry more = must((*next_)->take(kept_.lsn() + 1, 1 << 20));
+  const raft::LogEntry more = must((*next_)->take(kept_.lsn() + 1, 1 << 20));
   must((*next_)->seal(5));
   announce_leading_until(next_->store(), 1);
   replace_book(next_->mapping(), book_.directory.path());

@@ -79,7 +79,7 @@ TEST_F(FollowerRebuild, OfAPartIsGoneOnWithByApplying) {
     ReplicaArena arena = open();
     EXPECT_EQ(arena->next_lsn(), to + 1);
     for (uint64_t lsn = to + 1; lsn < end();) {
-      const replicate::LogEntry entry = must(leader_.replica->take(lsn, 2000));
+      const raft::LogEntry entry = must(leader_.replica->take(lsn, 2000));
       must(arena->apply(entry));
       lsn += entry.count;
     }

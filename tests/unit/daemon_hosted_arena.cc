@@ -156,7 +156,7 @@ class HostedResize : public Hosted {
     must(host().rebuild(entry().last()));
     ASSERT_EQ(host_->position(), last()) << "a replay ends in front of the order";
   }
-  replicate::LogEntry entry() const {
+  raft::LogEntry entry() const {
     return {.index = index_,
             .term = last().term(),
             .first_lsn = end(),
@@ -184,11 +184,11 @@ TEST_F(HostedResize, KeepsTheFoundingDigestAndTheSubscribers) {
 
 TEST_F(HostedResize, IsNotJudgedByADigestOfTheLayoutBefore) {
   FaultyStorage other_disk{2};
-  const auto log = must(replicate::RaftLog::open(other_disk, kTestJournalId, host_->shape(), {},
-                                                 {.appender = {.segment_bytes = 1 << 16}}));
+  const auto log = must(raft::Log::open(other_disk, kTestJournalId, host_->shape(), {},
+                                        {.appender = {.segment_bytes = 1 << 16}}));
   const auto digest = host_->make_digest({.position = last(), .blocks = 32}, *log);
   must(host_->apply(entry()));
-  EXPECT_EQ(host_->compare(digest, *log).answer.differing, replicate::DigestAnswer::kNothing);
+  EXPECT_EQ(host_->compare(digest, *log).answer.differing, transport::DigestAnswer::kNothing);
 }
 
 TEST_F(HostedResize, RefusesAnOrderThatItWouldLayOutOtherwise) {
@@ -263,7 +263,7 @@ TEST_F(Hosted, ACheckpointWaitsForTheJournalOfItsOwnNode) {
   must(arena.rebuild(must(leader_.replica->take(part, 1)).last()));
   ASSERT_EQ(arena.next_lsn(), part + 1);
   for (uint64_t lsn = part + 1; lsn < end();) {
-    const replicate::LogEntry entry = must(leader_.replica->take(lsn, 2000));
+    const raft::LogEntry entry = must(leader_.replica->take(lsn, 2000));
     must(arena.apply(entry));
     lsn += entry.count;
   }

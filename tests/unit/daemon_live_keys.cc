@@ -7,28 +7,28 @@
 #include <gtest/gtest.h>
 
 #include "daemon/event_log.h"
-#include "replicate/key_file.h"
 #include "support/captured_errors.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
+#include "transport/key_file.h"
 
 namespace casbook::daemon::daemon_live_keys_test {
 namespace {
 
-using replicate::change_keys;
-using replicate::KeyChange;
-using replicate::KeyId;
 using test_support::CapturedErrors;
 using test_support::must;
 using test_support::ScratchDirectory;
 using testing::ElementsAre;
 using testing::HasSubstr;
+using transport::change_keys;
+using transport::KeyChange;
+using transport::KeyId;
 
 class LiveKeysOfAFile : public testing::Test {
  protected:
   LiveKeysOfAFile() : path_(directory_.path() + "/key") {
     must(open_event_log("info"));
-    must(replicate::write_new_key(path_));
+    must(transport::write_new_key(path_));
     live_.emplace(must(LiveKeys::read(path_)));
   }
   std::vector<KeyId> ids() const {
@@ -52,8 +52,8 @@ TEST_F(LiveKeysOfAFile, FollowItStepByStep) {
   bool done = false;
   const KeyId second = must(change_keys(path_, KeyChange::append)).ids()[1];
   EXPECT_THAT(reload(done),
-              HasSubstr("level=info event=keys_reloaded sealing=" + replicate::text_of(first) +
-                        " also=" + replicate::text_of(second)));
+              HasSubstr("level=info event=keys_reloaded sealing=" + transport::text_of(first) +
+                        " also=" + transport::text_of(second)));
   EXPECT_THAT(ids(), ElementsAre(first, second));
   must(change_keys(path_, KeyChange::swap));
   reload(done);

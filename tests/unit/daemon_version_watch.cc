@@ -7,15 +7,15 @@
 #include <gtest/gtest.h>
 
 #include "daemon/event_log.h"
-#include "replicate/udp_address.h"
-#include "replicate/wire.h"
 #include "support/captured_errors.h"
 #include "support/small_book.h"
+#include "transport/udp_address.h"
+#include "transport/wire.h"
 
 namespace casbook::daemon::daemon_version_watch_test {
 namespace {
 
-using namespace replicate;
+using namespace transport;
 using test_support::CapturedErrors;
 using test_support::must;
 using testing::HasSubstr;

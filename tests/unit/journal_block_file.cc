@@ -9,9 +9,9 @@
 
 #include "base/hash.h"
 #include "journal/state_file.h"
-#include "replicate/peer_disks.h"
 #include "support/faulty_storage.h"
 #include "support/small_book.h"
+#include "transport/peer_disks.h"
 
 namespace casbook::test::journal_block_file_test {
 namespace {
@@ -90,12 +90,12 @@ const BlockCase kCases[] = {
      .checksum_at = 1040,
      .write =
          [](FaultyStorage& disk) {
-           auto peers = must(replicate::PeerDisks::open(disk));
+           auto peers = must(transport::PeerDisks::open(disk));
            uint64_t node = 1;
            while (peers.known(node) != 0) ++node;
            return peers.admit(node, 55) ? Result<void>() : Result<void>(*peers.failure());
          },
-     .read = [](FaultyStorage& disk) { return outcome_of(replicate::PeerDisks::open(disk)); }},
+     .read = [](FaultyStorage& disk) { return outcome_of(transport::PeerDisks::open(disk)); }},
 };
 INSTANTIATE_TEST_SUITE_P(Of, BlockFiles, testing::ValuesIn(kCases),
                          [](const auto& given) { return std::string(given.param.name); });

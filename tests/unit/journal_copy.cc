@@ -82,7 +82,7 @@ TEST_F(JournalCopy, IsOfWhatIsSyncedAndNotReplaced) {
 // Its segments are gone before there is a checkpoint: they had no record.
 TEST_F(JournalCopy, MayBeginBehindEntriesWithoutRecords) {
   for (uint64_t index = 2; index <= 4; ++index) {
-    const replicate::EntryPtr barrier = std::make_shared<replicate::LogEntry>(replicate::LogEntry{
+    const raft::EntryPtr barrier = std::make_shared<raft::LogEntry>(raft::LogEntry{
         .index = index, .term = index, .type = EntryType::barrier, .first_lsn = 1, .body = {}});
     source_.log().append({&barrier, 1});
   }

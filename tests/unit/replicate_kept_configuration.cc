@@ -14,6 +14,9 @@ namespace casbook::test::replicate_kept_configuration_test {
 namespace {
 
 using namespace replicate;
+using raft::Log;
+using transport::ClusterKey;
+using transport::Network;
 using journal::KeptConfiguration;
 using testing::HasSubstr;
 
@@ -109,7 +112,7 @@ class Pair {
     const uint64_t id;
     FaultyStorage storage;
     PlainBook book;
-    std::unique_ptr<RaftLog> log;
+    std::unique_ptr<Log> log;
     std::unique_ptr<Replicator> node;
     uint64_t boots = 0;
   };
@@ -123,9 +126,8 @@ class Pair {
           .journal_id = kJournal, .reserved_term = 1, .cluster = kCluster, .node = it.id};
       if (auto written = journal::write_state(it.storage, *state); !written) return written;
     }
-    auto log =
-        RaftLog::open(it.storage, kJournal, {}, two,
-                      {.appender = {.segment_bytes = 64 * journal::kBlockBytes, .buffers = 3}});
+    auto log = Log::open(it.storage, kJournal, {}, two,
+                         {.appender = {.segment_bytes = 64 * journal::kBlockBytes, .buffers = 3}});
     if (!log) return log.error();
     it.log = std::move(*log);
     ReplicatorOptions options{.self = two.servers[it.id - 1], .configuration = two};

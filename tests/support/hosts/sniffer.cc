@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 
 #include "base/hash.h"
-#include "replicate/wire.h"
+#include "transport/wire.h"
 
 namespace casbook::test_support {
 namespace {
@@ -30,7 +30,7 @@ class Sniffer {
     if (ntohs(cut) & 0x3fff) ++counts_.fragments;  // "more" or an offset
     if (packet[9] != std::byte{IPPROTO_UDP} || packet.size() < kIpBytes + kUdpBytes) return;
     const auto datagram = packet.subspan(kIpBytes + kUdpBytes);
-    const auto header = replicate::decode_header(datagram);
+    const auto header = transport::decode_header(datagram);
     if (!header) return;
     ++counts_.datagrams;
     if (packet.size() > counts_.largest) counts_.largest = packet.size();
@@ -38,7 +38,7 @@ class Sniffer {
   }
 
  private:
-  void note(const replicate::DatagramHeader& header, std::span<const std::byte> datagram) {
+  void note(const transport::DatagramHeader& header, std::span<const std::byte> datagram) {
     runs_.insert({header.sender, header.boot}), keys_.insert(header.key);
     counts_.runs = runs_.size(), counts_.keys = keys_.size();
     auto& numbers = sent_[{header.key, header.boot, header.cipher}];
@@ -50,8 +50,8 @@ class Sniffer {
 
   SniffedCounts& counts_;
   std::set<std::pair<uint64_t, uint64_t>> runs_;
-  std::set<replicate::KeyId> keys_;
-  std::map<std::tuple<replicate::KeyId, uint64_t, replicate::Cipher>,
+  std::set<transport::KeyId> keys_;
+  std::map<std::tuple<transport::KeyId, uint64_t, transport::Cipher>,
            std::unordered_map<uint64_t, uint64_t>>
       sent_;
 };

@@ -1,0 +1,32 @@
+// The messages and members of the two layers below, under their plain names.
+#pragma once
+
+#include "raft/rules.h"
+#include "transport/message.h"
+
+namespace casbook::replicate {
+
+using raft::AppendEntries;
+using raft::AppendResult;
+using raft::Configuration;
+using raft::EntryPtr;
+using raft::EntrySource;
+using raft::LogEntry;
+using raft::Offer;
+using raft::Role;
+using raft::Server;
+using raft::ServerRole;
+
+using transport::Digest;
+using transport::DigestAnswer;
+using transport::DigestBlock;
+using transport::DigestVerdict;
+using transport::DiskWanted;
+using transport::kDigestBlocksMax;
+using transport::kDigestBlockUnits;
+using transport::Message;
+using transport::Outgoing;
+using transport::PlaceSums;
+using transport::Received;
+
+}  // namespace casbook::replicate

@@ -10,6 +10,7 @@
 #include "arena/header.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
+#include "arena/trouble_file.h"
 #include "base/clock.h"
 
 namespace casbook::arena {
@@ -121,6 +122,12 @@ Result<void> shut_damaged(const std::string& directory, const std::string& name)
 Result<void> destroy(const std::string& directory, const std::string& name) {
   Result<std::string> path = book_path(directory, name);
   if (!path) return path.error();
+  // What a killed daemon leaves beside the book.
+  if (remove_stale_trouble_file(directory, name)) {
+    std::error_code ignored;
+    const std::string control = *path + ".control";
+    if (std::filesystem::is_socket(control, ignored)) unlink(control.c_str());
+  }
   if (Result<void> looked = look_at(*path); !looked) return looked;
   if (unlink(path->c_str()) == 0) return {};
   if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = *path};

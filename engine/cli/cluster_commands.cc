@@ -7,6 +7,7 @@
 #include "cli/arguments.h"
 #include "cli/cluster_json.h"
 #include "cli/stop_signals.h"
+#include "cli/trouble_json.h"
 #include "transport/key_file.h"
 
 namespace casbook::cli {
@@ -96,23 +97,25 @@ Json for_people(const ClusterStatus& cluster) {
 }
 
 // Null with --json where no cluster keeps the book: said as an object, as every line is one.
-void show(const std::string& book, const ClusterStatus& cluster, bool as_json) {
-  if (!as_json) return print_object(for_people(cluster), false);
-  print_object({{"book", book}, {"cluster", cluster_json(cluster)}}, true);
+void show(const std::string& book, const ClusterStatus& cluster, const Common& common) {
+  Json object =
+      common.json ? Json{{"book", book}, {"cluster", cluster_json(cluster)}} : for_people(cluster);
+  add_troubles(book, common, object);
+  print_object(object, common.json);
 }
 
 ExitCode show_cluster_status(const StatusArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
-  if (!book) return refuse(common, book.error());
+  if (!book) return refuse_with_troubles(arguments.book, common, book.error());
   if (!arguments.must_watch) {
-    show(arguments.book, book->status().cluster, common.json);
+    show(arguments.book, book->status().cluster, common);
     return ExitCode::done;
   }
   StopSignals signals;
   do {
     const bool is_terminal = !common.json && isatty(STDOUT_FILENO) == 1;
     if (is_terminal && !print("\x1b[H\x1b[J")) break;
-    show(arguments.book, book->status().cluster, common.json);
+    show(arguments.book, book->status().cluster, common);
     if (!common.json && !is_terminal && !print("\n")) break;
     if (!flush_output()) break;
   } while (signals.wait(arguments.interval) != StopSignals::Woken::stop);

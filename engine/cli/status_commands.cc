@@ -6,6 +6,7 @@
 #include "cli/cluster_json.h"
 #include "cli/names.h"
 #include "cli/time_text.h"
+#include "cli/trouble_json.h"
 #include "daemon/resize.h"
 
 namespace casbook::cli {
@@ -196,7 +197,7 @@ Json status_for_people(const BookStatus& status) {
 
 ExitCode show_status(const std::string& name, const Common& common) {
   auto book = Book::observe(name, common.directory);
-  if (!book) return refuse(common, book.error());
+  if (!book) return refuse_with_troubles(name, common, book.error());
   const BookStatus status = book->status();
   Json object = common.json ? status_json(status) : status_for_people(status);
   if (const auto format = daemon::format_of(common.directory, name)) {
@@ -206,6 +207,7 @@ ExitCode show_status(const std::string& name, const Common& common) {
       object["format"] = std::to_string(format->old_format) + ": payments are faster in " +
                          std::to_string(format->format) + " (casbook upgrade)";
   }
+  add_troubles(name, common, object);
   print_object(object, common.json);
   return ExitCode::done;
 }

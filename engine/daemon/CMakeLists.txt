@@ -40,7 +40,7 @@ function(add_daemon target library)
   target_link_libraries(${target}
     PUBLIC ${library} Boost::headers
     PRIVATE PkgConfig::liburing casbook_raft PkgConfig::libsodium TBB::tbb tomlplusplus::tomlplusplus spdlog::spdlog
-            prometheus-cpp::pull nlohmann_json::nlohmann_json)
+            prometheus-cpp::core nlohmann_json::nlohmann_json)
   casbook_precompile(${target})
 endfunction()
 

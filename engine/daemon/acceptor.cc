@@ -3,11 +3,12 @@
 #include <cerrno>
 
 #include <poll.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "daemon/threads.h"
 
 namespace casbook::daemon {
 
@@ -21,16 +22,20 @@ Result<std::unique_ptr<Acceptor>> Acceptor::begin(OsFile listener, const Accepto
                                                   Serve serve) {
   OsFile waker(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!waker.is_open()) return arena::os_error(errno, "open", "an event to end a server by");
-  return std::unique_ptr<Acceptor>(
+  std::unique_ptr<Acceptor> acceptor(
       new Acceptor(std::move(listener), std::move(waker), options, std::move(serve)));
+  auto threads =
+      start_threads({{"acceptor", Haste::answers, [raw = acceptor.get()] { raw->accept_all(); }}});
+  if (!threads) return threads.error();
+  acceptor->thread_ = std::move(threads->front());
+  return acceptor;
 }
 
 Acceptor::Acceptor(OsFile listener, OsFile waker, const AcceptorOptions& options, Serve serve)
     : options_(options),
       serve_(std::move(serve)),
       listener_(std::move(listener)),
-      waker_(std::move(waker)),
-      thread_([this] { accept_all(); }) {}
+      waker_(std::move(waker)) {}
 
 Acceptor::~Acceptor() {
   {
@@ -39,8 +44,9 @@ Acceptor::~Acceptor() {
   }
   const uint64_t one = 1;
   (void)!write(waker_.fd(), &one, sizeof one);
-  thread_.join();
-  for (Connection& connection : connections_) connection.thread.join();
+  if (thread_.joinable()) thread_.join();
+  for (Connection& connection : connections_)
+    if (connection.thread.joinable()) connection.thread.join();
 }
 
 bool Acceptor::must_stop() const {
@@ -49,10 +55,7 @@ bool Acceptor::must_stop() const {
 }
 
 void Acceptor::accept_all() {
-  // Both are of this thread alone, on Linux, and those that it begins have them from it.
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  // Of this thread alone, on Linux; those that it begins inherit it.
   if (options_.nice != 0) (void)setpriority(PRIO_PROCESS, 0, options_.nice);
   while (!must_stop()) {
     pollfd ready[] = {{listener_.fd(), POLLIN, 0}, {waker_.fd(), POLLIN, 0}};
@@ -77,11 +80,18 @@ void Acceptor::accept_one() {
     return options_.turned_away();
   }
   Connection& connection = connections_.emplace_back();
-  connection.thread = std::thread([this, &connection, taken = std::move(socket)]() mutable {
-    serve_(std::move(taken), [this] { return must_stop(); });
+  connection.socket = std::move(socket);
+  const auto serve = [this, &connection] {
+    serve_(std::move(connection.socket), [this] { return must_stop(); });
     const std::lock_guard over(mutex_);
     connection.has_ended = true;
-  });
+  };
+  auto thread = try_start_thread({"connection", Haste::answers, serve});
+  lock.unlock();
+  if (thread)
+    connection.thread = std::move(*thread);
+  else
+    serve();  // one at a time, then: an operator can still move the lead away from this host
 }
 
 void Acceptor::forget_ended() {
@@ -94,7 +104,8 @@ void Acceptor::forget_ended() {
       at = next;
     }
   }
-  for (Connection& connection : ended) connection.thread.join();
+  for (Connection& connection : ended)
+    if (connection.thread.joinable()) connection.thread.join();
 }
 
 }  // namespace casbook::daemon

@@ -38,7 +38,8 @@ class Acceptor {
 
  private:
   struct Connection {
-    std::thread thread;
+    arena::OsFile socket;
+    std::thread thread;  // none: the system refused it
     bool has_ended = false;
   };
   Acceptor(arena::OsFile listener, arena::OsFile waker, const AcceptorOptions& options,

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
-#include <signal.h>
-#include <sys/resource.h>
-
 #include "arena/event.h"
 #include "base/clock.h"
-#include "daemon/event_log.h"
+#include "daemon/threads.h"
+#include "daemon/troubles.h"
 #include "journal/segment_records.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -17,7 +15,8 @@ namespace casbook::daemon {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{1};
-constexpr int kWriterNice = 10;
+// Seldom: on a disk that is nearly full each attempt takes the journal's room for a while.
+constexpr int64_t kCheckpointRetryNs = 60'000'000'000;
 
 }  // namespace
 
@@ -36,6 +35,8 @@ Checkpoints::~Checkpoints() {
     must_stop_ = true;
   }
   join();
+  clear_trouble("checkpoint_failed");
+  clear_trouble("thread_refused", "checkpoint");
 }
 
 bool Checkpoints::is_running() const {
@@ -47,28 +48,22 @@ void Checkpoints::join() {
   if (thread_.joinable()) thread_.join();
 }
 
-void Checkpoints::begin(std::function<void()> work) {
+// Returns false if the system refused the thread: the caller's next look tries again.
+bool Checkpoints::begin(std::function<void()> work) {
   join();
-  {
-    const std::lock_guard lock(mutex_);
-    running_ = true;
-  }
-  thread_ = std::thread([this, work = std::move(work)] {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
-    // Of this thread alone, on Linux: payments and the journal come first.
-    (void)setpriority(PRIO_PROCESS, 0, kWriterNice);
+  const auto body = [this, work = std::move(work)] {
     work();
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard over(mutex_);
     running_ = false;
-  });
+  };
+  const std::lock_guard lock(mutex_);
+  auto thread = try_start_thread({"checkpoint", Haste::background, body});
+  if (thread) thread_ = std::move(*thread);
+  return running_ = thread_.joinable();
 }
 
 bool Checkpoints::begin_to_tell_kept() {
-  if (is_running()) return false;
-  begin([this] { tell_kept(); });
-  return true;
+  return !is_running() && begin([this] { tell_kept(); });
 }
 
 void Checkpoints::set_log_base(uint64_t index) {
@@ -85,22 +80,23 @@ bool Checkpoints::is_due(uint64_t bytes_written) const {
   const arena::JournalLines& lines = store_.mapping().journal();
   if (lines.checkpoint_asked.load_relaxed() != lines.checkpoint_answered.load_relaxed())
     return true;
-  if (bytes_written == bytes_at_last_) return false;  // it would say what the last one says
   const int64_t age_ns = base::monotonic_ns() - last_ns_;
+  if (has_last_failed_ && age_ns >= kCheckpointRetryNs) return true;
+  if (bytes_written == bytes_at_last_) return false;  // it would say what the last one says
   return (config_.every_bytes != 0 && bytes_written - bytes_at_last_ >= config_.every_bytes) ||
          (config_.every.count() != 0 && age_ns >= std::chrono::nanoseconds(config_.every).count());
 }
 
 void Checkpoints::begin_if_due(uint64_t bytes_written) {
   if (is_running() || !is_due(bytes_written)) return;
-  bytes_at_last_ = bytes_written, last_ns_ = base::monotonic_ns();
-  begin([this] {
+  const bool is_begun = begin([this] {
     const uint64_t asked = asked_so_far();
     auto written = write();
     finish(asked, written);
     const std::lock_guard lock(mutex_);
     result_ = std::move(written);
   });
+  if (is_begun) bytes_at_last_ = bytes_written, last_ns_ = base::monotonic_ns();
 }
 
 uint64_t Checkpoints::asked_so_far() const {
@@ -230,9 +226,16 @@ void Checkpoints::tell_kept() {
 
 void Checkpoints::finish(uint64_t asked, const Result<void>& result) {
   arena::JournalLines& lines = store_.mapping().journal();
-  if (!result) {
+  has_last_failed_ = !result;
+  if (result) {
+    clear_trouble("checkpoint_failed");
+  } else {
     lines.checkpoint_failures.add_relaxed(1);
-    log_event(Severity::error, "checkpoint_failed", {{"error", result.error().message()}});
+    const std::string error = result.error().message();
+    raise_trouble({.name = "checkpoint_failed",
+                   .text = error + "; the journal grows until one is taken: it is tried again each "
+                                   "minute, or by casbook checkpoint"},
+                  {{"error", error}});
   }
   // [checkpoint] Release: position and failures were written before the answer.
   lines.checkpoint_answered.store_release(asked);

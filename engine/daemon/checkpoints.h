@@ -49,7 +49,7 @@ class Checkpoints {
   std::optional<Result<void>> take_result();
   // Removes what is superfluous; what the directory has then, told to the arena.
   void tell_kept();
-  // The same in the thread of checkpoints. False: one is under way.
+  // The same in the thread of checkpoints. False: one is under way, or no thread was to be had.
   bool begin_to_tell_kept();
 
  private:
@@ -62,7 +62,7 @@ class Checkpoints {
   bool has_failed() const;
   void finish(uint64_t asked, const Result<void>& result);
   uint64_t asked_so_far() const;
-  void begin(std::function<void()> work);
+  bool begin(std::function<void()> work);
   void join();
   bool is_running() const;
 
@@ -76,6 +76,7 @@ class Checkpoints {
   const journal::SegmentHolds* holds_ = nullptr;
   uint64_t bytes_at_last_ = 0;
   int64_t last_ns_;
+  bool has_last_failed_ = false;  // the thread's while it runs
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;

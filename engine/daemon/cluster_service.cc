@@ -3,6 +3,7 @@
 #include "daemon/cluster_node.h"
 #include "daemon/introduction.h"
 #include "daemon/lock_file.h"
+#include "daemon/troubles.h"
 
 namespace casbook::daemon {
 
@@ -22,6 +23,7 @@ Result<std::unique_ptr<UdpNetwork>> open_network(const ClusterConfig& cluster) {
   options.group = cluster.group;
   options.interface = cluster.interface;
   options.mtu = static_cast<uint32_t>(cluster.mtu);
+  options.limits = daemon_limits();
   return UdpNetwork::open(options);
 }
 

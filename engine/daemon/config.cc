@@ -15,7 +15,7 @@
 #include "base/error.h"
 #include "base/file_rights.h"
 #include "base/quote.h"
-#include "daemon/loopback_address.h"
+#include "daemon/listen_address.h"
 #include "journal/format.h"
 #include "transport/udp_address.h"
 
@@ -244,6 +244,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   read_cluster(file, config.cluster, fault);
   Section metrics(file, "metrics", fault);
   metrics.text("address", config.metrics.address);
+  metrics.flag("public", config.metrics.is_public);
   metrics.refuse_others();
   Section log(file, "log", fault);
   log.text("level", config.log_level);
@@ -367,11 +368,12 @@ MaybeFault find_fault(const Config& config) {
                                         base::format_bytes(config.journal.segment_bytes)};
   if (auto fault = find_fault_of_cluster(config.cluster)) return fault;
   const std::string& address = config.metrics.address;
-  const auto loopback = parse_loopback_address(address);
-  if (!address.empty() && (!loopback || loopback->port == 0))
+  const auto parsed = parse_listen_address(address);
+  if (!address.empty() &&
+      (!parsed || parsed->port == 0 || !(parsed->is_loopback || config.metrics.is_public)))
     return Fault{"metrics.address",
                  "expected an address of the loopback interface with a port, like "
-                 "\"127.0.0.1:9464\", got " +
+                 "\"127.0.0.1:9464\", or with metrics.public = true any IP address, got " +
                      base::quoted(address)};
   const std::string& level = config.log_level;
   if (level != "debug" && level != "info" && level != "warn" && level != "error")

@@ -12,6 +12,7 @@ namespace casbook::daemon {
 
 struct MetricsConfig {
   std::string address{};  // "127.0.0.1:9464"; empty: off
+  bool is_public = false;  // the address may be another than of the loopback interface
 };
 
 struct JournalConfig {

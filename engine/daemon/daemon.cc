@@ -1,6 +1,5 @@
 #include "daemon/daemon.h"
 
-#include "api/book_impl.h"
 #include "base/clock.h"
 #include "commit/executor.h"
 #include "daemon/book_rights.h"
@@ -11,9 +10,9 @@
 #include "daemon/introduction.h"
 #include "daemon/journal_place.h"
 #include "daemon/keeper.h"
-#include "daemon/metrics.h"
 #include "daemon/opening.h"
 #include "daemon/rebuild.h"
+#include "daemon/reporter.h"
 #include "daemon/service_manager.h"
 #include "daemon/stop_signal.h"
 #include "daemon/window_watch.h"
@@ -37,7 +36,6 @@ class Daemon {
         storage_(storage),
         opened_(std::move(opened)),
         store_(opened_.core->store),
-        book_(BookAccess::wrap(opened_.core)),
         keeper_(std::in_place, store_, std::move(opened_.appender), *opened_.follower,
                 config.journal),
         checkpoints_(store_, storage, opened_.state.journal_id, opened_.shape, config.checkpoint) {}
@@ -45,7 +43,6 @@ class Daemon {
   Result<Left> run(const StopSignal& stop) {
     introduce_daemon(store_.mapping().journal(), storage_.describe());
     checkpoints_.begin_journal_at(opened_.adopted_lsn);
-    serve_metrics();
     checkpoints_.tell_kept();
     if (opened_.is_adopted)
       ask_for_checkpoint();
@@ -71,16 +68,6 @@ class Daemon {
   void set_state(arena::JournalState state, Code code = {}) {
     store_.mapping().journal().error_code.store_relaxed(static_cast<uint64_t>(code));
     store_.mapping().journal().state.store_relaxed(static_cast<uint64_t>(state));
-  }
-
-  // A failure is told and no more: payments do not depend on it.
-  void serve_metrics() {
-    if (config_.metrics.address.empty()) return;
-    auto server = MetricsServer::open(config_.metrics.address, book_, store_.mapping());
-    if (server)
-      metrics_ = std::move(*server);
-    else
-      log_event(Severity::error, "metrics_unavailable", {{"error", server.error().message()}});
   }
 
   void tell_ready() {
@@ -196,11 +183,9 @@ class Daemon {
   journal::DirectoryStorage& storage_;
   Opened opened_;
   const commit::Store& store_;
-  Book book_;
   std::optional<Keeper> keeper_;
   Checkpoints checkpoints_;
   ClockWatch clock_watch_;
-  std::unique_ptr<MetricsServer> metrics_;
   int64_t next_kept_ns_ = 0;
   uint64_t segments_told_ = 0;
   WindowWatch window_watch_;
@@ -213,11 +198,10 @@ Result<void> serve(const Config& config) {
   if (auto checked = check_config(config); !checked) return checked;
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
-  if (!config.journal.in_memory)
-    if (auto checked = expect_disk(config.journal.directory); !checked) return checked;
-  auto storage =
-      journal::DirectoryStorage::open(config.journal.directory, {.direct = config.journal.direct});
+  auto storage = open_journal_directory(config.journal);
   if (!storage) return storage.error();
+  const auto reporter = Reporter::start(config);
+  if (!reporter) return reporter.error();
   if (config.cluster.is_set()) return serve_in_cluster(config, **storage, stop);
   // Progress: each round but the last one lost a file.
   for (;;) {

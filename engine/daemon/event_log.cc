@@ -58,6 +58,8 @@ void append_quoted(std::string& line, std::string_view text) {
 
 }  // namespace
 
+const char* name_of(Severity severity) { return kLevels[static_cast<size_t>(severity)].name; }
+
 void Field::append_to(std::string& line) const {
   line.append(" ").append(key_).append("=");
   if (is_number_) {
@@ -88,6 +90,10 @@ Result<void> open_event_log(const std::string& level) {
 }
 
 void log_event(Severity severity, std::string_view event, std::initializer_list<Field> fields) {
+  log_event_of(severity, event, fields);
+}
+
+void log_event_of(Severity severity, std::string_view event, std::span<const Field> fields) {
   const Level& level = kLevels[static_cast<size_t>(severity)];
   const auto to = current_logger();
   if (!to || !to->should_log(level.of_spdlog)) return;

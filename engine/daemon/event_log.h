@@ -10,6 +10,7 @@
 #include <concepts>
 #include <cstdint>
 #include <initializer_list>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -19,6 +20,7 @@
 namespace casbook::daemon {
 
 enum class Severity { debug, info, warn, error };
+const char* name_of(Severity severity);
 
 // One key of a line and its value. Refers to the text that it was made from: for the call only.
 class Field {
@@ -48,5 +50,6 @@ Result<void> open_event_log(const std::string& level);
 // Thread-safe; a line is written whole, at once. Does nothing before open_event_log(). May block
 // on whoever reads standard error: not for the path that callers wait for.
 void log_event(Severity severity, std::string_view event, std::initializer_list<Field> fields = {});
+void log_event_of(Severity severity, std::string_view event, std::span<const Field> fields);
 
 }  // namespace casbook::daemon

@@ -2,8 +2,13 @@
 
 #include <algorithm>
 
+#include <prometheus/metric_family.h>
+#include <prometheus/text_serializer.h>
+
+#include "api/book_impl.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
+#include "daemon/troubles.h"
 #include "log/durable.h"
 
 namespace casbook::daemon {
@@ -57,7 +62,7 @@ class Figures {
     families_.back().metric.push_back(std::move(metric));
   }
 
-  std::vector<prometheus::MetricFamily> take() { return std::move(families_); }
+  std::string text() const { return prometheus::TextSerializer().Serialize(families_); }
 
  private:
   void begin(const char* name, const char* help, MetricType type) {
@@ -227,13 +232,27 @@ void add_network(Figures& figures, const ClusterStatus& cluster) {
               uint64_t{cluster.unicast_fallback});
 }
 
+void add_troubles(Figures& figures) {
+  const std::vector<Trouble> troubles = standing_troubles();
+  figures.add("casbook_troubles", "Troubles that stand", uint64_t{troubles.size()});
+  figures.begin_gauges("casbook_trouble", "1 for each of them, with reason and way out");
+  for (const Trouble& trouble : troubles)
+    figures.add_labelled({{"name", trouble.name},
+                          {"subject", trouble.subject},
+                          {"severity", name_of(trouble.severity)},
+                          {"text", trouble.text}},
+                         1);
+}
+
 }  // namespace
 
-std::vector<prometheus::MetricFamily> figures_of(const std::string& book,
-                                                 const BookActivity& activity,
-                                                 const arena::Mapping& mapping) {
-  const arena::JournalLines& lines = mapping.journal();
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core) {
   Figures figures(book);
+  add_troubles(figures);
+  if (!core) return figures.text();
+  const BookActivity activity = BookAccess::wrap(core).activity();
+  const arena::Mapping& mapping = *core->mapping;
+  const arena::JournalLines& lines = mapping.journal();
   add_activity(figures, activity);
   figures.add_durations("casbook_payment_seconds",
                         "One executed payment, by sample, without waiting for a level",
@@ -241,13 +260,13 @@ std::vector<prometheus::MetricFamily> figures_of(const std::string& book,
   add_positions(figures, activity);
   add_journal(figures, lines);
   add_checkpoint(figures, lines);
-  if (!activity.cluster.clustered) return figures.take();
+  if (!activity.cluster.clustered) return figures.text();
   add_standing(figures, activity.cluster);
   add_nodes(figures, activity.cluster);
   add_network(figures, activity.cluster);
   figures.add_durations("casbook_quorum_wait_seconds", "How long a caller waited for quorum",
                         arena::read_durations(mapping.replication().wait));
-  return figures.take();
+  return figures.text();
 }
 
 }  // namespace casbook::daemon

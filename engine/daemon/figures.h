@@ -1,20 +1,16 @@
-// What the metrics say of a book, from one look at it.
+// What the metrics say of a book, from one look at its arena. They have no counters of their own,
+// so nothing is slower for them. README.md of this folder lists the names.
 #pragma once
 
+#include <memory>
 #include <string>
-#include <vector>
 
-#include <prometheus/metric_family.h>
-
-#include <casbook/book.h>
-
-#include "arena/arena.h"
+#include "api/core.h"
 
 namespace casbook::daemon {
 
-// Every figure bears the label book=`book`. Those of a cluster are there where one keeps the book.
-std::vector<prometheus::MetricFamily> figures_of(const std::string& book,
-                                                 const BookActivity& activity,
-                                                 const arena::Mapping& mapping);
+// Returns the text for Prometheus; every figure bears the label book=`book`. Without `core` it has
+// only the troubles of this process.
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core);
 
 }  // namespace casbook::daemon

@@ -61,8 +61,6 @@ struct HostedArena::Arena {
   std::optional<log::Follower> follower;
   journal::BookShape shape{};
   std::unique_ptr<Checkpoints> checkpoints;
-  std::optional<Book> book;  // of the metrics
-  std::unique_ptr<MetricsServer> metrics;
   uint64_t first_lsn = 0;  // the end of its log when this daemon took it
   std::optional<raft::LogEntry> resize_order;  // behind its last record; under the node's mutex
 
@@ -182,7 +180,6 @@ Result<void> HostedArena::rebuild(Position committed) {
   }
   if (old) {
     end_checkpoints(*old);
-    old->metrics.reset();
     replicate::announce_role(old->store(), ReplicaRole::sealed);
   }
   auto request = plan_group_book(config_, Founded::now);
@@ -259,13 +256,6 @@ void HostedArena::introduce(Arena& arena) {
   replicate::announce_leading_until(arena.store(), 1);
   replicate::announce_cluster(arena.store(), cluster_number(config_.cluster), config_.cluster.node);
   replicate::announce_role(arena.store(), ReplicaRole::following);
-  if (config_.metrics.address.empty()) return;
-  arena.book = BookAccess::wrap(arena.core);
-  auto server = MetricsServer::open(config_.metrics.address, *arena.book, *arena.core->mapping);
-  if (server)
-    arena.metrics = std::move(*server);
-  else
-    log_event(Severity::error, "metrics_unavailable", {{"error", server.error().message()}});
 }
 
 // --- the book's work ---

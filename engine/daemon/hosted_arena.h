@@ -15,7 +15,6 @@
 #include "daemon/clock_watch.h"
 #include "daemon/config.h"
 #include "daemon/lock_file.h"
-#include "daemon/metrics.h"
 #include "daemon/window_watch.h"
 #include "journal/resize_order.h"
 #include "journal/state_file.h"

@@ -10,6 +10,8 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
+#include "daemon/troubles.h"
+
 namespace casbook::daemon {
 
 namespace {
@@ -81,6 +83,14 @@ Result<void> expect_disk(const std::string& directory) {
   return Error{.code = Code::bad_argument,
                .detail = "journal directory " + directory + " is on " + memory +
                          ", which a restart of the host empties: expected a disk"};
+}
+
+Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
+    const JournalConfig& config) {
+  if (!config.in_memory)
+    if (auto checked = expect_disk(config.directory); !checked) return checked.error();
+  return journal::DirectoryStorage::open(config.directory,
+                                         {.direct = config.direct, .limits = daemon_limits()});
 }
 
 }  // namespace casbook::daemon

@@ -6,11 +6,19 @@
 
 #include <casbook/result.h>
 
+#include "daemon/config.h"
+#include "journal/directory_storage.h"
+
 namespace casbook::daemon {
 
 // `directory` exists, or its parent does. bad_argument: it is on tmpfs, ramfs or a RAM disk, or on
 // an overlay whose upper directory is. An upper directory that cannot be seen from here, as that of
 // a container's root, is taken for one on a disk.
 Result<void> expect_disk(const std::string& directory);
+
+// Opens the directory for a daemon: the limits that it meets there become troubles. Errors: those
+// of expect_disk() and of DirectoryStorage::open().
+Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
+    const JournalConfig& config);
 
 }  // namespace casbook::daemon

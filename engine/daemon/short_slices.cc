@@ -23,6 +23,8 @@ struct SchedulingAttributes {
 }  // namespace
 
 void ask_for_short_slices(Haste haste) {
+  constexpr int kBackgroundNice = 10;  // of this thread alone, on Linux
+  if (haste == Haste::background) return (void)setpriority(PRIO_PROCESS, 0, kBackgroundNice);
   constexpr uint64_t kSliceNs = 100'000;
   const SchedulingAttributes wanted{
       .size = sizeof wanted,

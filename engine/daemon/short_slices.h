@@ -5,8 +5,8 @@
 namespace casbook::daemon {
 
 // answers: somebody waits for each thing it does. work: it lets those that answer go first, and
-// never takes the processor from one that runs.
-enum class Haste { answers, work };
+// never takes the processor from one that runs. background: payments and the journal come first.
+enum class Haste { answers, work, background };
 
 // Of the calling thread.
 void ask_for_short_slices(Haste haste);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <initializer_list>
+#include <mutex>
 
 #include <signal.h>
 #include <time.h>
@@ -21,6 +22,7 @@ class StopSignal {
   // Asked to stop twice is asked once: the second does not end by a signal what has just ended well.
   ~StopSignal() {
     while (wait(0) != Told::nothing) continue;
+    note_taken(false);
     pthread_sigmask(SIG_SETMASK, &before_, nullptr);
   }
   StopSignal(const StopSignal&) = delete;
@@ -31,13 +33,29 @@ class StopSignal {
     const timespec limit{0, ns};
     const int number = sigtimedwait(&signals_, nullptr, &limit);
     if (number == SIGHUP) return Told::reload;
+    if (number > 0) note_taken(true);
     return number > 0 ? Told::stop : Told::nothing;
   }
 
   // Told to stop. What else comes meanwhile is done with.
   bool has_come_within(long ns) const { return wait(ns) == Told::stop; }
 
+  // Returns whether the process was told to stop, in any thread, and leaves the signal to wait().
+  static bool is_asked() {
+    sigset_t pending;
+    sigpending(&pending);
+    const std::lock_guard lock(mutex_);
+    return is_taken_ || sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+  }
+
  private:
+  static void note_taken(bool is_taken) {
+    const std::lock_guard lock(mutex_);
+    is_taken_ = is_taken;
+  }
+
+  static inline std::mutex mutex_;
+  static inline bool is_taken_ = false;  // by wait(), so it is pending no more
   sigset_t signals_, before_;
 };
 

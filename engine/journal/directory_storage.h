@@ -2,12 +2,14 @@
 // failed sync leaves in the page cache is never read back, and through an io_uring queue.
 #pragma once
 
+#include "base/host_limits.h"
 #include "journal/storage.h"
 
 namespace casbook::journal {
 
 struct DirectoryOptions {
   bool direct = true;  // O_DIRECT where it works, else through the page cache
+  base::HostLimits limits{};
 };
 
 class DirectoryStorage final : public Storage {

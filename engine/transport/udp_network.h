@@ -21,6 +21,7 @@
 #include <casbook/result.h>
 
 #include "arena/os_file.h"
+#include "base/host_limits.h"
 #include "transport/network.h"
 
 namespace casbook::transport {
@@ -39,6 +40,7 @@ struct UdpOptions {
   std::string interface;
   uint32_t mtu = 1500;     // of the path: larger only where all of it carries jumbo frames
   bool is_looped = false;  // other nodes of this cluster are on this host and network namespace
+  base::HostLimits limits{};
 };
 
 // What the kernel says or is told beside a message: the length of the datagrams joined in it.

@@ -4,20 +4,19 @@
 #include <cstring>
 #include <thread>
 
-#include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <malloc.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "daemon/group_resize.h"
 #include "daemon/hosted_arena.h"
+#include "daemon/reporter.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/faulty_storage.h"
 #include "support/follower_rebuild.h"
+#include "support/web_client.h"
 
 namespace casbook::daemon::daemon_hosted_arena_test {
 namespace {
@@ -25,35 +24,6 @@ namespace {
 using namespace test_support;
 using test::FaultyStorage;
 using testing::HasSubstr;
-
-uint16_t free_port() {
-  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  bind(socket, reinterpret_cast<const sockaddr*>(&address), size);
-  getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-  close(socket);
-  return ntohs(address.sin_port);
-}
-
-std::string scrape(uint16_t port) {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET, address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  std::string answer;
-  if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
-    constexpr std::string_view kRequest = "GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n";
-    EXPECT_EQ(write(fd, kRequest.data(), kRequest.size()), static_cast<ssize_t>(kRequest.size()));
-    char piece[4096];
-    for (ssize_t bytes; (bytes = read(fd, piece, sizeof piece)) > 0;)
-      answer.append(piece, static_cast<size_t>(bytes));
-  }
-  close(fd);
-  return answer;
-}
 
 // A leader's records in the journal of a node that has no arena yet.
 class Hosted : public testing::Test {
@@ -84,10 +54,9 @@ class Hosted : public testing::Test {
   std::optional<HostedArena> host_;
 };
 
-// They read the book of the arena that is there, and that one has to live as long as they do.
 TEST_F(Hosted, MetricsAreOfTheArenaThatIsThereNow) {
-  const uint16_t port = free_port();
-  config_.metrics.address = "127.0.0.1:" + std::to_string(port);
+  config_.metrics.address = "127.0.0.1:0";
+  const auto reporter = must(Reporter::start(config_));
   write_journal(1, end());
   HostedArena& arena = host();
   const auto committed = [&] {
@@ -95,12 +64,12 @@ TEST_F(Hosted, MetricsAreOfTheArenaThatIsThereNow) {
   };
   for (uint64_t term = 5; term < 8; ++term) {
     must(arena.rebuild(last()));
-    std::string text = scrape(port);
+    std::string text = get_page(reporter->port(), "/metrics");
     std::erase(text, '\r');
     EXPECT_THAT(text, HasSubstr(committed()));
     must(arena.promote(term));
     arena.seal(term);
-    text = scrape(port);
+    text = get_page(reporter->port(), "/metrics");
     std::erase(text, '\r');
     EXPECT_THAT(text, HasSubstr(committed()));
   }

@@ -5,18 +5,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include "arena/duration_line.h"
 #include "base/clock.h"
-#include "daemon/metrics.h"
+#include "daemon/listen_address.h"
+#include "daemon/reporter.h"
 #include "log/durable.h"
+#include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/id_table.h"
 #include "support/small_book.h"
+#include "support/web_client.h"
 
 namespace casbook::daemon::daemon_metrics_test {
 namespace {
@@ -24,42 +22,22 @@ namespace {
 using namespace test_support;
 using testing::HasSubstr;
 
-sockaddr_in loopback(int port) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(static_cast<uint16_t>(port));
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return address;
-}
-
-std::string get(int port, const std::string& path) {
-  const int fd = socket(AF_INET, SOCK_STREAM, 0);
-  const sockaddr_in address = loopback(port);
-  std::string answer;
-  if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
-    const std::string request = "GET " + path + " HTTP/1.0\r\nHost: localhost\r\n\r\n";
-    EXPECT_EQ(write(fd, request.data(), request.size()), static_cast<ssize_t>(request.size()));
-    char piece[4096];
-    for (ssize_t bytes; (bytes = read(fd, piece, sizeof piece)) > 0;)
-      answer.append(piece, static_cast<size_t>(bytes));
-  }
-  close(fd);
-  return answer;
-}
-
 class DaemonMetrics : public testing::Test {
  protected:
   const arena::Mapping& mapping() { return below_.store.mapping(); }
   arena::JournalLines& lines() { return mapping().journal(); }
   void adopt_journal() { below_.store.control().journal.lo.initialise(7); }
-  std::unique_ptr<MetricsServer> serve() {
-    return must(MetricsServer::open("localhost:0", book_.book, mapping()));
+  std::unique_ptr<Reporter> serve(const std::string& address = "localhost:0") {
+    const std::string& path = mapping().path();
+    return must(Reporter::start({.book = "book",
+                                 .create = {.directory = path.substr(0, path.rfind('/'))},
+                                 .metrics = {.address = address}}));
   }
   // From "name{labels}" to its value as text.
   std::map<std::string, std::string> scrape() {
     const auto server = serve();
     std::map<std::string, std::string> figures;
-    std::istringstream text(get(server->port(), "/metrics"));
+    std::istringstream text(get_page(server->port(), "/metrics"));
     for (std::string line; std::getline(text, line);) {
       if (line.starts_with("#") || !line.starts_with("casbook_")) continue;
       if (line.ends_with('\r')) line.pop_back();
@@ -186,7 +164,7 @@ TEST_F(DaemonMetrics, PaymentsAreAHistogramInFinerUnits) {
 
 TEST_F(DaemonMetrics, EveryFigureHasAHelpText) {
   const auto server = serve();
-  const std::string text = get(server->port(), "/metrics");
+  const std::string text = get_page(server->port(), "/metrics");
   EXPECT_THAT(text, HasSubstr("HTTP/1.1 200 OK"));
   EXPECT_THAT(text, HasSubstr("# HELP casbook_payments_total Payments executed\n"
                               "# TYPE casbook_payments_total counter\n"));
@@ -194,25 +172,90 @@ TEST_F(DaemonMetrics, EveryFigureHasAHelpText) {
   EXPECT_THAT(text, HasSubstr("# TYPE casbook_journal_sync_seconds histogram\n"));
 }
 
-TEST_F(DaemonMetrics, AnAddressInUseIsAClearError) {
-  const int taken = socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address = loopback(0);
-  socklen_t bytes = sizeof address;
-  ASSERT_EQ(bind(taken, reinterpret_cast<sockaddr*>(&address), bytes), 0);
-  ASSERT_EQ(listen(taken, 1), 0);
-  ASSERT_EQ(getsockname(taken, reinterpret_cast<sockaddr*>(&address), &bytes), 0);
-  const std::string text = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
-  const auto opened = MetricsServer::open(text, book_.book, mapping());
-  ASSERT_EQ(code_of(opened), Code::io_error);
-  EXPECT_EQ(opened.error().detail, "cannot listen at " + text + ": Address already in use");
-  close(taken);
-  EXPECT_TRUE(MetricsServer::open(text, book_.book, mapping()));
+TEST_F(DaemonMetrics, AnAddressInUseIsATroubleUntilItIsFree) {
+  auto other = std::make_unique<PageServer>(nullptr);
+  must(other->listen("127.0.0.1:0"));
+  const uint16_t port = other->port();
+  const std::string address = "127.0.0.1:" + std::to_string(port);
+  const auto server = serve(address);
+  ASSERT_EQ(standing_troubles().size(), 1u);
+  EXPECT_THAT(standing_troubles()[0].text,
+              HasSubstr("cannot listen at " + address + ": Address already in use"));
+  other.reset();
+  ASSERT_TRUE(await([] { return standing_troubles().empty(); }));
+  EXPECT_THAT(get_page(port, "/healthz"), HasSubstr("200 OK"));
 }
 
-TEST_F(DaemonMetrics, OnlyTheLoopbackInterfaceIsServed) {
-  for (const char* address : {"0.0.0.0:0", "10.0.0.1:9464", "[::]:9464", "example.org:80", ""})
-    EXPECT_EQ(code_of(MetricsServer::open(address, book_.book, mapping())), Code::bad_argument);
-  EXPECT_TRUE(MetricsServer::open("127.1.2.3:0", book_.book, mapping()));
+TEST(ListenAddress, KnowsTheLoopbackInterface) {
+  for (const char* text : {"127.1.2.3:1", "[::1]:1", "localhost:1"})
+    EXPECT_TRUE(parse_listen_address(text).value().is_loopback) << text;
+  for (const char* text : {"0.0.0.0:1", "10.0.0.1:1", "[::]:1"})
+    EXPECT_FALSE(parse_listen_address(text).value().is_loopback) << text;
+  for (const char* text : {"example.org:80", "", ":", "[]:1", "::1:1", "127.0.0.1:", "[::1]:65536"})
+    EXPECT_FALSE(parse_listen_address(text)) << text;
+}
+
+TEST_F(DaemonMetrics, ClientsThatSendNothingHoldUpNoOther) {
+  const auto server = serve();
+  std::vector<arena::OsFile> idle(3 * PageServer::kConnectionsMax);
+  for (arena::OsFile& socket : idle) socket = connect_to_port(server->port());
+  ASSERT_EQ(write(idle.back().fd(), "GET /hea", 8), 8);
+  EXPECT_THAT(get_page(server->port(), "/metrics"), HasSubstr("casbook_payments_total"));
+  EXPECT_THAT(ask_server(idle.back(), "lthz HTTP/1.0\r\n\r\n"), HasSubstr("200 OK"));
+  char byte;
+  EXPECT_EQ(recv(idle.front().fd(), &byte, 1, MSG_DONTWAIT), 0) << "the oldest made room";
+  EXPECT_EQ(recv(idle[idle.size() - 2].fd(), &byte, 1, 0), 0) << "the others time out";
+}
+
+TEST_F(DaemonMetrics, WhatIsNoScrapeIsRefused) {
+  const auto server = serve();
+  const auto ask = [&](const std::string& request) {
+    return ask_server(connect_to_port(server->port()), request);
+  };
+  EXPECT_THAT(ask("GET / HTTP/1.1\r\n\r\n"), HasSubstr("404 Not Found"));
+  EXPECT_THAT(ask("POST /metrics HTTP/1.1\r\n\r\n"), HasSubstr("405 Method"));
+  EXPECT_THAT(ask("\n\n"), HasSubstr("405 Method"));
+  EXPECT_EQ(ask("GET /" + std::string(2 * PageServer::kRequestBytesMax, 'x') + "\n\n"), "");
+  EXPECT_THAT(ask("HEAD /healthz?x HTTP/1.1\r\n\r\n"), testing::EndsWith("Length: 6\r\n\r\n"));
+}
+
+class DaemonReadiness : public DaemonMetrics {
+ protected:
+  void serve_journal() {
+    follower_ = must(book_.book.follow("journal", FullPolicy::refuse_payments));
+    adopt_journal();
+    log::publish_durable(below_.store, book_.book.position());
+    lines().pid.store_relaxed(static_cast<uint64_t>(getpid()));
+    lines().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::serving));
+  }
+  bool is_ready() { return get_page(server_->port(), "/readyz").starts_with("HTTP/1.1 200"); }
+
+  std::optional<LogFollower> follower_;
+  const std::unique_ptr<Reporter> server_ = serve();
+};
+
+TEST_F(DaemonReadiness, NeedsAServingJournalAndInAGroupALeader) {
+  EXPECT_THAT(get_page(server_->port(), "/readyz"), HasSubstr("503 Service Unavailable"));
+  EXPECT_THAT(get_page(server_->port(), "/healthz"), HasSubstr("200 OK"));
+  serve_journal();
+  EXPECT_TRUE(is_ready());
+  must(book_.book.set_quarantine(true));
+  EXPECT_FALSE(is_ready());
+  announce_following(below_.store, 2);
+  EXPECT_TRUE(is_ready());
+  replicate::announce_leader(below_.store, {0, 0, ""});
+  EXPECT_FALSE(is_ready());
+}
+
+TEST_F(DaemonReadiness, AJournalThatStandsStillIsATrouble) {
+  serve_journal();
+  book_.open("a");
+  ASSERT_TRUE(await([] { return !standing_troubles().empty(); }, 60));
+  EXPECT_EQ(standing_troubles()[0].name, "journal_stalled");
+  EXPECT_FALSE(is_ready());
+  log::publish_durable(below_.store, book_.book.position());
+  EXPECT_TRUE(await([] { return standing_troubles().empty(); }));
+  EXPECT_TRUE(is_ready());
 }
 
 }  // namespace

@@ -1,0 +1,30 @@
+// Where the metrics are served.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <netinet/in.h>
+
+#include "arena/os_file.h"
+
+namespace casbook::daemon {
+
+struct ListenAddress {
+  union {
+    sockaddr_in6 v6{};
+    sockaddr_in v4;
+  };
+  uint16_t port = 0;
+  bool is_v6 = false, is_loopback = false;
+};
+
+// Parses "10.0.0.1:9464", "[::1]:9464" or "localhost:9464", which is 127.0.0.1. No name is looked
+// up.
+std::optional<ListenAddress> parse_listen_address(const std::string& text);
+// Returns a socket that listens there and does not block. Errors: bad_argument; io_error, with the
+// address and why not.
+Result<arena::OsFile> listen_at(const std::string& text);
+
+}  // namespace casbook::daemon

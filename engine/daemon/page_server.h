@@ -1,0 +1,54 @@
+// As much HTTP as a scraper and a health probe need: GET and HEAD, one request per connection.
+//
+// One thread serves all connections and blocks on none, so a client that sends or reads nothing
+// holds up no other, and a limit on threads does not take the metrics away. A connection ends after
+// kPatienceNs; when all slots are taken, the oldest makes room.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "arena/os_file.h"
+
+namespace casbook::daemon {
+
+struct Page {
+  const char* status = "200 OK";
+  std::string text;
+};
+
+// Not thread-safe.
+class PageServer {
+ public:
+  static constexpr size_t kConnectionsMax = 16;  // a quarter of the least descriptors of a daemon
+  static constexpr size_t kRequestBytesMax = 16 * 1024;
+  static constexpr int64_t kPatienceNs = 5'000'000'000;
+
+  using Pages = std::function<Page(std::string_view path)>;
+  explicit PageServer(Pages pages) : pages_(std::move(pages)) {}
+
+  // Listens at `address` from now on. Errors: as listen_at().
+  Result<void> listen(const std::string& address);
+  // Returns the port that it listens at, or 0.
+  uint16_t port() const;
+  // Serves until that time of the monotonic clock. Returns false as soon as `stop` is readable.
+  bool serve_until(int64_t until_ns, const arena::OsFile& stop);
+
+ private:
+  struct Client {
+    arena::OsFile socket;
+    int64_t until_ns = 0;
+    std::string request{}, unsent{};
+  };
+  bool accept_client();
+  bool advance(Client& client) const;
+  std::string answer(const std::string& request) const;
+
+  const Pages pages_;
+  arena::OsFile listener_;
+  std::deque<Client> clients_;  // oldest first
+};
+
+}  // namespace casbook::daemon

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "api/book_impl.h"
+#include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
 #include "base/trace.h"
@@ -88,31 +89,6 @@ std::vector<NodeStatus> read_nodes(const ReplicationLines& lines, uint64_t leade
   return nodes;
 }
 
-void read_counters(const ReplicationLines& lines, ClusterStatus& status) {
-  const struct {
-    const base::AtomicU64& from;
-    uint64_t& to;
-  } pairs[] = {{lines.elections, status.elections},
-               {lines.step_downs, status.step_downs},
-               {lines.datagrams_sent, status.datagrams_sent},
-               {lines.datagrams_received, status.datagrams_received},
-               {lines.bytes_sent, status.bytes_sent},
-               {lines.bytes_received, status.bytes_received},
-               {lines.payload_sent, status.payload_sent},
-               {lines.repairs_asked, status.repairs_asked},
-               {lines.repairs_sent, status.repairs_sent},
-               {lines.repair_bytes, status.repair_bytes},
-               {lines.dropped_forged, status.dropped_forged},
-               {lines.dropped_replayed, status.dropped_replayed},
-               {lines.dropped_foreign, status.dropped_foreign},
-               {lines.dropped_malformed, status.dropped_malformed},
-               {lines.dropped_newer, status.dropped_newer},
-               {lines.refused_disks, status.refused_disks},
-               {lines.datagram_bytes, status.datagram_bytes}};
-  for (const auto& pair : pairs) pair.to = pair.from.load_relaxed();
-  status.unicast_fallback = lines.unicast_fallback.load_relaxed() != 0;
-}
-
 }  // namespace
 
 ClusterStatus read_cluster_status(const Core& core) {
@@ -136,9 +112,11 @@ ClusterStatus read_cluster_status(const Core& core) {
   status.wait_p50_us = waits.quantile_us(0.5);
   status.wait_p99_us = waits.quantile_us(0.99);
   status.wait_max_us = waits.quantile_us(1);
-  read_counters(lines, status);
+  CASBOOK_NODE_COUNTERS(CASBOOK_READ_COUNTER)
+  CASBOOK_NETWORK_COUNTERS(CASBOOK_READ_COUNTER)
+  status.datagram_bytes = lines.datagram_bytes.load_relaxed();
+  status.unicast_fallback = lines.unicast_fallback.load_relaxed() != 0;
   status.diverged = {lines.diverged.load_relaxed()};
-  status.digests = lines.digests.load_relaxed();
   status.digest = {lines.digest_position.load_relaxed()};
   status.nodes = read_nodes(lines, status.leader);
   return status;

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "api/book_impl.h"
+#include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
 #include "log/durable.h"
@@ -76,8 +77,6 @@ void add_checkpoint(const arena::JournalLines& lines, JournalStatus& status) {
   status.checkpoint_bytes = lines.checkpoint_bytes.load_relaxed();
   status.checkpoint_took =
       std::chrono::milliseconds(static_cast<int64_t>(lines.checkpoint_took_ms.load_relaxed()));
-  status.checkpoint_failures = lines.checkpoint_failures.load_relaxed();
-  status.files_lost = lines.files_lost.load_relaxed();
 }
 
 }  // namespace
@@ -107,7 +106,7 @@ JournalStatus read_journal_status(const Core& core, std::span<const FollowerStat
   status.sync_p50_us = syncs.quantile_us(0.5);
   status.sync_p99_us = syncs.quantile_us(0.99);
   status.sync_max_us = syncs.quantile_us(1);
-  status.segments = lines.segments.load_relaxed();
+  CASBOOK_JOURNAL_COUNTERS(CASBOOK_READ_COUNTER)
   status.journal_bytes = lines.journal_bytes.load_relaxed();
   add_checkpoint(lines, status);
   return status;

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "api/core.h"
+#include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "book/window_fill.h"
 #include "log/follower.h"
@@ -77,28 +78,23 @@ std::chrono::milliseconds clock_ahead(const Core& core) {
 }  // namespace
 
 BookActivity read_activity(const Core& core) {
-  BookActivity activity;
+  BookActivity status;
   for (uint32_t i = 0; i < core.store.sessions(); ++i) {
-    const arena::SessionSlot& slot = core.store.session(i);
-    activity.payments += slot.payments.load_relaxed();
-    activity.denials += slot.denials.load_relaxed();
-    activity.commits += slot.commits.load_relaxed();
-    activity.conflicts += slot.conflicts.load_relaxed();
-    activity.helps += slot.helps.load_relaxed();
-    activity.slow_lane += slot.slow_lane.load_relaxed();
-    activity.sessions += arena::slot_state(slot.owner.lo.load_relaxed()) == arena::SlotState::live;
+    const arena::SessionSlot& lines = core.store.session(i);
+    CASBOOK_SESSION_COUNTERS(CASBOOK_READ_COUNTER)
+    status.sessions += arena::slot_state(lines.owner.lo.load_relaxed()) == arena::SlotState::live;
   }
-  activity.takeovers = core.store.control().takeovers.load_relaxed();
-  activity.leases_held = lease::Leases(core.store, {}).list().size();
-  activity.records_held = records_held(core);
-  activity.records_max = core.mapping->geometry().records;
-  activity.followers = list_followers(core);
-  activity.clock_ahead = clock_ahead(core);
+  status.takeovers = core.store.control().takeovers.load_relaxed();
+  status.leases_held = lease::Leases(core.store, {}).list().size();
+  status.records_held = records_held(core);
+  status.records_max = core.mapping->geometry().records;
+  status.followers = list_followers(core);
+  status.clock_ahead = clock_ahead(core);
   const auto window = book::estimate_window_fill(core.store);
-  activity.payments_per_second_sustained = payments_per_second_sustained(core);
-  activity.payments_fill = window.share;
-  activity.payments_full_in = window.full_in;
-  return activity;
+  status.payments_per_second_sustained = payments_per_second_sustained(core);
+  status.payments_fill = window.share;
+  status.payments_full_in = window.full_in;
+  return status;
 }
 
 BookStatus read_status(const Core& core) {

@@ -1,5 +1,6 @@
 #include "cli/cluster_json.h"
 
+#include "arena/counters.h"
 #include "cli/names.h"
 #include "cli/time_text.h"
 
@@ -22,23 +23,10 @@ Json nodes_json(const ClusterStatus& cluster) {
   return list;
 }
 
-Json network_json(const ClusterStatus& cluster) {
-  return {{"datagrams_sent", cluster.datagrams_sent},
-          {"datagrams_received", cluster.datagrams_received},
-          {"bytes_sent", cluster.bytes_sent},
-          {"bytes_received", cluster.bytes_received},
-          {"payload_sent", cluster.payload_sent},
-          {"repairs_asked", cluster.repairs_asked},
-          {"repairs_sent", cluster.repairs_sent},
-          {"repair_bytes", cluster.repair_bytes},
-          {"dropped_forged", cluster.dropped_forged},
-          {"dropped_replayed", cluster.dropped_replayed},
-          {"dropped_foreign", cluster.dropped_foreign},
-          {"dropped_malformed", cluster.dropped_malformed},
-          {"dropped_newer", cluster.dropped_newer},
-          {"refused_disks", cluster.refused_disks},
-          {"datagram_bytes", cluster.datagram_bytes},
-          {"unicast_fallback", cluster.unicast_fallback}};
+Json network_json(const ClusterStatus& status) {
+  return {{"datagram_bytes", status.datagram_bytes},
+          {"unicast_fallback", status.unicast_fallback},
+          CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_JSON)};
 }
 
 std::string leader_text(const ClusterStatus& cluster) {
@@ -57,27 +45,25 @@ std::string node_text(const NodeStatus& node) {
 
 }  // namespace
 
-Json cluster_json(const ClusterStatus& cluster) {
-  if (!cluster.clustered) return nullptr;
-  return {{"role", cluster.role},
-          {"leads", cluster.leads},
-          {"node", cluster.node},
-          {"leader", cluster.leader},
-          {"leader_address", cluster.leader_address},
-          {"leader_term", std::to_string(cluster.leader_term)},
-          {"quorum", std::to_string(cluster.quorum.value)},
-          {"durable", std::to_string(cluster.durable.value)},
-          {"lag", cluster.lag},
-          {"wait_p50_us", cluster.wait_p50_us},
-          {"wait_p99_us", cluster.wait_p99_us},
-          {"wait_max_us", cluster.wait_max_us},
-          {"diverged", std::to_string(cluster.diverged.value)},
-          {"digests", cluster.digests},
-          {"digest", std::to_string(cluster.digest.value)},
-          {"elections", cluster.elections},
-          {"step_downs", cluster.step_downs},
-          {"nodes", nodes_json(cluster)},
-          {"network", network_json(cluster)}};
+Json cluster_json(const ClusterStatus& status) {
+  if (!status.clustered) return nullptr;
+  return {{"role", status.role},
+          {"leads", status.leads},
+          {"node", status.node},
+          {"leader", status.leader},
+          {"leader_address", status.leader_address},
+          {"leader_term", std::to_string(status.leader_term)},
+          {"quorum", std::to_string(status.quorum.value)},
+          {"durable", std::to_string(status.durable.value)},
+          {"lag", status.lag},
+          {"wait_p50_us", status.wait_p50_us},
+          {"wait_p99_us", status.wait_p99_us},
+          {"wait_max_us", status.wait_max_us},
+          {"diverged", std::to_string(status.diverged.value)},
+          {"digest", std::to_string(status.digest.value)},
+          {"nodes", nodes_json(status)},
+          {"network", network_json(status)},
+          CASBOOK_NODE_COUNTERS(CASBOOK_COUNTER_JSON)};
 }
 
 void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {

@@ -8,7 +8,7 @@
 namespace casbook::cli {
 
 // null: no cluster keeps the book.
-Json cluster_json(const ClusterStatus& cluster);
+Json cluster_json(const ClusterStatus& status);
 // The same as lines for people.
 void add_cluster_for_people(const ClusterStatus& cluster, Json& object);
 

@@ -1,4 +1,5 @@
 // status, sessions: what an operator asks first.
+#include "arena/counters.h"
 #include "base/duration.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
@@ -43,26 +44,24 @@ Json followers_json(const BookStatus& status) {
   return list;
 }
 
-Json journal_json(const JournalStatus& journal) {
-  if (!journal.journaled) return nullptr;
-  return {{"state", journal.state},
-          {"error", journal.error},
-          {"id", journal.id},
-          {"directory", journal.directory},
-          {"durable", std::to_string(journal.durable.value)},
-          {"lag", journal.lag},
-          {"sync_p50_us", journal.sync_p50_us},
-          {"sync_p99_us", journal.sync_p99_us},
-          {"sync_max_us", journal.sync_max_us},
-          {"segments", journal.segments},
-          {"bytes", journal.journal_bytes},
-          {"checkpoint", std::to_string(journal.checkpoint.value)},
+Json journal_json(const JournalStatus& status) {
+  if (!status.journaled) return nullptr;
+  return {{"state", status.state},
+          {"error", status.error},
+          {"id", status.id},
+          {"directory", status.directory},
+          {"durable", std::to_string(status.durable.value)},
+          {"lag", status.lag},
+          {"sync_p50_us", status.sync_p50_us},
+          {"sync_p99_us", status.sync_p99_us},
+          {"sync_max_us", status.sync_max_us},
+          {"bytes", status.journal_bytes},
+          {"checkpoint", std::to_string(status.checkpoint.value)},
           {"checkpoint_time",
-           journal.checkpoint_ms ? Json(format_time(journal.checkpoint_ms)) : Json(nullptr)},
-          {"checkpoint_bytes", journal.checkpoint_bytes},
-          {"checkpoint_took_ms", journal.checkpoint_took.count()},
-          {"checkpoint_failures", journal.checkpoint_failures},
-          {"files_lost", journal.files_lost}};
+           status.checkpoint_ms ? Json(format_time(status.checkpoint_ms)) : Json(nullptr)},
+          {"checkpoint_bytes", status.checkpoint_bytes},
+          {"checkpoint_took_ms", status.checkpoint_took.count()},
+          CASBOOK_JOURNAL_COUNTERS(CASBOOK_COUNTER_JSON)};
 }
 
 Json full_in_json(const BookStatus& status) {

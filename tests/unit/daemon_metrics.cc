@@ -83,7 +83,7 @@ TEST_F(DaemonMetrics, TellsHowFullTheWindowOfPaymentIdsIs) {
 
 TEST_F(DaemonMetrics, TellsHowFarTheJournalIs) {
   book_.open_with("a", 1);
-  must(book_.book.follow("journal", FullPolicy::refuse_payments));
+  const auto follower = must(book_.book.follow("journal", FullPolicy::refuse_payments));
   adopt_journal();
   log::publish_durable(below_.store, {book_.book.position().value - 1});
   lines().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::no_space));

@@ -1,0 +1,51 @@
+// The counters of a book, each with its metric. From these lists the transport's fields are made,
+// and the code that publishes a counter, reads it into a status, and shows it as JSON and metric.
+// Only its place in the two fixed layouts is written out: the arena's and the public struct's.
+//
+// COUNTER(field and JSON key, metric behind "casbook_", help[, label `reason`]).
+#pragma once
+
+// clang-format off
+// SessionSlot, summed up in BookActivity.
+#define CASBOOK_SESSION_COUNTERS(COUNTER) \
+  COUNTER(commits, "commits_total", "Commits of every kind") \
+  COUNTER(payments, "payments_total", "Payments executed") \
+  COUNTER(denials, "denials_total", "Payments refused, and recorded so under their ids") \
+  COUNTER(conflicts, "aborts_total", "Attempts aborted because another commit came first") \
+  COUNTER(helps, "helps_total", "Commits of others brought to their end") \
+  COUNTER(slow_lane, "slow_lane_total", "Payments made with any-version entries")
+
+// JournalLines, JournalStatus.
+#define CASBOOK_JOURNAL_COUNTERS(COUNTER) \
+  COUNTER(segments, "journal_segments", "Segments kept") \
+  COUNTER(checkpoint_failures, "checkpoint_failures_total", "Checkpoints that failed") \
+  COUNTER(files_lost, "files_lost_total", "Times that the served file was lost, and built anew")
+
+// ReplicationLines, ClusterStatus.
+#define CASBOOK_NODE_COUNTERS(COUNTER) \
+  COUNTER(digests, "digests_total", "Digests of the book that were made or compared here") \
+  COUNTER(elections, "elections_total", "Elections that this node won") \
+  COUNTER(step_downs, "step_downs_total", "Times that this node led and stopped")
+
+// TransportCounts, ReplicationLines, ClusterStatus.
+#define CASBOOK_NETWORK_COUNTERS(COUNTER) \
+  COUNTER(datagrams_sent, "datagrams_sent_total", "Datagrams sent") \
+  COUNTER(datagrams_received, "datagrams_received_total", "Datagrams received") \
+  COUNTER(bytes_sent, "network_sent_bytes_total", "Bytes sent") \
+  COUNTER(bytes_received, "network_received_bytes_total", "Bytes received") \
+  COUNTER(payload_sent, "payload_sent_bytes_total", "Bytes of entries sent, each counted once") \
+  COUNTER(repairs_asked, "repairs_asked_total", "Repairs asked for") \
+  COUNTER(repairs_sent, "repairs_sent_total", "Repairs sent") \
+  COUNTER(repair_bytes, "repair_bytes_total", "Bytes sent for repair") \
+  COUNTER(dropped_forged, "dropped_datagrams_total", "Datagrams dropped, by reason", "forged") \
+  COUNTER(dropped_replayed, "dropped_datagrams_total", "", "replayed") \
+  COUNTER(dropped_foreign, "dropped_datagrams_total", "", "foreign") \
+  COUNTER(dropped_malformed, "dropped_datagrams_total", "", "malformed") \
+  COUNTER(dropped_newer, "dropped_datagrams_total", "", "newer") \
+  COUNTER(refused_disks, "refused_disks_total", "Answers of nodes with another disk than before")
+// clang-format on
+
+// Adds a counter of `lines` to that of `status`. Relaxed: statistics.
+#define CASBOOK_READ_COUNTER(name, ...) status.name += lines.name.load_relaxed();
+// Makes an element of a JSON object of a counter of `status`.
+#define CASBOOK_COUNTER_JSON(name, ...) {#name, status.name},

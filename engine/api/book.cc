@@ -5,6 +5,8 @@
 #include "api/plan.h"
 #include "api/refusal.h"
 #include "api/session_impl.h"
+#include "base/error.h"
+#include "base/processor.h"
 #include "book/reading.h"
 #include "log/durable.h"
 #include "log/follower.h"
@@ -20,8 +22,10 @@ Core::Core(std::unique_ptr<arena::Mapping> mapped)
       accounts(store, tables),
       ids(store, tables) {}
 
-Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::string_view name,
-                                        arena::Access access) {
+namespace {
+
+Result<std::shared_ptr<Core>> try_open_core(const std::string& directory, std::string_view name,
+                                            arena::Access access) {
   base::arm_fault_from_environment();
   auto mapping = arena::attach(directory, std::string(name), access);
   if (!mapping) return mapping.error();
@@ -33,9 +37,22 @@ Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::strin
   auto attachment = arena::Attachment::open(*core->mapping, [store = &core->store](uint32_t s) {
     commit::Executor(*store).run_session(s);
   });
+  if (!attachment && attachment.error().code == Code::book_missing) return Code::book_moved;
   if (!attachment) return attachment.error();
   core->attachment = std::move(*attachment);
   return core;
+}
+
+}  // namespace
+
+// The proof of life opens the file a second time, and a daemon may exchange it in between.
+Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::string_view name,
+                                        arena::Access access) {
+  constexpr int kAttemptsMax = 100;
+  for (int attempt = 1;; ++attempt) {
+    auto core = try_open_core(directory, name, access);
+    if (core || core.error().code != Code::book_moved || attempt == kAttemptsMax) return core;
+  }
 }
 
 }  // namespace api
@@ -46,6 +63,7 @@ Book& Book::operator=(Book&&) noexcept = default;
 Book::~Book() = default;
 
 Result<Book> Book::create(std::string_view name, const CreateOptions& options) {
+  if (const char* why = base::why_processor_is_unfit()) return base::error_of(Code::io_error, why);
   base::arm_fault_from_environment();
   auto request = api::plan_arena(name, options);
   if (!request) return request.error();
@@ -86,7 +104,7 @@ Result<Session> Book::open_session() {
   if (core->is_lost()) return Code::book_moved;
   if (!core->attachment) return Code::read_only;
   auto slot = core->attachment->open_session();
-  if (!slot) return slot.error();
+  if (!slot) return api::count_refusal(*core, slot.error());
   return Session(std::make_unique<Session::Impl>(impl_, core, *slot));
 }
 

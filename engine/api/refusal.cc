@@ -1,5 +1,6 @@
 #include "api/refusal.h"
 
+#include "arena/refusal_counts.h"
 #include "log/log_reader.h"
 
 namespace casbook::api {
@@ -12,6 +13,13 @@ bool is_of_content(Code code) {
 }
 
 }  // namespace
+
+const Error& count_refusal(const Core& core, const Error& refusal) {
+  if (refusal.recorded) return refusal;
+  // Relaxed: statistics.
+  if (auto* count = arena::find_refusal_count(*core.mapping, refusal.code)) count->add_relaxed(1);
+  return refusal;
+}
 
 Error diverged(const Core& core) {
   const Position position{core.store.replication().diverged.load_relaxed()};

@@ -30,9 +30,11 @@ template <class Work>
 auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) {
   if (is_forked()) return Code::forked;
   if (auto arrived = arrive(); !arrived) return arrived.error();
-  if (auto leading = api::check_leading(*place->core); !leading) return leading.error();
+  if (auto leading = api::check_leading(*place->core); !leading)
+    return api::count_refusal(*place->core, leading.error());
   auto answer = work(*place);
   if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
+  if (!answer) api::count_refusal(*place->core, answer.error());
   return api::judged(*place->core, std::move(answer));
 }
 
@@ -110,6 +112,13 @@ bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& an
   return has_moved;
 }
 
+[[gnu::noinline]] bool Session::Impl::handle_refusal(const Payment& payment,
+                                                     Result<Receipt>& answer) {
+  const bool has_moved = api::is_shut(answer.error()) && retry_after_move(payment, answer);
+  if (!answer) api::count_refusal(*place->core, answer.error());
+  return has_moved;
+}
+
 Result<Receipt> Session::pay(const Payment& payment) {
   Result<Receipt> answer{Receipt{}};
   if (impl_->is_forked()) {
@@ -122,7 +131,7 @@ Result<Receipt> Session::pay(const Payment& payment) {
   impl_->pay(payment, key, answer);
   if (sample != 0) [[unlikely]]
     impl_->end_sample(sample, answer);
-  if (!answer && api::is_shut(answer.error())) impl_->retry_after_move(payment, answer);
+  if (!answer) impl_->handle_refusal(payment, answer);
   return answer;
 }
 
@@ -134,7 +143,7 @@ Result<Receipt> Session::pay(const Payment& payment, Level level,
   if (const auto given = api::check_level(*impl_->place->core, level); !given) {
     if (impl_->place->core->has_moved_by_now())
       if (auto arrived = impl_->arrive(); !arrived) return arrived.error();
-    return given.error();
+    return api::count_refusal(*impl_->place->core, given.error());
   }
   Result<Receipt> answer = pay(payment);
   const uint64_t position = answer ? answer->position.value : answer.error().position;
@@ -177,8 +186,7 @@ void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Rece
     book::Payer::Key& key = keys[i % kAhead];
     answers[i] = Receipt{};
     impl_->pay(payments[i], key, answers[i]);
-    if (!answers[i] && api::is_shut(answers[i].error()))
-      has_moved = impl_->retry_after_move(payments[i], answers[i]);
+    if (!answers[i]) has_moved = impl_->handle_refusal(payments[i], answers[i]);
     if (!has_moved && i + kAhead < payments.size())
       impl_->place->payer.prefetch(payments[i + kAhead], key);
   }

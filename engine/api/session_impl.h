@@ -42,6 +42,8 @@ struct Session::Impl {
   // Nothing is committed here any more: tries again where the book has moved, else says why. True:
   // the session has another place now.
   bool retry_after_move(const Payment& payment, Result<Receipt>& answer);
+  // Does that if the book is shut, and counts what stays refused. Returns the same.
+  bool handle_refusal(const Payment& payment, Result<Receipt>& answer);
   // Where the book is. Errors: those of Book::Impl::share_current(), sessions_full.
   Result<void> arrive();
   // Runs what commits, or may, in the place where this session is by now.

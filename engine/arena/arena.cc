@@ -12,6 +12,8 @@
 #include "arena/mapping_access.h"
 #include "arena/trouble_file.h"
 #include "base/clock.h"
+#include "base/error.h"
+#include "base/processor.h"
 
 namespace casbook::arena {
 namespace {
@@ -78,6 +80,7 @@ Result<std::string> book_path(const std::string& directory, const std::string& n
 
 Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std::string& name,
                                         Access access) {
+  if (const char* why = base::why_processor_is_unfit()) return base::error_of(Code::io_error, why);
   base::arm_fault_from_environment();
   base::read_namespace_offsets();
   std::error_code ignored;  // without a working directory the path stays as it is

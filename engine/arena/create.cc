@@ -15,14 +15,16 @@
 
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/statfs.h>
 
 #include "arena/available_memory.h"
+#include "arena/file_room.h"
 #include "arena/header.h"
 #include "arena/huge_pages.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
+#include "base/random_word.h"
 
 namespace casbook::arena {
 namespace {
@@ -30,7 +32,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr uint32_t kTemporaryAttemptsMax = 16;
-constexpr uint64_t kAllocationBytes = 64 * 1024 * 1024;
 constexpr size_t kSuffixDigits = 16;
 
 // Removed by the destructor unless it was given its final name. The lock on it tells cleaners that
@@ -50,13 +51,17 @@ class TemporaryFile {
   // One step: fails when the name is taken, or takes it.
   enum class Taken { fail, replace };
   Result<void> rename_to(const std::string& path, Taken taken) {
-    const unsigned flags = taken == Taken::fail ? RENAME_NOREPLACE : 0;
-    if (renameat2(AT_FDCWD, path_.c_str(), AT_FDCWD, path.c_str(), flags) != 0) {
-      if (errno == EEXIST) return Error{.code = Code::book_exists, .detail = path};
-      return os_error(errno, "rename", path);
+    const char *const from = path_.c_str(), *const to = path.c_str();
+    if ((taken == Taken::fail ? renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE)
+                              : rename(from, to)) == 0) {
+      path_.clear();
+      return {};
     }
-    path_.clear();
-    return {};
+    // A link is one step too; the temporary name goes as if it had failed (C2).
+    const bool is_unknown = errno == EINVAL || errno == ENOSYS || errno == EPERM;
+    if (taken == Taken::fail && is_unknown && link(from, to) == 0) return {};
+    if (errno == EEXIST) return Error{.code = Code::book_exists, .detail = path};
+    return os_error(errno, "rename", path);
   }
 
  private:
@@ -73,8 +78,7 @@ bool is_temporary_of(const std::string& file_name, const std::string& prefix) {
 }
 
 std::string random_suffix() {
-  uint64_t word = 0;
-  (void)!getrandom(&word, sizeof word, 0);  // a repeated name costs another attempt
+  uint64_t word = base::random_word();
   std::string text(kSuffixDigits, '0');
   for (char& digit : text) {
     digit = "0123456789abcdef"[word & 15];
@@ -126,41 +130,40 @@ Result<TemporaryFile> make_temporary(const std::string& directory, const std::st
 Error too_little(uint64_t needed_bytes, uint64_t available_bytes, const std::string& where) {
   return Error{.code = Code::no_memory,
                .detail = "the book needs " + std::to_string(needed_bytes) + " bytes, " +
-                         std::to_string(available_bytes) + " are available " + where};
+                         std::to_string(available_bytes) + " are available " + where +
+                         ", or give the book fewer payments, records or sessions"};
 }
 
 // hugetlbfs has its own pool of pages, which MemAvailable does not count.
 Result<void> compare_with_memory(const struct statfs& file_system, uint64_t bytes) {
   if (file_system.f_type == HUGETLBFS_MAGIC) return {};
   const std::optional<uint64_t> available = available_memory_bytes();
-  if (available && *available < bytes) return too_little(bytes, *available, "(MemAvailable)");
-  return {};
-}
-
-// In steps: a signal makes a step begin again, not the whole.
-int allocate_all(int fd, uint64_t bytes) {
-  for (uint64_t offset = 0; offset < bytes;) {
-    const uint64_t step = std::min(kAllocationBytes, bytes - offset);
-    const int failure = posix_fallocate(fd, static_cast<off_t>(offset), static_cast<off_t>(step));
-    if (failure == EINTR) continue;
-    if (failure != 0) return failure;
-    offset += step;
-  }
-  return 0;
+  if (!available || *available >= bytes) return {};
+  if (const auto of_cgroup = cgroup_memory_bytes(); of_cgroup && *of_cgroup < bytes)
+    return too_little(
+        bytes, *of_cgroup,
+        "below the memory limit of the cgroup: raise it (MemoryMax=, docker --memory)");
+  return too_little(bytes, *available, "(MemAvailable): free memory");
 }
 
 Result<void> allocate(const OsFile& file, const std::string& path, uint64_t bytes) {
   struct statfs file_system;
   if (fstatfs(file.fd(), &file_system) != 0) return os_error(errno, "statfs", path);
   if (Result<void> compared = compare_with_memory(file_system, bytes); !compared) return compared;
+  // Beyond that limit the kernel kills the caller by SIGXFSZ.
+  if (rlimit limit{}; getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes)
+    return too_little(bytes, limit.rlim_cur, "to one file: raise ulimit -f (LimitFSIZE=)");
   allocate_huge_pages(file, bytes);
-  const int failure = allocate_all(file.fd(), bytes);
+  const int failure = allocate_range(file.fd(), 0, bytes);
   if (failure == 0) return {};
   if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "allocate", path);
   if (ftruncate(file.fd(), 0) != 0 || fstatfs(file.fd(), &file_system) != 0)
     return os_error(failure, "allocate", path);
-  return too_little(bytes, file_system.f_bavail * static_cast<uint64_t>(file_system.f_bsize),
-                    "in the directory");
+  const auto block_bytes = static_cast<uint64_t>(file_system.f_bsize);
+  return too_little(bytes, file_system.f_bavail * block_bytes,
+                    "in the directory " + fs::path(path).parent_path().string() + ", of " +
+                        std::to_string(file_system.f_blocks * block_bytes) +
+                        ": make room or enlarge it (docker --shm-size, mount -o remount,size=)");
 }
 
 // The owner last: another's file is not ours to change. What the file has already is not set again.

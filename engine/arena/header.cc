@@ -4,13 +4,13 @@
 #include <cstring>
 #include <optional>
 
-#include <sys/random.h>
 
 #include "arena/arena.h"
 #include "arena/attachment.h"
 #include "arena/event.h"
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/random_word.h"
 
 namespace casbook::arena {
 namespace {
@@ -92,14 +92,6 @@ std::optional<uint64_t> place_regions(const CreateRequest& request, FixedHeader&
   return end;
 }
 
-uint64_t random_word() {
-  uint64_t word = 0;
-  // Up to 256 bytes come whole once the kernel's pool is seeded; before that the call waits.
-  while (word == 0)
-    if (getrandom(&word, sizeof word, 0) != sizeof word) word = 0;
-  return word;
-}
-
 }  // namespace
 
 uint64_t checksum_of(const FixedHeader& header) {
@@ -117,7 +109,7 @@ Result<FixedHeader> lay_out(const CreateRequest& request, uint64_t granule) {
   header.format_version = kFormatVersion;
   header.header_bytes = sizeof(FixedHeader);
   header.file_bytes = round_up(*end, granule);
-  header.incarnation = random_word();
+  header.incarnation = base::random_word();
   header.created_ms = static_cast<uint64_t>(base::wall_clock_ms());
   std::memcpy(header.book_name, request.name.data(),
               std::min<size_t>(request.name.size(), kBookNameBytesMax));

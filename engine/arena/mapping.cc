@@ -34,7 +34,8 @@ class MappableFile {
 // costs page faults later and nothing else, since the file is allocated.
 void populate(std::byte* base, uint64_t bytes, Access access) {
   const int advice = access == Access::read_only ? MADV_POPULATE_READ : MADV_POPULATE_WRITE;
-  if (madvise(base, bytes, advice) != 0 && errno == EINVAL) touch_pages(base, bytes);
+  if (madvise(base, bytes, advice) != 0 && (errno == EINVAL || errno == EPERM))
+    touch_pages(base, bytes);
 }
 
 // Null when the kernel cannot (before 4.14).

@@ -16,6 +16,7 @@ struct MappingAccess {
                                               bool is_populated = true);
   // For create(), which maps before there is a header.
   static void write_header(Mapping& mapping);
+  static std::byte* begin(const Mapping& mapping) { return mapping.base_; }
 };
 
 // Enters every page into the page table by reading it: for kernels without MADV_POPULATE_WRITE

@@ -21,12 +21,30 @@ Code code_of(int error_number) {
   }
 }
 
+const char* way_out_of(int error_number) {
+  switch (error_number) {
+    case EMFILE:
+      return ": raise ulimit -n (LimitNOFILE=)";
+    case ENFILE:
+      return ": raise the sysctl fs.file-max";
+    case EFBIG:
+      return ": raise ulimit -f (LimitFSIZE=)";
+    case ENOMEM:
+      return ": free memory, or raise ulimit -v (LimitAS=)";
+    case ENOLCK:
+      return ": expected a file system with locks";
+    default:
+      return "";
+  }
+}
+
 }  // namespace
 
 Error os_error(int error_number, const char* call, const std::string& path) {
   const char* text = strerrordesc_np(error_number);
   return Error{.code = code_of(error_number),
-               .detail = std::string(call) + " " + path + ": " + (text ? text : "unknown error")};
+               .detail = std::string(call) + " " + path + ": " + (text ? text : "unknown error") +
+                         way_out_of(error_number)};
 }
 
 }  // namespace casbook::arena

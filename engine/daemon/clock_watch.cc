@@ -5,7 +5,7 @@
 #include <sys/timex.h>
 
 #include "base/clock.h"
-#include "daemon/event_log.h"
+#include "daemon/troubles.h"
 
 namespace casbook::daemon {
 
@@ -32,13 +32,13 @@ void ClockWatch::look(const api::Core& core, bool may_commit) {
 }
 
 void ClockWatch::tell(int64_t ahead_ms, bool is_synchronised) {
-  const bool disagrees = std::abs(ahead_ms) > book::kDateToleranceMs;
-  if (disagrees == disagrees_) return;
-  disagrees_ = disagrees;
-  if (disagrees)
-    log_event(Severity::warn, "clock_disagrees",
-              {{"ahead_ms", ahead_ms}, {"synchronised", is_synchronised ? 1 : 0}});
-  else
+  if (std::abs(ahead_ms) > book::kDateToleranceMs)
+    raise_trouble({.name = "clock_disagrees",
+                   .severity = Severity::warn,
+                   .text = "the wall clock is not at the date that the book expects, which evicts "
+                           "nothing: look at the time of this host (timedatectl)"},
+                  {{"ahead_ms", ahead_ms}, {"synchronised", is_synchronised ? 1 : 0}});
+  else if (clear_trouble("clock_disagrees"))
     log_event(Severity::info, "clock_agrees");
 }
 

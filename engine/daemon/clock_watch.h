@@ -19,10 +19,9 @@ class ClockWatch {
   void look(const api::Core& core, bool may_commit);
 
  private:
-  void tell(int64_t ahead_ms, bool is_synchronised);
+  static void tell(int64_t ahead_ms, bool is_synchronised);
 
   int64_t next_look_ns_ = 0, next_tick_ns_ = 0;
-  bool disagrees_ = false;
 };
 
 }  // namespace casbook::daemon

@@ -8,6 +8,7 @@
 #include "api/book_impl.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
+#include "arena/refusal_counts.h"
 #include "base/clock.h"
 #include "daemon/troubles.h"
 
@@ -98,6 +99,22 @@ void add_activity(Figures& figures, const BookActivity& status) {
                 {{"follower", follower.name}});
 }
 
+void add_limits(Figures& figures, const api::Core& core, const BookActivity& activity) {
+  const auto add_fill = [&](const std::string& table, uint64_t count, uint64_t count_max) {
+    figures.add(table + "_max", "So many the book can hold (casbook resize)", count_max);
+    figures.add(table + "_fill_ratio", "Share of them in use; at 1 another is refused",
+                static_cast<double>(count) / static_cast<double>(std::max<uint64_t>(count_max, 1)));
+  };
+  const arena::Geometry& geometry = core.mapping->geometry();
+  add_fill("accounts", core.accounts.accounts_opened(), geometry.accounts);
+  add_fill("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
+  add_fill("leases", activity.leases_held, geometry.leases);
+  add_fill("sessions", activity.sessions, geometry.sessions);
+  for (const Code code : arena::kCountedRefusals)
+    figures.count(arena::find_refusal_count(*core.mapping, code)->load_relaxed(),
+                  "unrecorded_refusals_total", "Calls refused without a record", code_name(code));
+}
+
 // Terms and LSNs apart: a position as a whole has more digits than a double.
 void add_positions(Figures& figures, const BookActivity& activity) {
   const uint64_t committed = activity.position.lsn(), durable = activity.durable.lsn();
@@ -185,6 +202,7 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   figures.add_durations("payment_seconds",
                         "One executed payment, by sample, without waiting for a level",
                         arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
+  add_limits(figures, *core, activity);
   add_positions(figures, activity);
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
   if (!activity.cluster.clustered) return figures.text();

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cstring>
 
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/random_word.h"
 #include "daemon/event_log.h"
 #include "daemon/service_manager.h"
 
@@ -38,11 +38,6 @@ void introduce_daemon(arena::JournalLines& lines, std::string_view journal_direc
   lines.started_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms()));
 }
 
-uint64_t random_number() {
-  uint64_t number = 0;
-  while (number == 0)
-    if (getrandom(&number, sizeof number, 0) != sizeof number) number = 0;
-  return number;
-}
+uint64_t random_number() { return base::random_word(); }
 
 }  // namespace casbook::daemon

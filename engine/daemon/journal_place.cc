@@ -6,10 +6,12 @@
 #include <sstream>
 
 #include <linux/magic.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
+#include "base/error.h"
 #include "daemon/troubles.h"
 
 namespace casbook::daemon {
@@ -17,6 +19,7 @@ namespace casbook::daemon {
 namespace {
 
 constexpr int kOverlaysMax = 8;  // one on the other
+constexpr rlim_t kDescriptorsMin = 64;
 
 struct Mount {
   std::string type, source, options;
@@ -71,6 +74,20 @@ std::string memory_under(std::string path) {
   return {};
 }
 
+// Whether a sync reaches a disk is up to a server there, and cannot be seen from here.
+void warn_of_remote_disk(const std::string& directory) {
+  struct stat status;
+  const auto mount = stat(directory.c_str(), &status) == 0 ? mount_of(status) : std::nullopt;
+  for (const char* type : {"nfs", "cifs", "smb", "9p", "fuse", "virtiofs"})
+    if (mount && mount->type.starts_with(type))
+      raise_trouble(
+          {.name = "journal_not_local",
+           .severity = Severity::warn,
+           .text = "the journal " + directory + " is on " + mount->type +
+                   ": payments are durable only if its server honours syncs and locks "
+                   "(NFS: export sync; mount hard, without nolock); prefer a local disk"});
+}
+
 }  // namespace
 
 Result<void> expect_disk(const std::string& directory) {
@@ -85,12 +102,29 @@ Result<void> expect_disk(const std::string& directory) {
                          ", which a restart of the host empties: expected a disk"};
 }
 
+Result<void> check_file_limits(const JournalConfig& config) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kDescriptorsMin)
+    return base::error_of(Code::io_error, "a daemon needs " + std::to_string(kDescriptorsMin) +
+                                              " open files, " + std::to_string(limit.rlim_cur) +
+                                              " are allowed: raise ulimit -n (LimitNOFILE=)");
+  if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < config.segment_bytes)
+    return base::error_of(Code::io_error,
+                          "journal.segment is " + std::to_string(config.segment_bytes) +
+                              " bytes, a file may have " + std::to_string(limit.rlim_cur) +
+                              ": raise ulimit -f (LimitFSIZE=), or lower journal.segment");
+  return {};
+}
+
 Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
     const JournalConfig& config) {
   if (!config.in_memory)
     if (auto checked = expect_disk(config.directory); !checked) return checked.error();
-  return journal::DirectoryStorage::open(config.directory,
-                                         {.direct = config.direct, .limits = daemon_limits()});
+  if (auto checked = check_file_limits(config); !checked) return checked.error();
+  auto storage = journal::DirectoryStorage::open(
+      config.directory, {.direct = config.direct, .limits = daemon_limits()});
+  if (storage) warn_of_remote_disk((*storage)->describe());
+  return storage;
 }
 
 }  // namespace casbook::daemon

@@ -16,8 +16,11 @@ namespace casbook::daemon {
 // a container's root, is taken for one on a disk.
 Result<void> expect_disk(const std::string& directory);
 
+// Checks `ulimit -n` and `ulimit -f` of this process. io_error: with both figures and the way out.
+Result<void> check_file_limits(const JournalConfig& config);
+
 // Opens the directory for a daemon: the limits that it meets there become troubles. Errors: those
-// of expect_disk() and of DirectoryStorage::open().
+// of these two checks and of DirectoryStorage::open().
 Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
     const JournalConfig& config);
 

@@ -22,6 +22,7 @@ Result<LockFile> LockFile::hold(const std::string& directory) {
   OsFile file(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640));
   if (!file.is_open()) return journal::disk_error(errno, "open", path);
   if (!arena::try_lock_byte(file, 0)) {
+    if (errno != EAGAIN && errno != EACCES) return journal::disk_error(errno, "lock", path);
     char pid[32] = {};
     (void)!pread(file.fd(), pid, sizeof pid - 1, 0);
     return served(path + " is held by process " + pid);

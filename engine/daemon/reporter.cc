@@ -106,7 +106,7 @@ Page Reporter::make_page(std::string_view path) const {
     return {"404 Not Found", "expected /metrics, /healthz or /readyz\n"};
   const auto core = api::open_core(directory_, book_, arena::Access::read_only);
   if (path == "/metrics") return {.text = format_metrics(book_, core ? *core : nullptr)};
-  const char* why = core ? why_not_ready(**core) : "the book is not open";
+  const char* why = core ? why_not_ready(**core) : code_text(core.error().code);
   if (!why && stalled_looks_ >= kStalledLooks) why = "the journal is stalled";
   if (!why) return {.text = "ready\n" + troubles};
   return {"503 Service Unavailable", std::string("not ready: ") + why + "\n" + troubles};

@@ -8,7 +8,7 @@ namespace casbook::daemon {
 class WindowWatch {
  public:
   static constexpr int64_t kEveryNs = 10'000'000'000;
-  // Told once at the first, and again after it was below the second.
+  // A trouble from the first on, until it is below the second.
   static constexpr double kWarnFrom = 0.8, kCalmBelow = 0.7;
 
   // May be called at any rate. Only where payments are accepted: the hosts of a group have one
@@ -17,7 +17,6 @@ class WindowWatch {
 
  private:
   int64_t next_ns_ = 0;
-  bool is_told_ = false;
 };
 
 }  // namespace casbook::daemon

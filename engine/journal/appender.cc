@@ -37,8 +37,7 @@ struct Appender::Buffer {
 
   static Memory aligned_memory(uint64_t bytes) {
     Memory memory(static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, bytes)));
-    CASBOOK_ASSERT(memory);
-    std::memset(memory.get(), 0, bytes);
+    if (memory) std::memset(memory.get(), 0, bytes);
     return memory;
   }
 
@@ -97,6 +96,8 @@ Result<std::unique_ptr<Appender>> Appender::open(Storage& storage, uint64_t jour
   CASBOOK_ASSERT(options.segment_bytes % kBlockBytes == 0 &&
                  options.segment_bytes >= 2 * kBlockBytes && options.buffers > 0);
   auto appender = std::unique_ptr<Appender>(new Appender(storage, journal_id, shape, end, options));
+  for (const auto& buffer : appender->buffers_)
+    if (!buffer->memory) return disk_error(ENOMEM, "allocate", "buffers");
   auto queue = storage.open_queue(2 * options.buffers);
   if (!queue) return queue.error();
   appender->queue_ = std::move(*queue);
@@ -140,6 +141,7 @@ Result<void> Appender::prepare_spare() {
     if (auto done = (*file)->allocate(options_.segment_bytes); !done) return done;
     if (is_bulk()) return (*file)->sync();
     const Buffer::Memory zeros = Buffer::aligned_memory(kZerosBytes);
+    if (!zeros) return disk_error(ENOMEM, "allocate", "buffers");
     for (uint64_t at = 0; at < options_.segment_bytes; at += kZerosBytes) {
       const uint64_t bytes = std::min(kZerosBytes, options_.segment_bytes - at);
       if (auto done = (*file)->write(at, {zeros.get(), bytes}); !done) return done;
@@ -404,9 +406,8 @@ Error Appender::fail(Error error) {
 void Appender::completed(const Completion& completion) {
   const bool is_sync = completion.token & kSyncToken;
   if (completion.error_number != 0 && !base::mutated(Mutant::journal_ignores_errors)) {
-    // Of a write and the sync behind it the write says what happened.
-    const bool is_follow_up = completion.error_number == ECANCELED;
-    if (!failure_ && !is_follow_up)
+    // Of a write and the sync behind it the write says what happened, in whatever order they come.
+    if (!failure_ || (!is_sync && completion.error_number != ECANCELED))
       failure_ = disk_error(completion.error_number, is_sync ? "sync" : "write",
                             storage_.describe() + "/" + segment_name(end_.segment));
     return;

@@ -4,9 +4,9 @@
 #include <cstdlib>
 #include <cstring>
 
-#include <sys/random.h>
 
 #include "arena/header.h"
+#include "base/random_word.h"
 #include "journal/checkpoint_format.h"
 #include "journal/state_file.h"
 
@@ -137,12 +137,6 @@ Result<void> refuse_journal(const Storage& storage) {
   return {};
 }
 
-uint64_t random_id() {
-  uint64_t id = 0;
-  while (id == 0) (void)!getrandom(&id, sizeof id, 0);
-  return id;
-}
-
 }  // namespace
 
 Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
@@ -196,7 +190,7 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();
   const JournalState state{
-      .journal_id = request.journal_id ? request.journal_id : random_id(),
+      .journal_id = request.journal_id ? request.journal_id : base::random_word(),
       .reserved_term = std::min(Position{header->position}.term() + kTermsSkipped, kTermMax - 1)};
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);

@@ -63,6 +63,7 @@ uint64_t noted_log_end(const commit::Store& store) {
 }
 
 Result<CheckpointInfo> CheckpointWriter::write() {
+  if (chunks_.has_failed()) return chunks_.error();
   start_ = noted_log_end(store_);
   if (auto copied = copy_cells(); !copied) return copied.error();
   const uint64_t end = log::log_end(store_);

@@ -1,8 +1,9 @@
 #include "journal/chunk_writer.h"
 
+#include <cerrno>
 #include <cstring>
 
-#include "base/assert.h"
+#include "arena/os_file.h"
 
 namespace casbook::journal {
 
@@ -12,9 +13,7 @@ constexpr uint64_t kPieceBytes = 4ull << 20;
 static_assert(kPieceBytes >= 2 * kChunkBytesMax && kPieceBytes % kBlockBytes == 0);
 
 std::byte* aligned_memory() {
-  void* const memory = std::aligned_alloc(kBlockBytes, kPieceBytes);
-  CASBOOK_ASSERT(memory != nullptr);
-  return static_cast<std::byte*>(memory);
+  return static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kPieceBytes));
 }
 
 }  // namespace
@@ -27,7 +26,9 @@ ChunkWriter::ChunkWriter(File& file, uint64_t offset, uint64_t journal_id)
       written_(aligned_memory()),
       chunk_(filling_.get()),
       chunk_end_(chunk_),
-      chunk_limit_(chunk_) {}
+      chunk_limit_(chunk_) {
+  if (!filling_ || !written_) result_ = arena::os_error(ENOMEM, "allocate", "buffers");
+}
 
 ChunkWriter::~ChunkWriter() { await_piece(); }
 

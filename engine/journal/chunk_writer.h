@@ -15,7 +15,7 @@ namespace casbook::journal {
 
 class ChunkWriter {
  public:
-  // Chunks begin at `offset` of `file`.
+  // Chunks begin at `offset` of `file`. Without memory it has failed at once, and must not be used.
   ChunkWriter(File& file, uint64_t offset, uint64_t journal_id);
   ~ChunkWriter();
   ChunkWriter(const ChunkWriter&) = delete;
@@ -39,6 +39,7 @@ class ChunkWriter {
   // The end chunk, and all that is not written yet. Returns where the file ends.
   Result<uint64_t> finish(Position position, uint64_t cells, uint64_t records);
   bool has_failed() const { return !result_; }
+  const Error& error() const { return result_.error(); }
   uint64_t chunks() const { return checksums_.size(); }
 
  private:

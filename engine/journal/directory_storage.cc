@@ -6,9 +6,13 @@
 #include <filesystem>
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
+#include <sys/vfs.h>
 
-#include "arena/os_file.h"
-#include "journal/uring_queue.h"
+#include "arena/file_room.h"
+#include "journal/disk_queue.h"
 
 namespace casbook::journal {
 
@@ -17,24 +21,41 @@ using arena::OsFile;
 
 namespace {
 
-// In steps, so that a signal repeats a step and not the whole.
-template <class Transfer>
-int transfer_all(uint64_t offset, uint64_t bytes, Transfer transfer) {
-  for (uint64_t done = 0; done < bytes;) {
-    const ssize_t moved = transfer(offset + done, done, bytes - done);
-    if (moved < 0 && errno == EINTR) continue;
-    if (moved < 0) return errno;
-    if (moved == 0) return ENODATA;
-    done += static_cast<uint64_t>(moved);
-  }
-  return 0;
+bool copies_on_write(const std::string& path) {
+  constexpr uint32_t kZfs = 0x2fc12fc1, kBcachefs = 0xca451a4e;
+  struct statfs system {};
+  (void)statfs(path.c_str(), &system);
+  const auto type = static_cast<uint32_t>(system.f_type);
+  return type == BTRFS_SUPER_MAGIC || type == kZfs || type == kBcachefs;
+}
+
+// As `chattr +C`, which works on an empty file only. Then btrfs writes in place, and needs no room
+// for it unless a snapshot shares the block.
+void ask_for_writes_in_place(const OsFile& file) {
+  int flags = 0;
+  if (ioctl(file.fd(), FS_IOC_GETFLAGS, &flags) != 0) return;
+  flags = (flags | FS_NOCOW_FL) & ~(FS_COMPR_FL | FS_NOCOMP_FL);
+  (void)ioctl(file.fd(), FS_IOC_SETFLAGS, &flags);
+}
+
+// Opens, and waits for a descriptor. Sets errno.
+OsFile open_patiently(const Shortage& shortage, const std::string& path, int flags) {
+  int fd = -1, failure = 0;
+  (void)shortage.wait_out([&] {
+    fd = ::open(path.c_str(), flags | O_CLOEXEC, 0640);
+    failure = fd < 0 ? errno : 0;
+    return failure == EMFILE || failure == ENFILE ? failure : 0;
+  });
+  errno = failure;
+  return OsFile(fd);
 }
 
 class DirectoryFile final : public File {
  public:
-  DirectoryFile(std::string name, std::string path, OsFile buffered, OsFile direct, uint64_t bytes)
+  DirectoryFile(std::string name, Shortage shortage, OsFile buffered, OsFile direct, uint64_t bytes)
       : name_(std::move(name)),
-        path_(std::move(path)),
+        path_(shortage.directory + "/" + name_),
+        shortage_(std::move(shortage)),
         buffered_(std::move(buffered)),
         direct_(std::move(direct)),
         bytes_(bytes) {}
@@ -45,29 +66,29 @@ class DirectoryFile final : public File {
                            into.size() % kBlockBytes == 0 &&
                            reinterpret_cast<uintptr_t>(into.data()) % kBlockBytes == 0;
     const int fd = is_direct ? direct_.fd() : buffered_.fd();
-    const int failure =
-        transfer_all(offset, into.size(), [&](uint64_t at, uint64_t done, uint64_t left) {
-          return pread(fd, into.data() + done, left, static_cast<off_t>(at));
-        });
-    if (failure == 0) return {};
-    if (failure == ENODATA) return Error{.code = Code::truncated, .detail = path_};
-    return disk_error(failure, "read", path_);
+    for (size_t done = 0; done < into.size();) {
+      const ssize_t count =
+          pread(fd, into.data() + done, into.size() - done, static_cast<off_t>(offset + done));
+      if (count < 0 && errno == EINTR) continue;
+      if (count < 0) return disk_error(errno, "read", path_);
+      if (count == 0) return Error{.code = Code::truncated, .detail = path_};
+      done += static_cast<size_t>(count);
+    }
+    return {};
   }
 
   Result<void> write(uint64_t offset, std::span<const std::byte> bytes) override {
-    const int failure =
-        transfer_all(offset, bytes.size(), [&](uint64_t at, uint64_t done, uint64_t left) {
-          return pwrite(descriptor(), bytes.data() + done, left, static_cast<off_t>(at));
-        });
-    if (failure != 0) return disk_error(failure == ENODATA ? EIO : failure, "write", path_);
+    const auto attempt = [&] { return arena::write_whole(descriptor(), offset, bytes); };
+    const bool has_room = offset + bytes.size() <= bytes_;
+    const int failure = has_room ? shortage_.wait_out(attempt) : attempt();
+    if (failure != 0) return disk_error(failure, "write", path_);
     bytes_ = std::max(bytes_, offset + bytes.size());
     return {};
   }
 
   Result<void> allocate(uint64_t bytes) override {
-    int failure = EINTR;
-    while (failure == EINTR)
-      failure = posix_fallocate(buffered_.fd(), 0, static_cast<off_t>(bytes));
+    if (bytes_ == 0 && shortage_.copies_on_write) ask_for_writes_in_place(buffered_);
+    const int failure = arena::allocate_range(buffered_.fd(), bytes_, bytes);
     if (failure != 0) return disk_error(failure, "allocate", path_);
     bytes_ = std::max(bytes_, bytes);
     return {};
@@ -84,33 +105,13 @@ class DirectoryFile final : public File {
 
  private:
   std::string name_, path_;
+  Shortage shortage_;
   OsFile buffered_, direct_;  // direct_: for writing, where the file system can
   uint64_t bytes_;
 };
 
-Result<std::unique_ptr<File>> open_file(const std::string& name, const std::string& path, int flags,
-                                        bool direct) {
-  OsFile buffered(::open(path.c_str(), flags | O_CLOEXEC | O_NOFOLLOW, 0640));
-  if (!buffered.is_open()) return disk_error(errno, "open", path);
-  struct stat status;
-  if (fstat(buffered.fd(), &status) != 0) return disk_error(errno, "stat", path);
-  if (!S_ISREG(status.st_mode))
-    return Error{.code = Code::foreign_file, .detail = path + " is not a regular file"};
-  // Without direct I/O, what a failed sync left in the page cache must not be read as if it were on
-  // the disk.
-  if (!direct && (flags & O_ACCMODE) == O_RDONLY)
-    (void)posix_fadvise(buffered.fd(), 0, 0, POSIX_FADV_DONTNEED);
-  OsFile direct_file;
-  if (direct)  // EINVAL where the file system cannot: then through the page cache
-    direct_file =
-        OsFile(::open(path.c_str(), (flags & O_ACCMODE) | O_DIRECT | O_CLOEXEC | O_NOFOLLOW));
-  return std::unique_ptr<File>(
-      std::make_unique<DirectoryFile>(name, path, std::move(buffered), std::move(direct_file),
-                                      static_cast<uint64_t>(status.st_size)));
-}
-
-Result<void> sync_path(const std::string& path) {
-  const OsFile directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+Result<void> sync_path(const Shortage& shortage, const std::string& path) {
+  const OsFile directory = open_patiently(shortage, path, O_RDONLY | O_DIRECTORY);
   if (!directory.is_open() || fsync(directory.fd()) != 0)
     return disk_error(errno, "sync directory", path);
   return {};
@@ -138,7 +139,7 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::observe(const std::s
   if (!fs::is_directory(absolute, failure))
     return no_directory(absolute,
                         fs::exists(absolute, failure) ? "it is no directory" : "it is not there");
-  return std::unique_ptr<DirectoryStorage>(new DirectoryStorage(absolute, {}));
+  return std::unique_ptr<DirectoryStorage>(new DirectoryStorage(absolute));
 }
 
 Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::open(const std::string& path,
@@ -150,9 +151,11 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::open(const std::stri
   }
   auto storage = observe(path);
   if (!storage) return storage;
-  if (auto synced = sync_path(fs::path((*storage)->path_).parent_path().string()); !synced)
+  if (auto synced = sync_path({}, fs::path((*storage)->path_).parent_path().string()); !synced)
     return synced.error();
-  (*storage)->options_ = options;
+  (*storage)->is_direct_ = options.direct;
+  (*storage)->shortage_.limits = options.limits;
+  (*storage)->shortage_.copies_on_write = copies_on_write(path);
   if (access((*storage)->path_.c_str(), W_OK | X_OK) != 0)
     return disk_error(errno, "write to directory", (*storage)->path_);
   return storage;
@@ -161,7 +164,11 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::open(const std::stri
 Result<std::vector<std::string>> DirectoryStorage::list() const {
   std::vector<std::string> names;
   std::error_code failure;
-  fs::directory_iterator entries(path_, failure);
+  fs::directory_iterator entries;
+  (void)shortage_.wait_out([&] {
+    entries = fs::directory_iterator(path_, failure);
+    return failure.value();
+  });
   for (; !failure && entries != fs::directory_iterator(); entries.increment(failure))
     names.push_back(entries->path().filename().string());
   if (failure) return disk_error(failure.value(), "list", path_);
@@ -169,18 +176,58 @@ Result<std::vector<std::string>> DirectoryStorage::list() const {
   return names;
 }
 
+// The journal's blocks are part of its format. Where direct I/O wants larger ones, the page cache
+// makes them: it writes a sector again with the bytes that were synced in it unchanged.
+bool DirectoryStorage::can_be_direct(const OsFile& file, const struct stat& status) const {
+  auto alignment = static_cast<uint64_t>(status.st_blksize);  // if statx is forbidden
+#ifdef STATX_DIOALIGN
+  struct statx more {};
+  if (statx(file.fd(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &more) == 0)
+    alignment = std::max(more.stx_dio_offset_align, more.stx_dio_mem_align);
+#endif
+  if (alignment <= kBlockBytes) return true;
+  shortage_.limits.report("direct_io_unavailable",
+                          "direct I/O in " + path_ + " needs blocks of " +
+                              std::to_string(alignment) +
+                              " bytes and the journal's have 4096, so it is written through the "
+                              "page cache and synced; journal.direct = false accepts that");
+  return false;
+}
+
+Result<std::unique_ptr<File>> DirectoryStorage::open_file(const std::string& name,
+                                                          int flags) const {
+  const std::string path = path_of(name);
+  OsFile buffered = open_patiently(shortage_, path, flags | O_NOFOLLOW);
+  if (!buffered.is_open()) return disk_error(errno, "open", path);
+  struct stat status;
+  if (fstat(buffered.fd(), &status) != 0) return disk_error(errno, "stat", path);
+  if (!S_ISREG(status.st_mode))
+    return Error{.code = Code::foreign_file, .detail = path + " is not a regular file"};
+  OsFile direct;  // EINVAL where the file system cannot: then through the page cache
+  if (is_direct_ && can_be_direct(buffered, status))
+    direct = open_patiently(shortage_, path, (flags & O_ACCMODE) | O_DIRECT | O_NOFOLLOW);
+  // Without direct I/O, what a failed sync left in the page cache must not be read as if it were on
+  // the disk.
+  if (!direct.is_open() && (flags & O_ACCMODE) == O_RDONLY)
+    (void)posix_fadvise(buffered.fd(), 0, 0, POSIX_FADV_DONTNEED);
+  return std::unique_ptr<File>(
+      std::make_unique<DirectoryFile>(name, shortage_, std::move(buffered), std::move(direct),
+                                      static_cast<uint64_t>(status.st_size)));
+}
+
 Result<std::unique_ptr<File>> DirectoryStorage::create(const std::string& name) {
-  return open_file(name, path_of(name), O_RDWR | O_CREAT | O_EXCL, options_.direct);
+  return open_file(name, O_RDWR | O_CREAT | O_EXCL);
 }
 
 Result<std::unique_ptr<File>> DirectoryStorage::open(const std::string& name, Access access) const {
   const bool is_written = access == Access::write;
-  return open_file(name, path_of(name), is_written ? O_RDWR : O_RDONLY, options_.direct);
+  return open_file(name, is_written ? O_RDWR : O_RDONLY);
 }
 
 Result<void> DirectoryStorage::rename(const std::string& from, const std::string& to) {
-  if (::rename(path_of(from).c_str(), path_of(to).c_str()) != 0)
-    return disk_error(errno, "rename", path_of(from));
+  const int failure = shortage_.wait_out(
+      [&] { return ::rename(path_of(from).c_str(), path_of(to).c_str()) == 0 ? 0 : errno; });
+  if (failure != 0) return disk_error(failure, "rename", path_of(from));
   return {};
 }
 
@@ -189,10 +236,10 @@ Result<void> DirectoryStorage::remove(const std::string& name) {
   return {};
 }
 
-Result<void> DirectoryStorage::sync_directory() { return sync_path(path_); }
+Result<void> DirectoryStorage::sync_directory() { return sync_path(shortage_, path_); }
 
 Result<std::unique_ptr<IoQueue>> DirectoryStorage::open_queue(uint32_t depth) {
-  return UringQueue::open(depth);
+  return std::unique_ptr<IoQueue>(std::make_unique<DiskQueue>(depth, shortage_));
 }
 
 }  // namespace casbook::journal

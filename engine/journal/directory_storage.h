@@ -1,8 +1,12 @@
 // A real directory. Files are written with O_DIRECT where the file system can, so that what a
-// failed sync leaves in the page cache is never read back, and through an io_uring queue.
+// failed sync leaves in the page cache is never read back, and through a DiskQueue.
+//
+// With `limits` that may wait, it waits for descriptors, and for room that was allocated and is
+// needed again (shortage.h). Room for what is new is never waited for: that is no_space.
 #pragma once
 
-#include "base/host_limits.h"
+#include "arena/os_file.h"
+#include "journal/shortage.h"
 #include "journal/storage.h"
 
 namespace casbook::journal {
@@ -27,17 +31,19 @@ class DirectoryStorage final : public Storage {
   Result<void> rename(const std::string& from, const std::string& to) override;
   Result<void> remove(const std::string& name) override;
   Result<void> sync_directory() override;
-  // io_error where the kernel refuses io_uring, with what to do about it.
   Result<std::unique_ptr<IoQueue>> open_queue(uint32_t depth) override;
   std::string describe() const override { return path_; }
 
  private:
-  DirectoryStorage(std::string path, const DirectoryOptions& options)
-      : path_(std::move(path)), options_(options) {}
+  explicit DirectoryStorage(std::string path)
+      : path_(std::move(path)), shortage_{.directory = path_} {}
+  Result<std::unique_ptr<File>> open_file(const std::string& name, int flags) const;
+  bool can_be_direct(const arena::OsFile& file, const struct stat& status) const;
   std::string path_of(const std::string& name) const { return path_ + "/" + name; }
 
   std::string path_;  // absolute
-  DirectoryOptions options_;
+  bool is_direct_ = true;
+  Shortage shortage_;
 };
 
 // What the kernel said, as an Error that names call and file: no_space, no_permission,

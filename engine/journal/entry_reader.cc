@@ -127,7 +127,7 @@ Result<std::span<const std::byte>> EntryReader::window(uint64_t offset, uint64_t
   if (!is_inside) {
     if (!buffer_)
       buffer_.reset(static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kWindowBytes)));
-    CASBOOK_ASSERT(buffer_);
+    if (!buffer_) return Code::no_memory;
     buffer_offset_ = offset;
     buffer_bytes_ = std::min(kWindowBytes, file_bytes - offset);
     if (auto read = file_->read(offset, {buffer_.get(), buffer_bytes_}); !read) {

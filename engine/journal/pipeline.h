@@ -5,6 +5,7 @@
 // of those that were seen.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -16,6 +17,11 @@
 #include "base/atomic.h"
 
 namespace casbook::journal {
+
+// Runs an algorithm of oneTBB on as many threads as the system gives, if need be on this one alone.
+// They are not oneTBB's own: it ends the process when one of those is refused, and keeps the others
+// for good, which a daemon under a limit on tasks needs for its journal.
+void run_with_helpers(size_t threads_max, const std::function<void()>& work);
 
 template <class Piece>
 class Pipeline {
@@ -48,7 +54,8 @@ class Pipeline {
           const std::lock_guard lock(mutex_);
           free_.push_back(piece);
         });
-    tbb::parallel_pipeline(pieces_max, read_in_order & take_at_once);
+    run_with_helpers(pieces_max,
+                     [&] { tbb::parallel_pipeline(pieces_max, read_in_order & take_at_once); });
     if (has_failed()) return error_;
     return {};
   }

@@ -20,6 +20,7 @@ struct Free {
 Result<void> zero(File& file, uint64_t from) {
   const std::unique_ptr<std::byte, Free> zeros(
       static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kZeroBytes)));
+  if (!zeros) return Code::no_memory;
   std::memset(zeros.get(), 0, kZeroBytes);
   for (uint64_t offset = from; offset < file.bytes(); offset += kZeroBytes)
     if (auto done = file.write(offset, {zeros.get(), std::min(kZeroBytes, file.bytes() - offset)});

@@ -5,12 +5,14 @@
 #include <cstring>
 
 #include <arpa/inet.h>
+#include <linux/sock_diag.h>
 #include <net/if.h>
 #include <netinet/udp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/error.h"
 #include "transport/udp_address.h"
 
@@ -112,6 +114,7 @@ Result<std::unique_ptr<UdpNetwork>> UdpNetwork::open(const UdpOptions& options) 
   if (options.mtu < kMtuMin || options.mtu > kMtuMax)
     return bad_argument("mtu " + std::to_string(options.mtu) + ": expected " +
                         std::to_string(kMtuMin) + " to " + std::to_string(kMtuMax));
+  network->limits_ = options.limits;
   network->datagram_bytes_ = options.mtu - kIpAndUdpBytes;
   auto address = parse_udp_address("address", options.address);
   if (!address) return address.error();
@@ -286,7 +289,32 @@ void UdpNetwork::take_all(UdpBatch& batch) const {
   batch.take(unicast_.fd(), UdpBatch::kMessages);
 }
 
+// Small buffers do no harm at a low rate, so only drops are reported, until a minute without any.
+void UdpNetwork::watch_buffers() {
+  constexpr int64_t kWatchNs = 250'000'000, kCalmNs = 60'000'000'000;
+  const int64_t now = base::monotonic_ns();
+  if (now < next_watch_ns_) return;
+  next_watch_ns_ = now + kWatchNs;
+  uint32_t overflows = 0;
+  for (const OsFile* socket : {&unicast_, &group_}) {
+    uint32_t figures[SK_MEMINFO_VARS] = {};
+    socklen_t bytes = sizeof figures;
+    if (socket->is_open()) (void)getsockopt(socket->fd(), SOL_SOCKET, SO_MEMINFO, figures, &bytes);
+    overflows += figures[SK_MEMINFO_DROPS];
+  }
+  if (std::exchange(overflows_, overflows) != overflows) calm_from_ns_ = now + kCalmNs;
+  if (now >= calm_from_ns_) return limits_.report("udp_buffer_full", {});
+  limits_.report("udp_buffer_full",
+                 "datagrams overflow a receive buffer of " + std::to_string(receive_buffer_bytes_) +
+                     " bytes and have to be sent again: " +
+                     (receive_buffer_bytes_ < kReceiveBufferBytes
+                          ? "set the sysctls net.core.rmem_max and wmem_max to " +
+                                std::to_string(kReceiveBufferBytes) + " and restart"
+                          : "give this daemon more processor time"));
+}
+
 Result<uint32_t> UdpNetwork::receive(UdpBatch& batch, int64_t timeout_ns) {
+  watch_buffers();
   batch.datagrams_.clear(), batch.messages_.clear(), batch.used_ = 0;
   take_all(batch);
   if (batch.count() != 0) return batch.count();

@@ -118,6 +118,7 @@ class UdpNetwork final : public Network {
   void enqueue(const sockaddr_in& to, std::span<const std::byte> datagram);
   uint32_t make_message(uint32_t message, uint32_t first);
   void take_all(UdpBatch& batch) const;
+  void watch_buffers();
 
   arena::OsFile unicast_, group_, waker_;
   bool has_group_ = false;
@@ -125,6 +126,11 @@ class UdpNetwork final : public Network {
   std::unordered_map<uint64_t, sockaddr_in> peers_;
   uint32_t datagram_bytes_ = 0;
   uint32_t receive_buffer_bytes_ = 0;
+  base::HostLimits limits_;
+  // Of the receiving thread: datagrams that found a buffer full, and when that was last seen to
+  // grow.
+  uint32_t overflows_ = 0;
+  int64_t next_watch_ns_ = 0, calm_from_ns_ = 0;
 
   bool joins_ = true;             // the kernel takes several as one
   std::vector<std::byte> bytes_;  // of what is queued

@@ -8,12 +8,12 @@
 
 namespace casbook::test_support {
 
-LoopDisk::LoopDisk(const std::string& folder, int mebibytes)
-    : image_(folder + "/image"), path_(folder + "/disk") {
-  // Without a journal of its own: what the tests do to the blocks of a file stays in that file.
+LoopDisk::LoopDisk(const std::string& folder, int mebibytes, Words mkfs, int sector_bytes)
+    : image_(folder + "/image"), path_(folder + "/disk"), sector_bytes_(sector_bytes) {
+  mkfs.push_back(image_);
   is_mounted_ = geteuid() == 0 &&
-                run({"truncate", "-s", std::to_string(mebibytes) + "M", image_}) &&
-                run({"mkfs.ext4", "-q", "-m", "0", "-O", "^has_journal", image_}) && mount();
+                run({"truncate", "-s", std::to_string(mebibytes) + "M", image_}) && run(mkfs) &&
+                mount();
   if (why_not_.empty() && !is_mounted_) why_not_ = "only root can mount a disk";
 }
 
@@ -21,7 +21,11 @@ LoopDisk::~LoopDisk() { unmount(); }
 
 bool LoopDisk::mount() {
   std::filesystem::create_directories(path_);
-  return is_mounted_ = run({"mount", "-o", "loop", image_, path_});
+  if (sector_bytes_ == 512) return is_mounted_ = run({"mount", "-o", "loop", image_, path_});
+  // A device that is detached while it is mounted goes with the mount.
+  const char* const script = R"sh(device=$(losetup --find --show --sector-size "$0" "$1") || exit
+                                  trap 'losetup --detach "$device"' EXIT; mount "$device" "$2")sh";
+  return is_mounted_ = run({"sh", "-c", script, std::to_string(sector_bytes_), image_, path_});
 }
 
 bool LoopDisk::unmount() {

@@ -1,4 +1,4 @@
-// A small real disk: ext4 in a file, mounted through a loop device. Only root can, and not in every
+// A small real disk: a file, mounted through a loop device. Only root can, and not in every
 // container: a test skips itself where is_there() is false.
 #pragma once
 
@@ -12,7 +12,10 @@ namespace casbook::test_support {
 class LoopDisk {
  public:
   // `folder` holds the image, of `mebibytes` but sparse.
-  LoopDisk(const std::string& folder, int mebibytes);
+  // By default without a journal of its own: what a test does to the blocks of a file stays there.
+  LoopDisk(const std::string& folder, int mebibytes,
+           Words mkfs = {"mkfs.ext4", "-q", "-m", "0", "-O", "^has_journal"},
+           int sector_bytes = 512);
   ~LoopDisk();
   LoopDisk(const LoopDisk&) = delete;
   LoopDisk& operator=(const LoopDisk&) = delete;
@@ -29,6 +32,7 @@ class LoopDisk {
   bool run(const Words& words);
 
   std::string image_, path_, why_not_;
+  int sector_bytes_;
   bool is_mounted_ = false;
 };
 

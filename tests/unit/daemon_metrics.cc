@@ -1,4 +1,5 @@
 // A scrape over the loopback interface, as Prometheus does it.
+#include <cmath>
 #include <map>
 #include <sstream>
 
@@ -79,6 +80,34 @@ TEST_F(DaemonMetrics, TellsHowFullTheWindowOfPaymentIdsIs) {
   EXPECT_NEAR(std::stod(figures["casbook_payments_sustained_per_second{book=\"book\"}"]),
               200 / 86400.0, 1e-9);
   EXPECT_EQ(figures.count("casbook_payment_window_full_seconds{book=\"book\"}"), 1u);
+}
+
+TEST_F(DaemonMetrics, TellsHowFullTheTablesAreAndWhatWasRefusedWithoutARecord) {
+  const Account a = book_.open("a");
+  must(book_.session.try_acquire("work", {.ttl = std::chrono::hours(1)}));
+  std::vector<Session> sessions;
+  while (auto session = book_.book.open_session()) sessions.push_back(std::move(*session));
+  const Payment payment = Payment(book_.fresh_id()).debit(book_.world, 1).credit(a, 1);
+  EXPECT_FALSE(book_.session.pay(payment, Level::durable, std::chrono::seconds(1)));
+  must(book_.book.set_quarantine(true));
+  Result<Receipt> answer = book_.session.pay(payment);
+  book_.session.pay_batch({&payment, 1}, {&answer, 1});
+  EXPECT_FALSE(book_.session.close_account(a));
+  auto figures = scrape();
+  const auto refused = [&](const std::string& code) {
+    return figures["casbook_unrecorded_refusals_total{book=\"book\",reason=\"" + code + "\"}"];
+  };
+  EXPECT_EQ(refused("quarantined"), "3");
+  EXPECT_EQ(refused("sessions_full"), "1");
+  EXPECT_EQ(refused("level_unavailable"), "1");
+  EXPECT_EQ(refused("backpressure"), "0");
+  const auto used = [&](const std::string& table) {
+    return std::lround(std::stod(figures["casbook_" + table + "_fill_ratio{book=\"book\"}"]) *
+                       std::stod(figures["casbook_" + table + "_max{book=\"book\"}"]));
+  };
+  EXPECT_EQ(used("accounts"), static_cast<long>(book_.book.status().accounts));
+  EXPECT_EQ(used("leases"), 1);
+  EXPECT_EQ(figures["casbook_sessions_fill_ratio{book=\"book\"}"], "1");
 }
 
 TEST_F(DaemonMetrics, TellsHowFarTheJournalIs) {

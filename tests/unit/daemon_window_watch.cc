@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/event_log.h"
+#include "daemon/troubles.h"
 #include "daemon/window_watch.h"
 #include "support/aging.h"
 #include "support/captured_errors.h"
@@ -24,6 +24,7 @@ CreateOptions of_a_thousand() {
 class DaemonWindowWatch : public testing::Test {
  protected:
   DaemonWindowWatch() { must(open_event_log("info")); }
+  ~DaemonWindowWatch() override { clear_trouble("payment_window_filling"); }
 
   void pay(int count) {
     for (int i = 0; i < count; ++i)
@@ -53,7 +54,7 @@ TEST_F(DaemonWindowWatch, WarnsOnceBeforeItIsFull) {
   EXPECT_EQ(look(), "");
   pass_window(book_.book, book_.session);  // all have left it
   pay(1);
-  EXPECT_EQ(look(), "");
+  EXPECT_THAT(look(), HasSubstr("event=trouble_over"));
   pay(850);
   EXPECT_THAT(look(), HasSubstr("percent=85"));
 }

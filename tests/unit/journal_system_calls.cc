@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "journal/directory_storage.h"
-#include "journal/uring_queue.h"
 #include "support/daemon_process.h"
 #include "support/small_book.h"
 

@@ -81,6 +81,22 @@ TEST_F(Sockets, CarryUnicastToTheOneItIsFor) {
   EXPECT_EQ(take(*c, 0), Texts{});
 }
 
+TEST_F(Sockets, SayWhenTheirBufferOverflows) {
+  static std::string said;
+  UdpOptions watched = options(2, false);
+  watched.limits.report = [](const char*, const std::string& text) { said = text; };
+  const auto a = open(1, false), b = *UdpNetwork::open(watched);
+  take(*b, 0);
+  EXPECT_EQ(said, "");
+  const std::vector<std::byte> bytes(1400);
+  for (uint32_t sent = 0; sent < 3 * UdpNetwork::kReceiveBufferBytes; sent += 1400)
+    a->unicast(2, bytes);
+  for (const int64_t end = base::monotonic_ns() + 20 * kSecond;
+       said.empty() && base::monotonic_ns() < end;)
+    take(*b, kSecond / 100);
+  EXPECT_NE(said.find("buffer of " + std::to_string(b->receive_buffer_bytes())), said.npos) << said;
+}
+
 TEST_F(Sockets, CarryMulticastToAll) {
   const auto a = open(1), b = open(2), c = open(3);
   a->multicast(datagram("to all"));

@@ -1,0 +1,35 @@
+// How often calls were refused without a record, by code: the log shows nothing of these.
+//
+// One word per code, from byte 512 of the header page on, between FixedHeader and the control
+// lines. Statistics that begin at zero with each file, in all formats. Writer: sessions.
+#pragma once
+
+#include <iterator>
+
+#include "arena/mapping_access.h"
+
+namespace casbook::arena {
+
+// The order is the layout: add at the end only.
+constexpr Code kCountedRefusals[] = {
+    Code::bad_argument,        Code::quarantined,      Code::book_closed,
+    Code::not_leader,          Code::payment_conflict, Code::payment_too_old,
+    Code::payment_from_future, Code::lease_missing,    Code::lease_superseded,
+    Code::account_missing,     Code::ledger_mismatch,  Code::amount_overflow,
+    Code::payment_window_full, Code::backpressure,     Code::book_full,
+    Code::level_unavailable,   Code::sessions_full};
+constexpr uint64_t kRefusalsOffset = 512;
+static_assert(sizeof(FixedHeader) <= kRefusalsOffset &&
+              kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kControlOffset);
+
+// Returns the counter of a code, or null.
+inline base::AtomicU64* find_refusal_count(const Mapping& mapping, Code code) {
+  auto* count = reinterpret_cast<base::AtomicU64*>(MappingAccess::begin(mapping) + kRefusalsOffset);
+  for (const Code counted : kCountedRefusals) {
+    if (counted == code) return count;
+    ++count;
+  }
+  return nullptr;
+}
+
+}  // namespace casbook::arena

@@ -1,0 +1,44 @@
+#include "base/random_word.h"
+
+#include <cerrno>
+#include <cstring>
+
+#include <fcntl.h>
+#include <sys/auxv.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+
+namespace casbook::base {
+namespace {
+
+// Should /dev/urandom be missing too: the kernel's 16 random bytes of this program, and the time.
+uint64_t random_word_slow() {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  uint64_t words[6] = {0,
+                       0,
+                       0,
+                       static_cast<uint64_t>(now.tv_sec),
+                       static_cast<uint64_t>(now.tv_nsec),
+                       static_cast<uint64_t>(gettid())};
+  std::memcpy(&words[1], reinterpret_cast<const void*>(getauxval(AT_RANDOM)), 16);
+  if (const int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC); fd >= 0) {
+    (void)!read(fd, words, 3 * sizeof words[0]);
+    close(fd);
+  }
+  return hash_bytes(words, sizeof words);
+}
+
+}  // namespace
+
+uint64_t random_word() {
+  uint64_t word = 0;
+  while (word == 0)
+    if (getrandom(&word, sizeof word, 0) < 0 && errno != EINTR) word = random_word_slow();
+  return word;
+}
+
+}  // namespace casbook::base

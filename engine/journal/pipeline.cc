@@ -1,0 +1,37 @@
+#include "journal/pipeline.h"
+
+#include <deque>
+#include <system_error>
+#include <thread>
+
+#include <oneapi/tbb/task_arena.h>
+#include <oneapi/tbb/task_group.h>
+
+namespace casbook::journal {
+
+void run_with_helpers(size_t threads_max, const std::function<void()>& work) {
+  namespace tbb = oneapi::tbb;
+  // A helper takes tasks of the arena while it waits for its own, which never runs. Members end in
+  // reverse order: the task, and with it the wait; then the thread.
+  struct Helper {
+    tbb::task_group group;
+    std::jthread thread;
+    tbb::task_handle task = group.defer([] {});
+  };
+  const int count =
+      std::min(static_cast<int>(threads_max), tbb::this_task_arena::max_concurrency());
+  tbb::task_arena shared(count, static_cast<unsigned>(count));  // no slot for oneTBB's own threads
+  shared.initialize();
+  std::deque<Helper> helpers;
+  for (int i = 1; i < count; ++i) {
+    Helper& helper = helpers.emplace_back();
+    try {
+      helper.thread = std::jthread([&] { shared.execute([&] { helper.group.wait(); }); });
+    } catch (const std::system_error&) {
+      break;
+    }
+  }
+  shared.execute(work);
+}
+
+}  // namespace casbook::journal

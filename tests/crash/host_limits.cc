@@ -1,0 +1,211 @@
+// A daemon under the limits of a host: rlimits and seccomp filters of its own process, and other
+// file systems on loop devices. Each test skips itself where the machine lacks the means.
+#include <filesystem>
+#include <fstream>
+
+#include <gmock/gmock.h>
+#include <sys/resource.h>
+
+#include "base/clock.h"
+#include "daemon/troubles.h"
+#include "support/forbidden_calls.h"
+#include "support/loop_disk.h"
+#include "support/served_book.h"
+#include "support/small_book.h"
+
+namespace casbook::host_limits_test {
+namespace {
+
+namespace fs = std::filesystem;
+using namespace test_support;
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using testing::Not;
+
+// Sets the soft limit of a process, 0: of this one; at most to the hard one.
+bool set_limit(pid_t pid, decltype(RLIMIT_NPROC) resource, rlim_t value) {
+  rlimit limit{};
+  if (prlimit(pid, resource, nullptr, &limit) != 0) return false;
+  limit.rlim_cur = std::min(value, limit.rlim_max);
+  return prlimit(pid, resource, &limit, nullptr) == 0;
+}
+
+class HostLimits : public testing::Test {
+ protected:
+  void TearDown() override {
+    if (HasFailure() && daemon_) std::fputs(daemon_->events().c_str(), stderr);
+  }
+  bool mount(int mebibytes, const Words& mkfs, int sector_bytes = 512) {
+    place().journal =
+        disk_.emplace(folder_.path(), mebibytes, mkfs, sector_bytes).path() + "/journal";
+    return disk_->is_there();
+  }
+  DaemonPlace& place() { return served_.place(); }
+  DaemonProcess& start(const std::function<void()>& before = [] {}) {
+    return daemon_.emplace(place(), before);
+  }
+  // Returns the text of a trouble; empty: it does not stand.
+  std::string trouble(const std::string& name) {
+    for (const auto& each : daemon::read_troubles(place().shm, place().book))
+      if (each.name == name) return each.text;
+    return {};
+  }
+  bool comes(const std::string& name, const std::string& words) {
+    return await([&] { return trouble(name).find(words) != std::string::npos; });
+  }
+  bool goes(const std::string& name) {
+    return await([&] { return trouble(name).empty(); });
+  }
+  Book attach() { return must(Book::attach(place().book, place().shm)); }
+  // Makes a commit that takes no payment id, and returns whether it is synced in that time.
+  bool syncs(std::chrono::milliseconds timeout = 30s) {
+    Book book = attach();
+    Session session = must(book.open_session());
+    must(session.release(must(session.try_acquire("probe", {.ttl = 1h})).lease));
+    return static_cast<bool>(book.wait(book.position(), Level::durable, timeout));
+  }
+  bool is_paid_through() {
+    const bool is_paid = served_.pay_through(*daemon_);
+    served_.payers().stop();
+    return is_paid;
+  }
+  void expect_nothing_lost() {
+    daemon_->kill();
+    served_.lose_arena();
+    served_.expect_kept(ServedBook::End::stop);
+  }
+
+  DiskDirectory folder_;
+  std::optional<LoopDisk> disk_;
+  ServedBook served_{1};
+  std::optional<DaemonProcess> daemon_;
+};
+
+// --- seccomp ---
+
+class ForbiddenCalls : public HostLimits {
+  void SetUp() override {
+    if (!can_forbid_calls()) GTEST_SKIP() << "no seccomp filters here";
+  }
+};
+
+TEST_F(ForbiddenCalls, IoUringIsReplacedByPlainWrites) {
+  for (const uint32_t call : {SYS_io_uring_setup, SYS_io_uring_enter}) {
+    start([call] { forbid_calls({call}, EPERM); });
+    ASSERT_TRUE(is_paid_through() && served_.rotate(*daemon_));
+    EXPECT_THAT(trouble("io_uring_refused"), HasSubstr("seccomp profile"));
+    expect_nothing_lost();
+  }
+}
+
+TEST_F(ForbiddenCalls, OthersThatOlderProfilesLackAreDoneWithout) {
+  start([] {
+    forbid_calls({SYS_io_uring_setup, SYS_getrandom, SYS_statx, SYS_renameat2, SYS_fallocate,
+                  SYS_sched_setattr, SYS_setpriority, SYS_mlock, SYS_clock_adjtime},
+                 EPERM);
+  });
+  ASSERT_TRUE(is_paid_through());
+  EXPECT_TRUE(attach().request_checkpoint(30s));
+  EXPECT_EQ(daemon_->stop().exit_code, 0);
+  expect_nothing_lost();
+}
+
+TEST_F(ForbiddenCalls, CloneIsRefusedAtTheStart) {
+  const Ended ended = start([] { forbid_calls({SYS_clone, SYS_clone3}, EPERM); }).wait();
+  EXPECT_EQ(ended.exit_code, 3);
+  EXPECT_THAT(ended.err, HasSubstr("allow clone and clone3"));
+}
+
+// --- files ---
+
+TEST_F(HostLimits, TooFewOrTooSmallFilesAreRefusedAtTheStart) {
+  EXPECT_THAT(start([] { set_limit(0, RLIMIT_NOFILE, 48); }).wait().err,
+              HasSubstr("needs 64 open files, 48 are allowed: raise ulimit -n"));
+  EXPECT_THAT(start([] { set_limit(0, RLIMIT_FSIZE, 1 << 20); }).wait().err,
+              HasSubstr("4194304 bytes, a file may have 1048576: raise ulimit -f"));
+  EXPECT_FALSE(fs::exists(place().journal));
+}
+
+TEST_F(HostLimits, DescriptorsThatRunOutAreWaitedFor) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "the sanitizer's check of types needs a pipe";
+#endif
+  start([] { set_limit(0, RLIMIT_NOFILE, 64); });
+  ASSERT_TRUE(is_paid_through() && set_limit(daemon_->pid(), RLIMIT_NOFILE, 3));
+  EXPECT_EQ(code_of(attach().request_checkpoint(10ms)), Code::wait_timeout);
+  EXPECT_TRUE(comes("journal_waits", "raise ulimit -n"));
+  ASSERT_TRUE(set_limit(daemon_->pid(), RLIMIT_NOFILE, 64));
+  EXPECT_TRUE(attach().request_checkpoint(30s) && goes("journal_waits") && syncs());
+  expect_nothing_lost();
+}
+
+TEST_F(HostLimits, AFileSizeThatIsLoweredIsWaitedOutUntilSigterm) {
+  constexpr rlim_t kBytes = 64 << 10;  // below the end of the journal, above that of the events
+  daemon_.emplace(place());
+  ASSERT_TRUE(is_paid_through());
+  const auto hold_up = [&] {
+    return set_limit(daemon_->pid(), RLIMIT_FSIZE, kBytes) &&
+           await([&] { return !syncs(100ms) && !trouble("journal_waits").empty(); });
+  };
+  ASSERT_TRUE(hold_up());
+  EXPECT_THAT(trouble("journal_waits"), HasSubstr("raise ulimit -f"));
+  ASSERT_TRUE(set_limit(daemon_->pid(), RLIMIT_FSIZE, RLIM_INFINITY));
+  EXPECT_TRUE(syncs() && goes("journal_waits") && is_paid_through());
+  ASSERT_TRUE(hold_up());
+  EXPECT_EQ(daemon_->stop().exit_code, 3);
+  expect_nothing_lost();
+}
+
+TEST_F(HostLimits, ACheckpointThatFailsIsATroubleUntilOneIsTaken) {
+  start();
+  ASSERT_TRUE(is_paid_through());
+  fs::create_directory(place().journal + "/checkpoint.new");
+  EXPECT_EQ(code_of(attach().request_checkpoint(30s)), Code::io_error);
+  EXPECT_THAT(trouble("checkpoint_failed"), HasSubstr("checkpoint.new"));
+  fs::remove(place().journal + "/checkpoint.new");
+  EXPECT_TRUE(attach().request_checkpoint(30s));
+  EXPECT_EQ(trouble("checkpoint_failed"), "");
+}
+
+// --- time ---
+
+TEST_F(HostLimits, AClockThatStepsIsSaidAndStopsNoPayment) {
+  start([] { signal(SIGUSR1, [](int) { base::injected_clock.wall_offset_ms = -259'200'000; }); });
+  ASSERT_TRUE(is_paid_through());
+  daemon_->signal(SIGUSR1);
+  // The trouble itself may be over at once: a book believes a clock that is synchronised.
+  EXPECT_TRUE(
+      await([&] { return daemon_->events().find("time of this host") != std::string::npos; }));
+  EXPECT_TRUE(is_paid_through());
+}
+
+// --- file systems ---
+
+TEST_F(HostLimits, AFullBtrfsIsWrittenInPlaceAndAfterASnapshotWaitedFor) {
+  if (!mount(256, {"mkfs.btrfs", "-q"})) GTEST_SKIP() << disk_->why_not();
+  start();
+  ASSERT_TRUE(is_paid_through());
+  Filler filler(disk_->path() + "/filler");
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(syncs());
+  const Words snapshot{"btrfs", "subvolume", "snapshot", disk_->path(),
+                       disk_->path() + "/snapshot"};
+  if (Started("/usr/bin/env", snapshot).wait().exit_code != 0) GTEST_SKIP() << "no snapshot";
+  const Filler rest(disk_->path() + "/rest");
+  ASSERT_TRUE(await([&] { return !syncs(100ms) && !trouble("journal_waits").empty(); }));
+  filler.remove();
+  fs::remove(disk_->path() + "/snapshot/filler");
+  EXPECT_TRUE(syncs(60s) && goes("journal_waits") && is_paid_through());
+  expect_nothing_lost();
+}
+
+TEST_F(HostLimits, SectorsOf16KiBAreWrittenThroughThePageCache) {
+  if (!mount(512, {"mkfs.xfs", "-q", "-b", "size=16384", "-s", "size=16384"}, 16384))
+    GTEST_SKIP() << disk_->why_not();
+  start();
+  ASSERT_TRUE(is_paid_through() && attach().request_checkpoint(30s));
+  EXPECT_THAT(trouble("direct_io_unavailable"), HasSubstr("16384"));
+  expect_nothing_lost();
+}
+
+}  // namespace
+}  // namespace casbook::host_limits_test

@@ -7,6 +7,7 @@
 
 #include "cli/answers.h"
 #include "cli/apply_accounts.h"
+#include "cli/apply_leader.h"
 #include "cli/apply_summary.h"
 #include "cli/arguments.h"
 #include "cli/changed_ids.h"
@@ -35,6 +36,10 @@ constexpr CommandText kApplyText{
     "the 15th digit, #NAME?. Nothing of such a file is paid, or it would be paid again under the\n"
     "right ids. Zeros that a spreadsheet took away in front of an id cannot be seen.\n"
     "\n"
+    "In a group of hosts a row is answered when a majority has it. An election is waited for. "
+    "When\n"
+    "another host leads, it ends and names that host: apply the same file there.\n"
+    "\n"
     "Exit code 0: every row executed or replayed; 1: some refused or rejected, as in a file that\n"
     "is cut; 2: the file was refused and nothing is paid; 3: a process could not work on, or the\n"
     "rejects could not be written; 4: some rows without an answer (as after SIGINT): apply the\n"
@@ -56,6 +61,7 @@ struct ApplyArguments {
   LimitsText limits;  // of the accounts that it opens
   ExpectedFile expected;
   bool ids_as_written = false;
+  std::chrono::milliseconds wait = std::chrono::seconds(5);
 };
 
 // All of it before anything is paid: also a pipe.
@@ -84,6 +90,11 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& co
   if (!book) return book.error();
   auto text = read_file(arguments.file);
   if (!text) return text.error();
+  // A host that does not lead may have an empty book for now: that is no fault of the file.
+  if (!await_leading(*book, std::chrono::steady_clock::now() + arguments.wait) &&
+      book->ledgers().empty())
+    return Error{.code = Code::not_leader,
+                 .detail = explain_leader(arguments.book, common.directory)};
   auto plan = make_plan(*text, book->ledgers(), static_cast<uint32_t>(arguments.processes));
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
@@ -100,19 +111,24 @@ Result<Plan> prepare(const ApplyArguments& arguments, const Common& common) {
   return plan;
 }
 
-void report_workers(const CrewReport& crew, const ApplySummary& summary) {
+void report_workers(const CrewReport& crew, const ApplySummary& summary,
+                    const std::string& leader) {
   for (const Code code : crew.failures)
     print_error(std::string("a process ended: ") + Error{.code = code, .detail = {}}.message());
   for (const uint32_t worker : crew.given_up)
     print_error("process " + std::to_string(worker) + " died again and again; its rows are left");
   if (summary.unanswered > 0)
     print_error(std::to_string(summary.unanswered) +
-                " rows have no answer: apply the same file again");
+                " rows have no answer: " + (leader.empty() ? "apply the same file again" : leader));
+  else if (!leader.empty())
+    print_error("nothing was sent: " + leader);
 }
 
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   if (arguments.processes < 1 || arguments.processes > kProcessesMax)
     return refuse_usage(common, "--processes: expected 1 to " + std::to_string(kProcessesMax));
+  if (arguments.wait < std::chrono::milliseconds(100) || arguments.wait > std::chrono::hours(24))
+    return refuse_usage(common, "--wait: expected 100ms to 24h");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return refuse_usage(common, "--rejects: expected another file than FILE");
@@ -122,18 +138,21 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   auto plan = prepare(arguments, common);
   if (!plan) return refuse(common, plan.error());
   const ApplyBoard board(plan->orders.size(), plan->shares.size());
-  const ApplySetting setting{arguments.book, common.directory, *plan, board};
+  const ApplySetting setting{arguments.book, common.directory, *plan, board, arguments.wait};
   CrewReport crew;
   {
     ProgressBar bar(plan->orders.size());
     crew = run_crew(setting, [&bar](uint64_t answered) { bar.show(answered); });
   }
-  const ApplySummary summary = sum_up(*plan, board, rejects);
+  const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
+  const std::string leader =
+      has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
+  const ApplySummary summary = sum_up(*plan, board, leader, rejects);
   const auto written = rejects.finish();
   print_object(summary_json(summary, crew), common.json);
   if (!written)
     print_error(written.error().detail + ": apply the same file again to have the list");
-  report_workers(crew, summary);
+  report_workers(crew, summary, leader);
   if (summary.is_cut)
     print_error(explain_cut(*plan) +
                 ". Get the whole file and apply it: what is paid is not paid again");
@@ -166,6 +185,9 @@ void add_apply_command(Menu& menu) {
                   "Pay nothing unless the amounts of the file sum up to this; once for each ledger")
       ->type_name("[LEDGER=]AMOUNT")
       ->allow_extra_args(false);
+  add_duration(command, "--wait", arguments->wait,
+               "In a group: each wait for a leader or a majority")
+      ->default_str("5s");
   command.add_flag("--ids-as-written", arguments->ids_as_written,
                    "Take ids that look as if a spreadsheet had changed them");
 }

@@ -44,6 +44,7 @@ static_assert(sizeof(RowAnswer) == 64);
 struct alignas(64) WorkerBoard {
   base::AtomicU64 answered;  // rows; relaxed: a count to be shown, the answers themselves are above
   base::AtomicU64 failure;   // the code of what ended the worker; relaxed: read after it was reaped
+  base::AtomicU64 has_sent;  // the book took a row, which may be unanswered all the same; likewise
 };
 
 struct ApplyBoard {
@@ -52,6 +53,7 @@ struct ApplyBoard {
 
   struct Control {
     base::AtomicU64 stopping;  // by the parent; relaxed: workers need not see it at once
+    base::AtomicU64 lost_leader;  // set to 1 by any worker; relaxed: read after they were reaped
   };
   SharedArray<RowAnswer> answers;  // by the place of the order in the plan
   SharedArray<WorkerBoard> workers;

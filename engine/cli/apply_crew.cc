@@ -83,6 +83,7 @@ class Crew {
   void replace(uint32_t w) {
     if (report_.is_stopped) return;  // killed by us, or as good as
     ++report_.killed;
+    setting_.board.workers[w].has_sent.store_relaxed(1);  // for all that is known
     Post& post = posts_[w];
     const bool is_fruitless =
         setting_.board.workers[w].answered.load_relaxed() == post.answered_at_start;

@@ -4,16 +4,20 @@ namespace casbook::cli {
 
 namespace {
 
-Error why_not(const RowAnswer& row) {
-  if (row.answer() == Answer::refused) return {.code = row.code(), .detail = row.detail()};
-  return {.code = Code::outcome_unknown, .detail = "not answered: send the same id again"};
+Error why_left(const Plan& plan, const ApplyBoard& board, const std::string& leader) {
+  if (leader.empty())
+    return {.code = Code::outcome_unknown, .detail = "not answered: send the same id again"};
+  for (size_t i = 0; i < plan.shares.size(); ++i)
+    if (board.workers[i].has_sent.load_relaxed())
+      return {.code = Code::outcome_unknown, .detail = leader};
+  return {.code = Code::not_leader, .detail = leader};
 }
 
 class Count {
  public:
   Count(ApplySummary& summary, RejectsFile& rejects) : summary_(summary), rejects_(rejects) {}
 
-  void add(const PlannedOrder& planned, const RowAnswer& row) {
+  void add(const PlannedOrder& planned, const RowAnswer& row, const Error& left) {
     switch (row.answer()) {
       case Answer::executed:
         ++summary_.executed;
@@ -23,12 +27,12 @@ class Count {
         return;
       case Answer::refused:
         ++summary_.refused;
-        break;
+        return put(planned.line, planned.order.id.value.text(),
+                   {.code = row.code(), .detail = row.detail()});
       case Answer::none:
-        ++summary_.unanswered;
-        break;
+        ++(left.code == Code::not_leader ? summary_.refused : summary_.unanswered);
+        return put(planned.line, planned.order.id.value.text(), left);
     }
-    put(planned.line, planned.order.id.value.text(), why_not(row));
   }
   void add(const Reject& reject) {
     ++summary_.rejected;
@@ -52,7 +56,9 @@ ExitCode ApplySummary::exit_code() const {
   return refused + rejected > 0 ? ExitCode::refused : ExitCode::done;
 }
 
-ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, RejectsFile& rejects) {
+ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
+                    RejectsFile& rejects) {
+  const Error left = why_left(plan, board, leader);
   ApplySummary summary;
   summary.rows = plan.rows();
   summary.is_cut = plan.cut_line != 0;
@@ -61,7 +67,7 @@ ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, RejectsFile& reje
   for (size_t i = 0; i < plan.orders.size(); ++i) {
     for (; reject != plan.rejects.end() && reject->line < plan.orders[i].line; ++reject)
       count.add(*reject);
-    count.add(plan.orders[i], board.answers[i]);
+    count.add(plan.orders[i], board.answers[i], left);
   }
   for (; reject != plan.rejects.end(); ++reject) count.add(*reject);
   return summary;

@@ -23,7 +23,9 @@ struct ApplySummary {
 };
 
 // Counts, and writes a line of the rejects file for each row that moved no money, in file order.
-ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, RejectsFile& rejects);
+// `leader`: who leads, if rows were left for that. They are refused where no row at all was sent.
+ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
+                    RejectsFile& rejects);
 Json summary_json(const ApplySummary& summary, const CrewReport& crew);
 
 }  // namespace casbook::cli

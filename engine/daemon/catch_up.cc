@@ -110,7 +110,7 @@ bool CatchUp::is_ready() const {
   return copy_ != nullptr;
 }
 
-void CatchUp::look(const std::optional<replicate::Replicator::CatchUp>& wanted, const OwnLog& own) {
+void CatchUp::look(const std::optional<replicate::Node::CatchUp>& wanted, const OwnLog& own) {
   std::unique_ptr<CopyTarget> late;
   {
     const std::lock_guard lock(mutex_);
@@ -126,7 +126,7 @@ void CatchUp::look(const std::optional<replicate::Replicator::CatchUp>& wanted, 
   if (wanted && base::monotonic_ns() >= next_ns_) begin(*wanted, own);
 }
 
-void CatchUp::begin(const replicate::Replicator::CatchUp& wanted, const OwnLog& own) {
+void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
   join();
   {
     const std::lock_guard lock(mutex_);

@@ -16,7 +16,7 @@
 #include "daemon/config.h"
 #include "daemon/stop_signal.h"
 #include "journal/state_file.h"
-#include "replicate/replicator.h"
+#include "replicate/node.h"
 
 namespace casbook::daemon {
 
@@ -37,8 +37,7 @@ class CatchUp {
   // For what is begun from here on, by others and by this node.
   void set_keys(const transport::ClusterKeys& keys);
   // Begins to fetch when something is wanted, ends what is not allowed any more.
-  void look(const std::optional<replicate::Replicator::CatchUp>& wanted,
-            const journal::OwnLog& own);
+  void look(const std::optional<replicate::Node::CatchUp>& wanted, const journal::OwnLog& own);
   // A copy is there that may be installed, as far as look() knew: the node is to be closed.
   bool is_ready() const;
   // Ends the server and a fetching under way; a copy that is there stays.
@@ -50,7 +49,7 @@ class CatchUp {
   CatchUpServer::Counts counts() const;
 
  private:
-  void begin(const replicate::Replicator::CatchUp& wanted, const journal::OwnLog& own);
+  void begin(const replicate::Node::CatchUp& wanted, const journal::OwnLog& own);
   bool must_stop() const;
   void join();
 

@@ -14,7 +14,7 @@
 namespace casbook::daemon {
 
 using arena::JournalState;
-using replicate::Replicator;
+using replicate::Node;
 using replicate::Standing;
 
 namespace {
@@ -30,11 +30,12 @@ constexpr std::chrono::seconds kCloseAtMost{3};
 
 Result<void> ClusterNode::start(journal::Storage& storage, const journal::JournalState& state,
                                 uint64_t applied, bool needs_rebuild, bool is_quarantined) {
-  auto node = Replicator::open(options(), storage, state, *log_, *network_, keys_.keys(), *arena_,
-                               applied, needs_rebuild, base::monotonic_ns());
+  auto node = Node::open(
+      options(), {storage, state, *log_, *network_, keys_.keys(), *arena_, applied, needs_rebuild},
+      base::monotonic_ns());
   if (!node) return node.error();
   node_ = std::move(*node);
-  if (is_quarantined) settle(node_->quarantine(std::nullopt, base::monotonic_ns()));
+  if (is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
   arena_->set_journal_end([this] { return log_->position_at(log_->persisted_index()).lsn(); });
   arena_->spare_segments(&catch_up_->holds());
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
@@ -48,9 +49,9 @@ Result<void> ClusterNode::start(journal::Storage& storage, const journal::Journa
   return {};
 }
 
-replicate::ReplicatorOptions ClusterNode::options() const {
+replicate::NodeOptions ClusterNode::options() const {
   const ClusterConfig& cluster = config_.cluster;
-  replicate::ReplicatorOptions options;
+  replicate::NodeOptions options;
   options.configuration = configuration_of(cluster);
   for (const raft::Server& server : options.configuration.servers) {
     if (server.id == cluster.node)
@@ -77,7 +78,7 @@ replicate::ReplicatorOptions ClusterNode::options() const {
   options.transport.shape = shape_;
   options.transport.is_multicast = cluster.is_multicast;
   options.transport.seed = boot;
-  options.transport.can_resize = true;
+  options.transport.settings = settings_;
   return options;
 }
 
@@ -89,7 +90,7 @@ CatchUpSupply ClusterNode::supply() const {
   };
   supply.configuration = [this](uint64_t /*base_index*/) {
     const std::lock_guard lock(mutex_);
-    return node_->configuration_of_copy();
+    return node_->consensus().encode_kept_configuration();
   };
   supply.is_known_disk = [this](uint64_t node, uint64_t storage_id) {
     const std::lock_guard lock(mutex_);
@@ -128,9 +129,9 @@ Result<void> ClusterNode::open_control() {
 Json ClusterNode::describe() const {
   const std::lock_guard lock(mutex_);
   const auto leader = node_->leader();
-  return {{"term", node_->term()},
+  return {{"term", node_->rules().term()},
           {"leader", leader ? leader->id : 0},
-          {"members", json_of(node_->configuration())}};
+          {"members", json_of(node_->rules().configuration())}};
 }
 
 std::thread ClusterNode::run(const char* name, void (ClusterNode::*body)(), Haste haste) {
@@ -175,13 +176,14 @@ void ClusterNode::look_after() {
   arena_->keep_checkpoints(log_->appender().counts().bytes);
   arena_->keep_age();
   arena_->watch_window();
+  node_->runs().sync(base::monotonic_ns());
   const Turn turn(*this);
   publish_figures(*node_, *log_, arena_->lines());
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
-  tell_of_unfit_nodes();
-  if (!node_->quarantine() && arena_->is_quarantined())
-    settle(node_->quarantine(std::nullopt, base::monotonic_ns()));
+  diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
+  if (!node_->book().quarantine() && arena_->is_quarantined())
+    settle(node_->quarantine(base::monotonic_ns()));
   settle(compact());
   arena_->keep_segments(log_->base_index(), log_->appender().counts().segments);
   catch_up_->look(node_->catch_up_wanted(), own_log());
@@ -214,7 +216,7 @@ std::optional<Error> ClusterNode::failure() const {
 
 void ClusterNode::settle(const Result<void>& done) {
   if (!done && !failure_) failure_ = done.error(), is_over_.store_relaxed(1);
-  has_work_ |= node_->has_task() || (is_worker_asleep_ && node_->has_entry());
+  has_work_ |= node_->has_task() || (is_worker_asleep_ && node_->book().has_entry());
   events_.look(*node_, *arena_);
   if (log_->wants_roll() || log_->appender().wants_spare()) preparer_.notify_one();
 }
@@ -225,7 +227,7 @@ journal::OwnLog ClusterNode::own_log() const {
   const uint64_t last = log_->last_index();
   return {.last_index = last,
           .last_term = log_->term_at(last),
-          .current_term = std::max(node_->term(), log_->term_at(last))};
+          .current_term = std::max(node_->rules().term(), log_->term_at(last))};
 }
 
 // A follower that has a copy of more than its log. Nothing is acknowledged from here on.
@@ -242,7 +244,7 @@ ClusterNode::Left ClusterNode::leave() {
 Error ClusterNode::give_up(const Error& error) {
   {
     const std::lock_guard lock(mutex_);
-    if (node_->standing() == Standing::leading) arena_->seal(node_->led_term());
+    if (node_->standing() == Standing::leading) arena_->seal(node_->book().led_term());
     arena_->tell_leading_until(0);
   }
   stop_threads();
@@ -266,7 +268,7 @@ Result<void> ClusterNode::hand_over() {
     settle(node_->write_at_once(base::monotonic_ns()));
     if (node_->standing() == Standing::leading) {
       arena_->tell_leading_until(0);
-      arena_->seal(node_->led_term());
+      arena_->seal(node_->book().led_term());
     }
   }
   bool is_clean = false;
@@ -274,13 +276,13 @@ Result<void> ClusterNode::hand_over() {
     arena_->wake_demand();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     const std::lock_guard lock(mutex_);
-    is_clean =
-        node_->standing() != Standing::leading ||
-        (arena_->end_lsn() == log_->next_lsn() && node_->commit_index() == log_->last_index());
+    is_clean = node_->standing() != Standing::leading ||
+               (arena_->end_lsn() == log_->next_lsn() &&
+                node_->rules().commit_index() == log_->last_index());
   }
   {
     const Turn turn(*this);
-    if (node_->standing() == Standing::leading && is_clean && !node_->quarantine())
+    if (node_->standing() == Standing::leading && is_clean && !node_->book().quarantine())
       arena_->mark_clean();
     settle(node_->set_able(false, base::monotonic_ns()));
   }
@@ -323,6 +325,7 @@ void ClusterNode::stop_threads() {
   for (std::thread& thread : threads_)
     if (thread.joinable()) thread.join();
   threads_.clear();
+  node_->runs().sync(INT64_MAX);
 }
 
 }  // namespace casbook::daemon

@@ -1,4 +1,4 @@
-// One life of one host of a cluster: the threads around a replicate::Replicator.
+// One life of one host of a cluster: the threads around a replicate::Node.
 //
 //   collector   records of the book -> the log; wakes when a caller waits
 //   receiver    datagrams; time
@@ -14,7 +14,6 @@
 #pragma once
 
 #include <condition_variable>
-#include <set>
 #include <thread>
 #include <utility>
 
@@ -23,6 +22,7 @@
 #include "daemon/catch_up.h"
 #include "daemon/config.h"
 #include "daemon/control_socket.h"
+#include "daemon/diagnosis.h"
 #include "daemon/fair_mutex.h"
 #include "daemon/hosted_arena.h"
 #include "daemon/live_keys.h"
@@ -31,7 +31,6 @@
 #include "daemon/node_ground.h"
 #include "daemon/short_slices.h"
 #include "daemon/stop_signal.h"
-#include "daemon/version_watch.h"
 #include "transport/udp_network.h"
 
 namespace casbook::daemon {
@@ -45,6 +44,7 @@ class ClusterNode {
         arena_(std::move(ground.arena)),
         log_(std::move(ground.log)),
         shape_(digest_of(ground.shape)),
+        settings_(describe_settings(ground.shape)),
         network_(std::move(network)),
         keys_(keys) {}
   ~ClusterNode() { stop_threads(); }
@@ -62,7 +62,7 @@ class ClusterNode {
   std::unique_ptr<CatchUp> take_catch_up() { return std::move(catch_up_); }
 
  private:
-  replicate::ReplicatorOptions options() const;
+  replicate::NodeOptions options() const;
   CatchUpSupply supply() const;
   Result<void> open_control();
   Json describe() const;
@@ -105,8 +105,6 @@ class ClusterNode {
   Result<Json> handle_resize_request(const Json& request);
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
-  uint64_t find_node_unable_to_resize() const;
-  void tell_of_unfit_nodes();
 
   // --- cluster_node_threads.cc
   void receive();
@@ -120,21 +118,20 @@ class ClusterNode {
   void note_space(const Result<void>& prepared);
   void read_back();
   void work();
-  static bool is_of_the_book(const replicate::Task& task, const Error& error);
-  Result<void> carry_out(const replicate::Task& task);
-  void note_done(const replicate::Task& task);
+  Result<void> carry_out(replicate::Task& task);
 
   const Config& config_;
   std::unique_ptr<CatchUp> catch_up_;
   std::unique_ptr<HostedArena> arena_;
   std::unique_ptr<raft::Log> log_;
   const uint64_t shape_;  // what has to be equal on all nodes
+  const std::string settings_;  // the same, in words
   std::unique_ptr<transport::UdpNetwork> network_;
   LiveKeys& keys_;  // main thread
 
   std::mutex resizing_;      // one request at a time; taken before the next
   mutable FairMutex mutex_;  // of all below
-  std::unique_ptr<replicate::Replicator> node_;
+  std::unique_ptr<replicate::Node> node_;
   std::condition_variable_any preparer_;
   bool is_stopping_ = false, is_closing_ = false, is_full_ = false;
   bool is_quiet_ = false;  // nothing is begun any more: neither entries nor answers
@@ -143,13 +140,10 @@ class ClusterNode {
   bool is_worker_asleep_ = true;  // else it looks for entries by itself
   base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
   base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
-  std::set<uint64_t> unfit_nodes_told_;
   Bell worker_;
-  VersionWatch versions_;
+  Diagnosis diagnosis_{config_, settings_};
   NetworkWatch network_watch_;
   NodeEvents events_{config_};
-  transport::Digest made_;  // worker, as what follows
-  replicate::Comparison compared_;
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;
 };

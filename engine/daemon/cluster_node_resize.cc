@@ -23,13 +23,14 @@ Result<Json> ClusterNode::handle_resize_request(const Json& request) {
   lock.lock();
   if (auto able = expect_able_to_resize(); !able) return able.error();
   const auto sealed = arena_->core();
-  const uint64_t term = node_->led_term();
+  const uint64_t term = node_->book().led_term();
   arena_->tell_leading_until(0);
   arena_->seal(term);
   lock.unlock();
   const auto order = try_resize(config_, sealed->store, *limits);
   lock.lock();
-  if (!is_leading() || node_->led_term() != term) return replicate::not_leader(node_->leader());
+  if (!is_leading() || node_->book().led_term() != term)
+    return replicate::not_leader(node_->leader());
   must_restart_.store_relaxed(1);
   if (!order) return order.error();
   const Position position = arena_->append_resize_order(*order);
@@ -45,39 +46,8 @@ bool ClusterNode::is_leading() const {
 
 Result<void> ClusterNode::expect_able_to_resize() const {
   if (!is_leading()) return replicate::not_leader(node_->leader());
-  if (node_->quarantine()) return Code::quarantined;
-  if (const uint64_t node = find_node_unable_to_resize())
-    return base::error_of(
-        Code::format_older,
-        "node " + std::to_string(node) +
-            " runs a release that cannot resize: install this one there, or remove the node");
+  if (node_->book().quarantine()) return Code::quarantined;
   return {};
-}
-
-// Of those that this life has met, a majority among them where it leads. 0: none.
-uint64_t ClusterNode::find_node_unable_to_resize() const {
-  const transport::Transport& transport = node_->transport();
-  for (const raft::Server& server : node_->configuration().servers)
-    if (transport.boot_of(server.id) != 0 && !transport.can_resize(server.id)) return server.id;
-  return 0;
-}
-
-// Tells of each once: neither kind of node can say the way out by itself.
-void ClusterNode::tell_of_unfit_nodes() {
-  const uint64_t older =
-      is_leading() && arena_->shape().is_resized() ? find_node_unable_to_resize() : 0;
-  if (older != 0 && unfit_nodes_told_.insert(older).second)
-    log_event(Severity::error, "node_cannot_resize",
-              {{"node", older},
-               {"hint", "stop its daemon, install this release, casbook destroy " + config_.book +
-                            " there, start it"}});
-  const uint64_t other = node_->transport().node_of_other_shape();
-  if (other != 0 && unfit_nodes_told_.insert(other).second)
-    log_event(Severity::error, "other_shape",
-              {{"node", other},
-               {"hint",
-                "it began with other limits or another release than this node: remove the odd one, "
-                "empty it, and add it with join = true"}});
 }
 
 }  // namespace casbook::daemon

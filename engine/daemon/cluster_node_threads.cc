@@ -48,10 +48,8 @@ int64_t ClusterNode::take_in(Result<void> done, const transport::UdpBatch& batch
     return now + std::chrono::nanoseconds(kIdle).count();
   }
   // Where they ask for much, some take long.
-  for (int64_t at = now; done && taken < end && at - now < kTurnNs; at = base::monotonic_ns()) {
-    versions_.look(batch[taken], *network_, batch.sender(taken), at);
+  for (int64_t at = now; done && taken < end && at - now < kTurnNs; at = base::monotonic_ns())
     done = node_->receive(batch[taken++], at);
-  }
   if (!done) taken = batch.count();
   if (done && now >= node_->deadline_ns()) done = node_->tick(now);
   if (done) done = collect_beside(now);
@@ -188,20 +186,12 @@ void ClusterNode::work() {
       continue;
     }
     const Turn turn(*this);
-    if (done) note_done(task);
-    settle(done || !is_of_the_book(task, done.error())
-               ? done
-               : node_->quarantine(done.error(), base::monotonic_ns()));
+    settle(node_->finish(task, done, base::monotonic_ns()));
+    if (task.kind == Task::Kind::promote) arena_->wake_demand();
   }
 }
 
-// A book that does not take what the cluster committed; the log is sound and goes on.
-bool ClusterNode::is_of_the_book(const Task& task, const Error& error) {
-  return task.kind != Task::Kind::rebuild &&
-         (error.code == Code::quarantined || error.code == Code::damaged);
-}
-
-Result<void> ClusterNode::carry_out(const Task& task) {
+Result<void> ClusterNode::carry_out(Task& task) {
   switch (task.kind) {
     case Task::Kind::apply:
       return arena_->apply(*task.entry);
@@ -210,35 +200,15 @@ Result<void> ClusterNode::carry_out(const Task& task) {
     case Task::Kind::rebuild:
       return arena_->rebuild(task.committed);
     case Task::Kind::digest:
-      made_ = arena_->make_digest(task.plan, *log_);
+      task.made = arena_->make_digest(task.plan, *log_);
       break;
     case Task::Kind::compare:
-      compared_ = arena_->compare(*task.digest, *log_);
+      task.compared = arena_->compare(*task.digest, *log_);
       break;
     case Task::Kind::none:
       break;
   }
   return {};
-}
-
-void ClusterNode::note_done(const Task& task) {
-  switch (task.kind) {
-    case Task::Kind::apply:
-      node_->applied(task.entry->index);
-      if (journal::decode_resize_order(task.entry->body)) node_->tell_book_again();
-      return;
-    case Task::Kind::promote:
-      node_->promoted(task.term);
-      return arena_->wake_demand();
-    case Task::Kind::rebuild:
-      return node_->rebuilt(log_->applied_index(arena_->next_lsn()));
-    case Task::Kind::digest:
-      return node_->digested(made_);
-    case Task::Kind::compare:
-      return node_->compared(compared_);
-    case Task::Kind::none:
-      return;
-  }
 }
 
 }  // namespace casbook::daemon

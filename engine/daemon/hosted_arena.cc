@@ -21,6 +21,7 @@
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
+#include "log/terms.h"
 #include "replicate/announce.h"
 
 namespace casbook::daemon {
@@ -518,6 +519,11 @@ uint64_t HostedArena::end_lsn() const {
 replicate::Waits HostedArena::waits() const {
   const auto arena = current();
   return arena ? replicate::what_is_waited_for(arena->store()) : replicate::Waits::for_nothing;
+}
+
+bool HostedArena::is_undone(Position position) const {
+  const auto arena = current();
+  return arena && log::standing_of(arena->store(), position) == log::Standing::undone;
 }
 
 void HostedArena::tell_quorum(Position position) {

@@ -18,8 +18,8 @@
 #include "daemon/window_watch.h"
 #include "journal/resize_order.h"
 #include "journal/state_file.h"
+#include "replicate/node.h"
 #include "replicate/replica.h"
-#include "replicate/replicator.h"
 
 namespace casbook::daemon {
 
@@ -96,6 +96,7 @@ class HostedArena : public replicate::HostedBook {
   Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;
+  bool is_undone(Position position) const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
   void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;

@@ -27,17 +27,16 @@ void log_quarantine(const replicate::Quarantine& quarantine, const HostedArena& 
 
 }  // namespace
 
-void NodeEvents::look(const replicate::Replicator& node, HostedArena& arena) {
-  if (node.standing() != standing_ || node.role() != role_) tell_role(node);
-  if (node.quarantine()) tell_quarantine(node, arena);
+void NodeEvents::look(const replicate::Node& node, HostedArena& arena) {
+  if (node.standing() != standing_ || node.rules().role() != role_) tell_role(node);
+  if (node.book().quarantine()) tell_quarantine(node, arena);
   tell_members(node);
-  standing_ = node.standing(), role_ = node.role();
+  standing_ = node.standing(), role_ = node.rules().role();
 }
 
-void NodeEvents::look_for_service(const replicate::Replicator& node) {
-  tell_refused_disk(node);
+void NodeEvents::look_for_service(const replicate::Node& node) {
   const auto leader = node.leader();
-  const bool is_led = node.role() == raft::Role::leader
+  const bool is_led = node.rules().role() == raft::Role::leader
                           ? node.standing() == Standing::leading
                           : leader && node.standing() == Standing::following;
   if (is_serving_ || !is_led) return;
@@ -45,26 +44,26 @@ void NodeEvents::look_for_service(const replicate::Replicator& node) {
   notify_status("serving");
   log_event(Severity::info, "serving",
             {{"book", config_.book},
-             {"term", node.term()},
+             {"term", node.rules().term()},
              {"leader", leader ? leader->id : config_.cluster.node}});
 }
 
-void NodeEvents::tell_role(const replicate::Replicator& node) const {
+void NodeEvents::tell_role(const replicate::Node& node) const {
   static constexpr const char* kStandings[] = {"following", "promoting", "leading", "sealed",
                                                "quarantined"};
   static constexpr const char* kRoles[] = {"follower", "candidate", "leader"};
   const auto leader = node.leader();
   log_event(Severity::info, "role",
-            {{"role", kRoles[static_cast<int>(node.role())]},
+            {{"role", kRoles[static_cast<int>(node.rules().role())]},
              {"book", kStandings[static_cast<int>(node.standing())]},
-             {"term", node.term()},
+             {"term", node.rules().term()},
              {"leader", leader ? leader->id : 0}});
 }
 
-void NodeEvents::tell_members(const replicate::Replicator& node) {
-  if (configuration_version_ == node.configuration_version()) return;
-  configuration_version_ = node.configuration_version();
-  const raft::Configuration& all = node.committed_configuration();
+void NodeEvents::tell_members(const replicate::Node& node) {
+  if (configuration_version_ == node.rules().configuration_version()) return;
+  configuration_version_ = node.rules().configuration_version();
+  const raft::Configuration& all = node.rules().committed_configuration();
   if (all == members_) return;
   const uint64_t self = config_.cluster.node;
   const bool was_one = members_.find(self);
@@ -76,17 +75,10 @@ void NodeEvents::tell_members(const replicate::Replicator& node) {
 }
 
 // Once that it is so, and once that nothing more is expected of the book.
-void NodeEvents::tell_quarantine(const replicate::Replicator& node, HostedArena& arena) {
-  if (!std::exchange(is_quarantined_, true)) log_quarantine(*node.quarantine(), arena);
+void NodeEvents::tell_quarantine(const replicate::Node& node, HostedArena& arena) {
+  if (!std::exchange(is_quarantined_, true)) log_quarantine(*node.book().quarantine(), arena);
   if (node.standing() == Standing::quarantined && standing_ != Standing::quarantined)
     arena.tell_journal(arena::JournalState::failed, Code::quarantined);
-}
-
-void NodeEvents::tell_refused_disk(const replicate::Replicator& node) {
-  const uint64_t refused = node.transport().refused_node();
-  if (std::exchange(refused_node_, refused) == refused) return;
-  log_event(Severity::error, "disk_refused",
-            {{"node", refused}, {"advice", "it lost its disk: remove it, or give it a new id"}});
 }
 
 }  // namespace casbook::daemon

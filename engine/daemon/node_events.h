@@ -12,16 +12,14 @@ class NodeEvents {
 
   // After anything that may have changed the node, under its mutex: role, members, quarantine. A
   // book of which nothing more is expected is called failed in its arena.
-  void look(const replicate::Replicator& node, HostedArena& arena);
-  // Now and then, under its mutex: that somebody leads, and the book here is his or follows him;
-  // disks that are refused.
-  void look_for_service(const replicate::Replicator& node);
+  void look(const replicate::Node& node, HostedArena& arena);
+  // Now and then, under its mutex: says once that the book leads, or follows a leader.
+  void look_for_service(const replicate::Node& node);
 
  private:
-  void tell_role(const replicate::Replicator& node) const;
-  void tell_members(const replicate::Replicator& node);
-  void tell_quarantine(const replicate::Replicator& node, HostedArena& arena);
-  void tell_refused_disk(const replicate::Replicator& node);
+  void tell_role(const replicate::Node& node) const;
+  void tell_members(const replicate::Node& node);
+  void tell_quarantine(const replicate::Node& node, HostedArena& arena);
 
   const Config& config_;
   replicate::Standing standing_ = replicate::Standing::following;
@@ -29,7 +27,6 @@ class NodeEvents {
   uint64_t configuration_version_ = UINT64_MAX;
   raft::Configuration members_;
   bool is_quarantined_ = false, is_serving_ = false;
-  uint64_t refused_node_ = 0;
 };
 
 }  // namespace casbook::daemon

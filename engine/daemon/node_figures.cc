@@ -23,8 +23,7 @@ uint64_t number_of(std::optional<raft::ServerRole> role) {
 
 }  // namespace
 
-void publish_figures(const replicate::Replicator& node, raft::Log& log,
-                     const HostedArena::Lines& lines) {
+void publish_figures(const replicate::Node& node, raft::Log& log, const HostedArena::Lines& lines) {
   if (!lines.replication) return;
   arena::ReplicationLines& to = *lines.replication;
   const int64_t now_ns = base::monotonic_ns();
@@ -62,8 +61,8 @@ void publish_figures(const replicate::Replicator& node, raft::Log& log,
   to.refused_disks.store_relaxed(counts.refused_disks);
   to.datagram_bytes.store_relaxed(node.transport().datagram_bytes());
   to.unicast_fallback.store_relaxed(node.transport().is_falling_back() ? 1 : 0);
-  to.digests.store_relaxed(node.digests().digests);
-  to.digest_position.store_relaxed(node.digests().position.value);
+  to.digests.store_relaxed(node.counts().digests);
+  to.digest_position.store_relaxed(node.counts().digest_position.value);
   const auto written = log.appender().counts();
   lines.journal->entries.store_relaxed(written.entries);
   lines.journal->bytes_written.store_relaxed(written.bytes);

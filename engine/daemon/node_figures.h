@@ -5,7 +5,6 @@
 
 namespace casbook::daemon {
 
-void publish_figures(const replicate::Replicator& node, raft::Log& log,
-                     const HostedArena::Lines& lines);
+void publish_figures(const replicate::Node& node, raft::Log& log, const HostedArena::Lines& lines);
 
 }  // namespace casbook::daemon

@@ -82,11 +82,10 @@ uint32_t Configuration::voters() const {
 
 Result<void> check(const Configuration& configuration) {
   const auto& servers = configuration.servers;
-  if (configuration.voters() < kVotersMin || servers.size() > kServersMax)
+  if (configuration.voters() == 0 || servers.size() > kServersMax)
     return refuse(std::to_string(configuration.voters()) + " voters of " +
-                  std::to_string(servers.size()) + " members; expected " +
-                  std::to_string(kVotersMin) + " voters at least, " + std::to_string(kServersMax) +
-                  " members at most");
+                  std::to_string(servers.size()) + " members; expected a voter at least, " +
+                  std::to_string(kServersMax) + " members at most");
   uint64_t last_id = 0;
   for (size_t i = 0; i < servers.size(); ++i) {
     if (servers[i].id <= last_id)

@@ -28,11 +28,11 @@ struct Configuration {
   uint32_t voters() const;
   bool operator==(const Configuration&) const = default;
 };
-// A single voter would lead again without a new term (D17).
+// A removal leaves so many: a group may begin with one voter, but no slip takes its last copy.
 constexpr uint32_t kVotersMin = 2;
 constexpr uint32_t kServersMax = 7;
 constexpr uint32_t kAddressBytesMax = 255;
-// bad_argument, with what is wrong: too few voters, too many members, ids that do not ascend, an
+// bad_argument, with what is wrong: no voter, too many members, ids that do not ascend, an
 // address that is empty, too long, not printable or there twice.
 Result<void> check(const Configuration& configuration);
 // The body of an EntryType::change; configuration.cc has the bytes. damaged: not one.

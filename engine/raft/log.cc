@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/probe.h"
 
 namespace casbook::raft {
@@ -108,14 +109,17 @@ Result<void> Log::read_all() {
 
 void Log::note(const EntryPtr& entry, const JournalEnd& end) {
   const Position before = places_.empty() ? base_last_ : places_.back().last_record;
-  places_.push_back({.term = entry->term,
-                     .next_lsn = entry->first_lsn + entry->count,
-                     .last_record = entry->count ? entry->last() : before,
-                     .type = entry->type,
-                     .bytes = (places_.empty() ? base_bytes_ : places_.back().bytes) +
-                              entry->body.size(),
-                     .memory = entry,
-                     .end = end});
+  uint64_t chain = places_.empty() ? 0 : places_.back().chain;
+  if (entry->count) chain = base::hash_bytes(entry->body.data(), entry->body.size());
+  places_.push_back(
+      {.term = entry->term,
+       .next_lsn = entry->first_lsn + entry->count,
+       .last_record = entry->count ? entry->last() : before,
+       .chain = chain,
+       .type = entry->type,
+       .bytes = (places_.empty() ? base_bytes_ : places_.back().bytes) + entry->body.size(),
+       .memory = entry,
+       .end = end});
   if (memory_bytes_ == 0) oldest_in_memory_ = entry->index;
   memory_bytes_ += entry->body.size() + sizeof(LogEntry);
   // Those on disk already may go at once.
@@ -190,6 +194,17 @@ uint64_t Log::term_at(uint64_t index) const {
   const std::lock_guard lock(mutex_);
   if (index == base_.index) return base_.term;
   return index < base_.index || index > last() ? 0 : place(index).term;
+}
+
+uint64_t Log::chain_at(uint64_t index) const {
+  const std::lock_guard lock(mutex_);
+  return index <= base_.index || index > last() ? 0 : place(index).chain;
+}
+
+uint64_t Log::last_index_upto(uint64_t term) const {
+  const std::lock_guard lock(mutex_);
+  const auto later = std::ranges::upper_bound(places_, term, {}, &Place::term);
+  return base_.index + static_cast<uint64_t>(later - places_.begin());
 }
 
 Position Log::position_at(uint64_t index) const {

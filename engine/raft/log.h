@@ -59,6 +59,11 @@ class Log : public EntrySource {
   uint64_t term_of(uint64_t index) override { return term_at(index); }
   std::optional<uint32_t> body_bytes(uint64_t index) override;
   uint64_t term_at(uint64_t index) const;  // 0: before the base
+  // Returns a hash of the last entry of records at or before `index`; 0: not known. Records carry
+  // their time and the values that they found, so it tells two histories apart.
+  uint64_t chain_at(uint64_t index) const;
+  // Returns the last entry of that term or an earlier one; the base where it keeps none.
+  uint64_t last_index_upto(uint64_t term) const;
   // The last record at or before `index`, {}: none, or long ago.
   Position position_at(uint64_t index) const;
   // Whether the record at that LSN is of that term; true where it lies before the base.
@@ -103,6 +108,7 @@ class Log : public EntrySource {
     uint64_t term;
     uint64_t next_lsn;     // behind it
     Position last_record;  // at or before it
+    uint64_t chain;
     journal::EntryType type;
     uint64_t bytes;  // of all bodies up to here, since it was opened
     EntryPtr memory;          // null: on disk only

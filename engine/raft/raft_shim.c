@@ -312,6 +312,39 @@ int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, ui
   return status_of(step(shim, &event, update));
 }
 
+// libraft makes its table of followers when a candidate wins, and at no other time. So the leader
+// is that candidate once more, in the same term, and is handed its last vote.
+int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms,
+                             struct RaftShimUpdate* update) {
+  struct raft* raft = &shim->raft;
+  if (raft->state != RAFT_LEADER) return kRaftShimNotLeader;
+  void* votes = raft_calloc(raft->configuration.n, sizeof *raft->candidate_state.votes);
+  if (!votes) return kRaftShimNoMemory;
+  const raft_id transferee = raft->leader_state.transferee;
+  const raft_time transfer_start = raft->leader_state.transfer_start;
+  raft_free(raft->leader_state.progress);
+  raft->state = RAFT_CANDIDATE;
+  memset(&raft->candidate_state, 0, sizeof raft->candidate_state);
+  raft->candidate_state.votes = votes;
+  struct RaftShimMessage vote = {
+      .type = kRaftShimVoteResult, .term = raft->current_term, .is_granted = true};
+  for (unsigned i = 0; i < raft->configuration.n; ++i) {
+    raft->candidate_state.votes[i].grant = true;
+    if (raft->configuration.servers[i].role == RAFT_VOTER)
+      vote.node = raft->configuration.servers[i].id;
+  }
+  const int status = raft_shim_receive(shim, &vote, NULL, now_ms, update);
+  if (raft->state != RAFT_LEADER) return kRaftShimNoMemory;
+  raft->leader_state.transferee = transferee;
+  raft->leader_state.transfer_start = transfer_start;
+  return status;
+}
+
+void raft_shim_raise_term(struct RaftShim* shim) {
+  ++shim->raft.current_term;
+  shim->raft.voted_for = shim->raft.id;
+}
+
 // --- what comes out ------------------------------------------------------------------------------
 
 void raft_shim_message(const struct RaftShim* shim, unsigned place, struct RaftShimMessage* out) {

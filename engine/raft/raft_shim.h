@@ -111,6 +111,10 @@ int raft_shim_changed(struct RaftShim* shim, uint64_t index,
                       struct RaftShimUpdate* update);
 int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, uint64_t now_ms,
                         struct RaftShimUpdate* update);
+// Lets a leader begin its term's bookkeeping again: it knows of no follower what it has (D28).
+int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update);
+// Gives a single voter that has just elected itself the next term, and its own vote (D17).
+void raft_shim_raise_term(struct RaftShim* shim);
 
 // The message at that place of the last update.
 void raft_shim_message(const struct RaftShim* shim, unsigned place, struct RaftShimMessage* out);

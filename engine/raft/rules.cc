@@ -136,10 +136,7 @@ Result<Update> Rules::timeout(int64_t now_ms) {
   if (is_due) raft_shim_forget_leader(impl.shim);
   Update out;
   if (const auto taken = impl.take(status, update, {}, now_ms, out); !taken) return taken.error();
-  if (is_due && !impl.leads() && impl.term() >= kTermMax)
-    return Error{.code = Code::book_full,
-                 .detail = "terms: " + std::to_string(kTermMax) +
-                           " is the last that positions can name; no leader can be elected"};
+  if (is_due && !impl.leads() && impl.term() >= kTermMax) return no_term_left();
   return out;
 }
 
@@ -199,6 +196,14 @@ Result<Update> Rules::compacted(uint64_t index, int64_t now_ms) {
   impl.terms.compact(index);
   Update out;
   if (const auto taken = impl.take(status, update, {}, now_ms, out); !taken) return taken.error();
+  return out;
+}
+
+Result<Update> Rules::forget_matches(int64_t now_ms) {
+  RaftShimUpdate update{};
+  const int status = raft_shim_forget_matches(impl_->shim, static_cast<uint64_t>(now_ms), &update);
+  Update out;
+  if (const auto taken = impl_->take(status, update, {}, now_ms, out); !taken) return taken.error();
   return out;
 }
 

@@ -1,7 +1,7 @@
 // Raft's rules, by libraft's raft_step(): events in, updates out. No I/O, no threads, no clock of
 // its own; keeps indices and terms, never an entry's bytes.
 //
-// Guards here are against the traps that replicate/README.md lists (D1 to D27).
+// Guards here are against the traps that README.md lists (D1 to D28).
 //
 // Not thread-safe. Nothing here waits.
 #pragma once
@@ -76,9 +76,13 @@ class Rules {
   // bad_argument: it is not committed, or not on disk. Followers that lack an entry behind it do
   // not get on from this leader.
   Result<Update> compacted(uint64_t index, int64_t now_ms);
+  // Leader only: counts nothing that followers have acknowledged so far, and asks each what it has.
+  // The commit index stays; a barrier may come of it (D28).
+  Result<Update> forget_matches(int64_t now_ms);
 
   // Whether this node may become leader; true at first. While false it follows and votes, asks
-  // nobody for a vote, and takes no leadership that is handed to it. One that leads goes on.
+  // nobody for a vote, and takes no leadership that is handed to it. One that leads goes on, and
+  // a single voter leads in any case.
   void set_may_lead(bool may_lead);
 
   Role role() const;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "base/probe.h"
 #include "raft/raft_entries.h"
 #include "raft/raft_messages.h"
@@ -19,6 +20,11 @@ using base::bad_argument;  // no node that follows the rules says or asks for th
 // damaged: what this node has cannot be.
 inline Error contradiction(std::string what) {
   return {.code = Code::damaged, .detail = std::move(what)};
+}
+inline Error no_term_left() {
+  return {.code = Code::book_full,
+          .detail = "terms: " + std::to_string(kTermMax) +
+                    " is the last that positions can name; no leader can be elected"};
 }
 // Of a status of raft_shim.h that is not kRaftShimOk.
 Error error_of(int status);

@@ -49,7 +49,7 @@ bool Rules::Impl::is_idle_talk(const Rpc& message) const {
   return std::holds_alternative<TimeoutNow>(message) && !may_win();
 }
 
-// D3: what a follower has matched in this term it never loses, so a rejection that says otherwise
+// D3: what a run of a follower has matched it never loses, so a rejection that says otherwise
 // is late. It still shows that the follower is there.
 void Rules::Impl::believe_match(RaftShimMessage& m) const {
   if (m.type != kRaftShimAppendResult || m.rejected == 0 || m.term != term()) return;

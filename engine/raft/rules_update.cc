@@ -11,13 +11,18 @@ using journal::EntryType;
 Result<void> Rules::Impl::take(int status, const RaftShimUpdate& update, const Event& event,
                                int64_t now_ms, Update& out) {
   if (status != kRaftShimOk) return error_of(status);
-  if (update.has_term_or_vote) {
+  // D17: a single voter elects itself in the term that it has. What it would say in that is
+  // dropped.
+  const bool is_self_elected = leads() && !was_leading && configuration().voters() == 1;
+  if (is_self_elected && term() >= kTermMax) return no_term_left();
+  if (is_self_elected) raft_shim_raise_term(shim);
+  if (update.has_term_or_vote || is_self_elected) {
     out.has_term_or_vote = true;
     out.term = term();
     out.voted_for = raft_shim_voted_for(shim);
   }
   if (update.entries) take_entries(update, event, out);
-  if (update.messages) take_messages(update, event, now_ms, out);
+  if (update.messages && !is_self_elected) take_messages(update, event, now_ms, out);
   const uint64_t said = raft_shim_commit_index(shim);
   commit = believes_late_messages() ? said : std::max(commit, said);
   if (const auto done = settle_changes(commit, now_ms, out); !done) return done;

@@ -28,8 +28,6 @@ class Laggards {
  public:
   explicit Laggards(const LagLimits& limits) : limits_(limits) {}
 
-  // A new term: nobody's place is known.
-  void begin() { followers_.clear(), last_ns_ = pause_until_ns_ = 0; }
   // Of a follower that was heard of: so many bytes of entries behind the end of the log.
   void note(uint64_t node, uint64_t bytes_behind, int64_t now_ns) {
     Follower& follower = find(node);

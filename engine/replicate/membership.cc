@@ -86,7 +86,7 @@ Result<Configuration> changed_by(const MemberRequest& request, const Configurati
   if (request.kind == Kind::promote) return with_role(configuration, request.id, ServerRole::voter);
   Configuration less = configuration;
   std::erase_if(less.servers, [&](const Server& other) { return other.id == request.id; });
-  if (const auto sound = check(less); !sound)
+  if (server->is_voter() && less.voters() < raft::kVotersMin)
     return bad_argument("ID " + std::to_string(request.id) + ": without it the cluster has " +
                         std::to_string(less.voters()) + " voters; expected " +
                         std::to_string(raft::kVotersMin) + " at least");
@@ -130,7 +130,7 @@ MembershipStep Membership::next(const MembershipView& view) {
     if (waiting_.empty()) break;
     if (waiting_.front().ticket == ticket && waiting_.front().stage == stage) return {};
   }
-  return promote_joining(view);
+  return change_unasked(view);
 }
 
 // Answered where the lead or the time is over. What was committed before that counts.
@@ -251,13 +251,20 @@ MembershipStep Membership::promote(Asked& asked, const MembershipView& view) {
           .configuration = with_role(view.configuration, server->id, ServerRole::voter)};
 }
 
-MembershipStep Membership::promote_joining(const MembershipView& view) const {
+MembershipStep Membership::change_unasked(const MembershipView& view) {
   if (!view.may_change) return {};
   for (const Server& server : view.configuration.servers)
     if (server.role == ServerRole::joining && has_nearly_all(server.id, view))
       return {.kind = Step::Kind::change,
               .configuration = with_role(view.configuration, server.id, ServerRole::voter)};
-  return {};
+  if (!view.address_of) return {};
+  Configuration moved = view.configuration;
+  for (Server& server : moved.servers)
+    if (std::string address = view.address_of(server.id);
+        !address.empty() && (server.id == view.self || view.is_there(server.id)))
+      server.address = std::move(address);
+  if (moved == view.configuration || !check(moved)) return {};
+  return {.kind = Step::Kind::change, .configuration = std::move(moved)};
 }
 
 // Nobody may have asked for it.

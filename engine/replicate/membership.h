@@ -5,10 +5,11 @@
 //   remove    out of the configuration; of the leader itself: no more payments, then out, and with
 //             that committed it steps down in favour of whoever has most
 //   transfer  no more payments, all of them into the log, then the lead
+//   move      unasked: a member that is heard at another address has that one from now on
 //
 // One at a time, and each change only when the one before and an entry of this term are committed
-// (consensus.h). Who joins is made a voter whoever leads and whether anybody waits: its role in the
-// configuration says so.
+// (raft/rules.h). Who joins is made a voter whoever leads and whether anybody waits: its role in
+// the configuration says so.
 //
 // A state machine: it is shown where the node stands, and says what to do next. No I/O, no clock.
 #pragma once
@@ -42,6 +43,7 @@ struct MembershipView {
   std::function<bool(uint64_t node)> is_there;  // heard within an election timeout
   std::function<uint64_t(uint64_t index)> term_at;
   int64_t now_ns = 0, election_timeout_ns = 0;
+  std::function<std::string(uint64_t node)> address_of{};  // as its present run said; or empty
 };
 
 struct MembershipStep {
@@ -86,7 +88,7 @@ class Membership {
   MembershipStep drain(Asked& asked, const MembershipView& view);
   MembershipStep promote(Asked& asked, const MembershipView& view);
   MembershipStep change_or_done(Asked& asked, const MembershipView& view);
-  MembershipStep promote_joining(const MembershipView& view) const;
+  static MembershipStep change_unasked(const MembershipView& view);
   bool is_over(Asked& asked, const MembershipView& view);
   void answer(const Result<void>& result);
 

@@ -74,8 +74,49 @@ struct DigestVerdict {
   bool is_of_majority = false;  // false: there was none that agreed
 };
 
+// An entry as two logs are compared by (raft::Log::chain_at()). Term or chain 0: not known.
+struct EntryMark {
+  uint64_t index = 0, term = 0, chain = 0;
+  bool operator==(const EntryMark&) const = default;
+};
+
+// To the leader of `term`, before anything of it is taken: what the sender knows to be committed,
+// and where its log ends.
+struct HistoryQuestion {
+  uint64_t term = 0, committed_index = 0;
+  Position committed;
+  EntryMark last;
+};
+
+// The leader's entries at the committed index, and at the last one that both logs may share.
+struct HistoryAnswer {
+  uint64_t term = 0, last_index = 0;
+  EntryMark committed, shared;
+  bool is_undone = false;  // the committed position, in the leader's book
+};
+
+// To all, while the sender's disk is an older copy, or has records that its leader lacks: those
+// behind `shared` ({}: not known) up to `last`.
+struct DiskNotice {
+  bool is_older = false;
+  uint64_t refused_leader = 0;
+  Position shared{}, last{};
+  bool is_trouble() const { return is_older || refused_leader != 0; }
+};
+
 using Message = std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow,
-                             Received, Offer, Digest, DigestAnswer, DigestVerdict, DiskWanted>;
+                             Received, Offer, Digest, DigestAnswer, DigestVerdict, DiskWanted,
+                             HistoryQuestion, HistoryAnswer, DiskNotice>;
+
+// Returns 0 for a message that is of no term.
+inline uint64_t term_of(const Message& message) {
+  return std::visit(
+      [](const auto& one) -> uint64_t {
+        if constexpr (requires { one.term; }) return one.term;
+        return 0;
+      },
+      message);
+}
 
 struct Outgoing {
   uint64_t to = 0;  // node

@@ -6,7 +6,7 @@
 //             was recorded of others is worth nothing
 //
 // Control frames are taken in the order of sending only, late and duplicate ones never: what Raft
-// makes of those is harmless at best (replicate/README.md, D2 and D3). DATA may come late.
+// makes of those is harmless at best (raft/README.md, D2 and D3). DATA may come late.
 #pragma once
 
 #include <memory>
@@ -14,6 +14,7 @@
 #include "transport/multicast_watch.h"
 #include "transport/path_size.h"
 #include "transport/reference_stream.h"
+#include "transport/refusal.h"
 #include "transport/replay_window.h"
 #include "transport/wire.h"
 
@@ -27,7 +28,10 @@ class PeerSession {
 
   uint64_t node() const { return node_; }
   int64_t since_ns = 0;    // when it became one
-  std::string address{};  // that it came from as a guest
+  std::string address{};   // that it is sent to
+  std::vector<std::string> addresses_named{};
+  uint64_t address_boot = 0;  // the run that introduced itself at `address`
+  Refusal refusal{};
   bool is_accepted() const { return boot_ != 0; }
   uint64_t boot() const { return boot_; }
   uint8_t ciphers() const { return ciphers_; }

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "transport/peer_disks.h"
 #include "transport/transport_impl.h"
 
 namespace casbook::transport {
@@ -13,11 +12,10 @@ namespace {
 
 constexpr int64_t kReadingNs = 1'000'000;
 
+// Messages that name their own place, and so are neither late nor early. All others come in order.
 template <class T>
-constexpr bool is_message =
-    std::is_same_v<T, AppendResult> || std::is_same_v<T, VoteRequest> ||
-    std::is_same_v<T, VoteResult> || std::is_same_v<T, TimeoutNow> || std::is_same_v<T, Received> ||
-    std::is_same_v<T, Offer> || std::is_same_v<T, DigestAnswer> || std::is_same_v<T, DigestVerdict>;
+constexpr bool kIsForAll =
+    std::is_same_v<T, Digest> || std::is_same_v<T, DiskWanted> || std::is_same_v<T, DiskNotice>;
 
 }  // namespace
 
@@ -37,7 +35,6 @@ Transport::Impl::Impl(const TransportOptions& given, const ClusterKeys& keys, Ne
            .repeat_min_ns = given.nak_delay_ns}),
       plain(kDatagramBytesMax) {
   own_ciphers = bit_of(Cipher::chacha20_poly1305);
-  if (options.can_resize) own_ciphers |= kCanResize;
   if (can_use(Cipher::aes_256_gcm)) own_ciphers |= bit_of(Cipher::aes_256_gcm);
   CASBOOK_ASSERT(options.node != 0 && options.boot != 0 && given.peers.size() <= kPeersMax);
   options.peers.assign(kPeersMax, kNoPeer);
@@ -69,6 +66,7 @@ void Transport::Impl::receive(std::span<const std::byte> datagram, int64_t now_n
   if (!key ||
       !key->open(header.cipher, header.seq, datagram.first(kHeaderBytes), sealed, plain.data())) {
     ++counts.dropped_forged;
+    session.refusal.note({Refusal::Reason::key, now_ns, header.key});
     return;
   }
   if (!are_well_formed()) {
@@ -88,16 +86,26 @@ std::optional<uint32_t> Transport::Impl::admit(std::span<const std::byte> datagr
                                                DatagramHeader& header, int64_t now_ns) {
   const auto decoded = decode_header(datagram);
   if (!decoded) {
-    const auto version = decode_version(datagram);
-    ++(version && *version > kWireVersion ? counts.dropped_newer : counts.dropped_malformed);
+    ++counts.dropped_malformed;
     return std::nullopt;
   }
   header = *decoded;
   const auto known = peer_of.find(header.sender);
   const bool is_echo = header.sender == options.node && header.boot == options.boot;
-  const bool is_foreign = header.cluster != options.cluster ||
+  const bool is_foreign = header.cluster != options.cluster || header.sender == options.node ||
                           (header.destination != kToAll && header.destination != options.node);
-  if (is_echo && header.cluster == options.cluster)
+  // Other groups may share the multicast address, so only what is sent to this node explains a
+  // peer.
+  if (known != peer_of.end() && header.destination == options.node) {
+    Refusal& refusal = sessions[known->second].refusal;
+    if (header.version != kWireVersion)
+      refusal.note({Refusal::Reason::version, now_ns, header.version});
+    else if (header.cluster != options.cluster)
+      refusal.note({Refusal::Reason::group, now_ns});
+  }
+  if (header.version != kWireVersion)
+    ++(header.version > kWireVersion ? counts.dropped_newer : counts.dropped_malformed);
+  else if (is_echo && header.cluster == options.cluster)
     ++counts.dropped_replayed;
   else if (is_foreign)
     ++counts.dropped_foreign;
@@ -117,48 +125,6 @@ bool Transport::Impl::are_well_formed() const {
   return !frames.is_malformed();
 }
 
-// A run that was not believed in until now: its answer to our challenge counts, and its question is
-// answered, nothing else.
-void Transport::Impl::take_unknown(uint32_t peer, const DatagramHeader& header, int64_t now_ns) {
-  PeerSession& session = sessions[peer];
-  FrameReader frames({plain.data(), plain_bytes});
-  bool is_handshake = false;
-  while (const auto frame = frames.next()) {
-    if (const auto* hello = std::get_if<HelloFrame>(&*frame)) {
-      is_handshake = true;
-      take_hello(peer, *hello);
-    }
-    const auto* welcome = std::get_if<WelcomeFrame>(&*frame);
-    if (!welcome || !session.is_answer(welcome->answer, now_ns)) continue;
-    is_handshake = true;
-    if (welcome->shape != options.shape) {
-      ++counts.dropped_foreign;
-      continue;
-    }
-    if (!is_of_known_disk(session.node(), *welcome)) continue;
-    session.accept(header, welcome->ciphers);
-    choose_cipher();
-    path_begins(peer, now_ns);
-    return;
-  }
-  if (!is_handshake) ++counts.dropped_replayed;
-  session.want_hello(now_ns);
-}
-
-// It has just proven that it lives: before anything else of it is taken, its disk is pinned.
-bool Transport::Impl::is_of_known_disk(uint64_t node, const WelcomeFrame& frame) {
-  if (!options.disks) return true;
-  if (frame.known_storage_id != 0 && frame.known_storage_id != options.storage_id) {
-    refused_by = node;
-    return false;
-  }
-  if (refused_by != 0) return false;
-  if (options.disks->admit(node, frame.storage_id)) return true;
-  ++counts.refused_disks;
-  refused_node = node;
-  return false;
-}
-
 void Transport::Impl::choose_cipher() {
   uint8_t common = own_ciphers;
   for_each(all_peers(), [&](uint32_t peer) {
@@ -166,21 +132,6 @@ void Transport::Impl::choose_cipher() {
   });
   outbox.set_cipher(common & bit_of(Cipher::aes_256_gcm) ? Cipher::aes_256_gcm
                                                          : Cipher::chacha20_poly1305);
-}
-
-void Transport::Impl::take_hello(uint32_t peer, const HelloFrame& frame) {
-  if (frame.shape != options.shape) {
-    node_of_other_shape = sessions[peer].node();
-    ++counts.dropped_foreign;
-    return;
-  }
-  outbox.put(Outbox::lane_of(peer),
-             WelcomeFrame{.answer = frame.challenge,
-                          .shape = options.shape,
-                          .ciphers = own_ciphers,
-                          .storage_id = options.storage_id,
-                          .known_storage_id =
-                              options.disks ? options.disks->known(sessions[peer].node()) : 0});
 }
 
 void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, int64_t now_ns) {
@@ -203,20 +154,21 @@ void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, i
             if (!is_for_us(header, f) || !is_in_order()) return;
             session.references.refer(f, now_ns);
             for (PeerSession& other : sessions) other.references.forget_before(f.term);
-          } else if constexpr (is_message<T>) {
+          } else if constexpr (kIsForAll<T>) {
+            inbox.emplace_back(session.node(), std::move(f));
+          } else if constexpr (std::is_constructible_v<Message, T>) {
             if (header.destination == kToAll)
               ++counts.dropped_malformed;
             else if (is_in_order())
               inbox.emplace_back(session.node(), std::move(f));
-          } else if constexpr (std::is_same_v<T, Digest> || std::is_same_v<T, DiskWanted>) {
-            // Of a position of its own: neither late nor early.
-            inbox.emplace_back(session.node(), std::move(f));
           } else if constexpr (std::is_same_v<T, NakFrame>) {
             session.path.suspect(now_ns);
             for (const Hole& hole : f.holes.list())
               repairs.ask(peer, hole, entries, session.round_trip_ns(), now_ns);
           } else if constexpr (std::is_same_v<T, HelloFrame>) {
-            take_hello(peer, f);
+            take_hello(peer, f, now_ns);
+          } else if constexpr (std::is_same_v<T, IntroductionFrame>) {
+            take_introduction(peer, header, f.address, now_ns);
           } else if constexpr (std::is_same_v<T, PulseFrame>) {
             session.pulse_came(f, now_ns);
           } else if constexpr (std::is_same_v<T, ProbeFrame>) {
@@ -287,6 +239,12 @@ void Transport::send_to_all(const Digest& digest, int64_t now_ns) {
   impl_->send_to_all(digest, now_ns);
 }
 void Transport::put_to_all(const DiskWanted& wanted) { impl_->put_to_all(wanted); }
+void Transport::put_to_all(const DiskNotice& notice) { impl_->put_to_all(notice); }
+void Transport::locate(uint64_t node, const std::string& address, int64_t now_ns) {
+  if (const auto found = impl_->peer_of.find(node); found != impl_->peer_of.end())
+    impl_->locate(impl_->sessions[found->second], address, now_ns);
+}
+bool Transport::take_handshakes() { return std::exchange(impl_->has_handshake, false); }
 void Transport::flush(int64_t now_ns) { impl_->flush(now_ns); }
 uint32_t Transport::frame_bytes_max() const { return impl_->outbox.frame_bytes_max(); }
 void Transport::receive(std::span<const std::byte> datagram, int64_t now_ns) {
@@ -309,26 +267,18 @@ std::vector<uint64_t> Transport::deaf_peers() const {
 }
 const TransportCounts& Transport::counts() const { return impl_->counts; }
 uint64_t Transport::refused_by() const { return impl_->refused_by; }
-uint64_t Transport::refused_node() const { return impl_->refused_node; }
+std::map<uint64_t, Refusal> Transport::refusals() const {
+  std::map<uint64_t, Refusal> all;
+  for (const PeerSession& session : impl_->sessions)
+    if (session.refusal.seen_ns > session.heard_ns()) all[session.node()] = session.refusal;
+  return all;
+}
+std::string Transport::address_of(uint64_t node) const { return impl_->session_of(node).address; }
 std::string Transport::introduced_at(uint64_t node) const {
-  const auto found = impl_->peer_of.find(node);
-  return found == impl_->peer_of.end() ? std::string() : impl_->sessions[found->second].address;
+  const PeerSession& session = impl_->session_of(node);
+  return session.is_accepted() && session.address_boot == session.boot() ? session.address : "";
 }
-int64_t Transport::heard_ns(uint64_t node) const {
-  const auto found = impl_->peer_of.find(node);
-  return found == impl_->peer_of.end() ? 0 : impl_->sessions[found->second].heard_ns();
-}
-
-uint64_t Transport::node_of_other_shape() const { return impl_->node_of_other_shape; }
-
-bool Transport::can_resize(uint64_t node) const {
-  const auto found = impl_->peer_of.find(node);
-  return found != impl_->peer_of.end() && impl_->sessions[found->second].ciphers() & kCanResize;
-}
-
-uint64_t Transport::boot_of(uint64_t node) const {
-  const auto found = impl_->peer_of.find(node);
-  return found == impl_->peer_of.end() ? 0 : impl_->sessions[found->second].boot();
-}
+int64_t Transport::heard_ns(uint64_t node) const { return impl_->session_of(node).heard_ns(); }
+uint64_t Transport::boot_of(uint64_t node) const { return impl_->session_of(node).boot(); }
 
 }  // namespace casbook::transport

@@ -11,14 +11,17 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <span>
 
 #include "transport/keys.h"
 #include "transport/message.h"
 #include "transport/network.h"
+#include "transport/refusal.h"
 
 namespace casbook::transport {
 
+class DiskRuns;
 class PeerDisks;
 
 struct TransportOptions {
@@ -30,11 +33,12 @@ struct TransportOptions {
   // Of this node's disk, and the disks that the others were met with (peer_disks.h); null: any.
   uint64_t storage_id = 0;
   PeerDisks* disks = nullptr;
+  DiskRuns* runs = nullptr;
   bool is_multicast = true;  // false: every datagram to each node by itself
   int64_t nak_delay_ns = 1'000'000;
   uint64_t receive_bytes_max = 32ull << 20;  // entries that came and were not yet referred to
   uint64_t seed = 1;
-  bool can_resize = false;  // told to the peers
+  std::string settings{};  // told to the peers: HelloFrame
 };
 
 struct TransportCounts {
@@ -65,6 +69,7 @@ class Transport {
   void send_to_all(const Digest& digest, int64_t now_ns);
   // Goes with what is sent next, in front of it.
   void put_to_all(const DiskWanted& wanted);
+  void put_to_all(const DiskNotice& notice);
   void flush(int64_t now_ns);
   uint32_t frame_bytes_max() const;
   // A datagram as it came. `from` of the network is not trusted.
@@ -78,6 +83,12 @@ class Transport {
   // cluster's key. This node's log may be behind the change that made them members. Their frames are
   // taken like a member's: what they mean is for consensus to judge.
   void set_peers(std::span<const uint64_t> peers, int64_t now_ns);
+  // Names an address of that peer. One that was not named before is sent to from now on, unless the
+  // peer is heard where it is. A peer may introduce itself at any that was named, and once its disk
+  // is pinned at any at all.
+  void locate(uint64_t node, const std::string& address, int64_t now_ns);
+  // Returns whether a handshake has come since the last call.
+  bool take_handshakes();
   // Who was removed so far may come as a guest: perhaps it was added again, and is the one that leads.
   void forgive_removed();
 
@@ -91,17 +102,14 @@ class Transport {
   const TransportCounts& counts() const;
   // A node that knows this one's id with another disk: this one may not go on. 0: none.
   uint64_t refused_by() const;
-  // The node that came with another disk last; 0: none.
-  uint64_t refused_node() const;
-  // Returns the node that greeted with another shape last; 0: none.
-  uint64_t node_of_other_shape() const;
-  // Returns whether that node's last handshake said that it can resize its book.
-  bool can_resize(uint64_t node) const;
+  // Returns why peers and guests were refused since they were last heard, by node.
+  std::map<uint64_t, Refusal> refusals() const;
   // Which peers hear no multicast of this node.
   std::vector<uint64_t> deaf_peers() const;
   // CLOCK of tick(); when anything sealed came from that node last. 0: never.
   int64_t heard_ns(uint64_t node) const;
-  // Where a node that came as a guest said that it is. Empty: it did not.
+  // Returns where datagrams for that node go; and the same only if its present run has said so.
+  std::string address_of(uint64_t node) const;
   std::string introduced_at(uint64_t node) const;
   // Which run of that node is believed in; 0: none.
   uint64_t boot_of(uint64_t node) const;

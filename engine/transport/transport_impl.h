@@ -23,12 +23,9 @@ struct Transport::Impl {
   // Which peer it claims to be of; nothing: counted and dropped.
   std::optional<uint32_t> admit(std::span<const std::byte> datagram, DatagramHeader& header,
                                 int64_t now_ns);
-  void take_unknown(uint32_t peer, const DatagramHeader& header, int64_t now_ns);
   bool are_well_formed() const;
   void take_frames(uint32_t peer, const DatagramHeader& header, int64_t now_ns);
   void take_data(const DataFrame& frame);
-  bool is_of_known_disk(uint64_t node, const WelcomeFrame& frame);
-  void take_hello(uint32_t peer, const HelloFrame& frame);
   void choose_cipher();
   bool is_for_us(const DatagramHeader& header, const ReferenceFrame& frame) const;
   void hand_over_all(int64_t now_ns);
@@ -36,6 +33,15 @@ struct Transport::Impl {
   void deliver_all();
   bool is_logged(uint64_t term, uint64_t index) const;
   EntryPtr find(uint64_t term, uint64_t index);
+
+  // --- transport_handshake.cc
+  void send_hello(uint32_t peer, int64_t now_ns);
+  void take_unknown(uint32_t peer, const DatagramHeader& header, int64_t now_ns);
+  void take_hello(uint32_t peer, const HelloFrame& frame, int64_t now_ns);
+  bool may_accept(PeerSession& session, const WelcomeFrame& frame, int64_t now_ns);
+  void take_introduction(uint32_t peer, const DatagramHeader& header, std::string_view address,
+                         int64_t now_ns);
+  void locate(PeerSession& session, const std::string& address, int64_t now_ns);
 
   // --- transport_members.cc
   void set_peers(std::span<const uint64_t> peers, int64_t now_ns);
@@ -71,7 +77,6 @@ struct Transport::Impl {
   // --- transport_tick.cc
   void tick(int64_t now_ns);
   int64_t deadline_ns() const;
-  void send_hello(uint32_t peer, int64_t now_ns);
   void send_naks(uint32_t peer, int64_t now_ns);
   void probe_multicast(int64_t now_ns);
   // --- transport_path.cc
@@ -80,6 +85,10 @@ struct Transport::Impl {
   void heed_refusals(int64_t now_ns);
   void fit_datagrams();
 
+  const PeerSession& session_of(uint64_t node) const {
+    const auto found = peer_of.find(node);
+    return found == peer_of.end() ? no_session : sessions[found->second];
+  }
   NakTiming nak_timing(const PeerSession& session) const;
 
   TransportOptions options;
@@ -90,6 +99,7 @@ struct Transport::Impl {
   Network& network;
   Outbox outbox;
   std::vector<PeerSession> sessions;  // as options.peers: of some places nobody
+  const PeerSession no_session{kNoPeer, cluster_keys, 0};
   Repairs::Peers present = 0, guests = 0;
   std::deque<uint64_t> removed;  // were peers and are none any more, the last ones
   std::unordered_map<uint64_t, uint32_t> peer_of;
@@ -104,8 +114,8 @@ struct Transport::Impl {
   int64_t hand_over_ns = INT64_MAX;
   int64_t nak_jitter_ns = 0;
   uint64_t challenges = 0;
-  uint64_t refused_by = 0, refused_node = 0;  // nodes, for their disks
-  uint64_t node_of_other_shape = 0;
+  uint64_t refused_by = 0;  // the node that knows this one with another disk
+  bool has_handshake = false;
   uint8_t own_ciphers = 0;
 
   std::vector<std::byte> plain;  // of the datagram at hand

@@ -84,12 +84,9 @@ std::optional<uint32_t> Transport::Impl::welcome_guest(const DatagramHeader& hea
   }
   FrameReader frames({plain.data(), plain_bytes});
   while (const auto frame = frames.next()) {
-    const auto* introduction = std::get_if<IntroductionFrame>(&*frame);
-    if (!introduction) continue;
+    if (!std::holds_alternative<IntroductionFrame>(*frame)) continue;
     const uint32_t peer = add_peer(header.sender, now_ns);
     guests |= Repairs::Peers{1} << peer;
-    sessions[peer].address = introduction->address;
-    network.set_peer(header.sender, introduction->address);
     return peer;
   }
   ++counts.dropped_foreign;

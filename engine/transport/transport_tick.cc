@@ -48,18 +48,6 @@ int64_t Transport::Impl::deadline_ns() const {
   return silent_peers() ? std::min(deadline, probe_ns) : deadline;
 }
 
-void Transport::Impl::send_hello(uint32_t peer, int64_t now_ns) {
-  PeerSession& session = sessions[peer];
-  const uint64_t fresh =
-      keyed_number(cluster_keys.sealing(), options.boot, options.seed, ++challenges);
-  outbox.put(Outbox::lane_of(peer), HelloFrame{.challenge = session.challenge(fresh, now_ns),
-                                               .shape = options.shape,
-                                               .ciphers = own_ciphers});
-  if (!options.address.empty())
-    outbox.put(Outbox::lane_of(peer), IntroductionFrame{options.address});
-  session.hello_sent(now_ns);
-}
-
 void Transport::Impl::send_naks(uint32_t peer, int64_t now_ns) {
   NakFrame nak;
   sessions[peer].references.ask(

@@ -16,8 +16,9 @@
 namespace casbook::transport {
 
 constexpr uint32_t kDatagramMagic = 0x50524243;  // "CBRP"
-// Bump when the meaning or place of any byte changes.
-constexpr uint8_t kWireVersion = 2;
+// Nodes of two versions refuse each other. So a release says what is new in frames of new kinds,
+// which earlier ones skip, and an upgrade rolls. Bump only where that cannot be.
+constexpr uint8_t kWireVersion = 3;
 constexpr uint32_t kHeaderBytes = 48;
 constexpr uint32_t kDatagramBytesMin = 512;
 constexpr uint32_t kDatagramBytesMax = 65'507;  // of UDP over IPv4
@@ -31,13 +32,12 @@ struct DatagramHeader {
   uint64_t cluster = 0, sender = 0;
   uint64_t destination = kToAll;  // node
   uint64_t boot = 0, seq = 0;     // seq counts all datagrams of this boot, to whomever, from 1
+  uint8_t version = kWireVersion;
   bool operator==(const DatagramHeader&) const = default;
 };
 void encode(const DatagramHeader& header, std::span<std::byte, kHeaderBytes> into);
-// Magic and version stand where they are in every version; nothing else is promised of another one.
-// Nothing: no datagram of ours.
-std::optional<uint8_t> decode_version(std::span<const std::byte> datagram);
-// Nothing: no datagram of ours, or of another version.
+// Returns nothing for a datagram that is not ours. Of another version only cluster, sender and
+// destination mean something: they keep their places in all.
 std::optional<DatagramHeader> decode_header(std::span<const std::byte> datagram);
 
 // Entries are cut at multiples of this, so that holes can be told in numbers of it.
@@ -102,13 +102,20 @@ struct NakFrame {
   FewOf<Hole, 64> holes;
 };
 
+// The last run of a peer's disk that a node has met, and the last committed entry that it
+// acknowledged as synced (disk_runs.h). All 0: none.
+struct KnownRun {
+  uint64_t storage_id = 0, starts = 0, boot = 0, synced_index = 0;
+};
+
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
-// Beside the ciphers of HELLO and WELCOME: the sender knows journal/resize_order.h.
-constexpr uint8_t kCanResize = 0x80;
+constexpr uint32_t kSettingsBytesMax = 255;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n
+  KnownRun known{};
+  std::string_view settings{};  // "key=value,...": what `shape` is made of, for people
 };
 struct WelcomeFrame {
   uint64_t answer = 0, shape = 0;
@@ -116,6 +123,8 @@ struct WelcomeFrame {
   // Of the sender's disk; and of the one that the other was met with first, 0: not met yet
   // (peer_disks.h).
   uint64_t storage_id = 0, known_storage_id = 0;
+  uint64_t starts = 0;  // of the sender's disk
+  KnownRun known{};
 };
 
 // Each to each, by unicast: that it is there, what it heard by multicast, and how far away it is.
@@ -140,10 +149,11 @@ struct IntroductionFrame {
   std::string_view address;  // "10.0.0.1:7400"
 };
 
-using Frame = std::variant<DataFrame, ReferenceFrame, AppendResult, VoteRequest, VoteResult,
-                           TimeoutNow, Received, NakFrame, HelloFrame, WelcomeFrame, PulseFrame,
-                           Offer, ProbeFrame, ProbeSeenFrame, Digest, DigestAnswer, DigestVerdict,
-                           IntroductionFrame, DiskWanted>;
+using Frame =
+    std::variant<DataFrame, ReferenceFrame, AppendResult, VoteRequest, VoteResult, TimeoutNow,
+                 Received, NakFrame, HelloFrame, WelcomeFrame, PulseFrame, Offer, ProbeFrame,
+                 ProbeSeenFrame, Digest, DigestAnswer, DigestVerdict, IntroductionFrame, DiskWanted,
+                 HistoryQuestion, HistoryAnswer, DiskNotice>;
 
 // Before the fields of a frame: its kind, and how many bytes follow.
 constexpr uint32_t kFrameHeadBytes = 3;
@@ -159,7 +169,7 @@ class FrameReader {
  public:
   explicit FrameReader(std::span<const std::byte> bytes) : left_(bytes) {}
 
-  // Nothing: the end, or is_malformed().
+  // Skips the kinds of later releases. Nothing: the end, or is_malformed().
   std::optional<Frame> next();
   bool is_malformed() const { return is_malformed_; }
 

@@ -43,7 +43,7 @@ class OvertakenCopy : public SimScene {
     pay(next, 2, 20);
     const uint64_t index = last_index(next);
     const uint64_t term = next.term_at(index);
-    const auto is_counted = [&] { return next.replicator().commit_index() >= index; };
+    const auto is_counted = [&] { return next.replicator().rules().commit_index() >= index; };
     if (!run_until(is_counted, 10) || behind.term_at(index) != term) return violation();
     cut(next, *old);
     old->stop_until(events_.now());

@@ -132,7 +132,7 @@ std::string leads_without(FlippedCluster& cluster, SimNode& odd) {
     leader->kill();
     leader->start();
     if (!cluster.pays(10)) return "nobody pays any more";
-    if (odd.replicator().role() == Role::leader) return "the quarantined one leads";
+    if (odd.replicator().rules().role() == Role::leader) return "the quarantined one leads";
   }
   return {};
 }
@@ -146,7 +146,7 @@ TEST(FlippedBit, OfAFollowerIsFoundAndItsBookNotUsedAnyMore) {
     EXPECT_THAT(odd.quarantine(), HasSubstr(cluster.flipped()));
     EXPECT_EQ(cluster.reads(odd), Code::quarantined);
     EXPECT_EQ(odd.replicator().standing(), Standing::quarantined);
-    EXPECT_TRUE(odd.replicator().quarantine()->is_of_majority);
+    EXPECT_TRUE(odd.replicator().book().quarantine()->is_of_majority);
     EXPECT_EQ(leads_without(cluster, odd), "") << "seed " << seed;
     EXPECT_EQ(cluster.quarantined(), 1u) << "seed " << seed;
     EXPECT_EQ(cluster.violation(), "") << "seed " << seed;

@@ -56,12 +56,12 @@ class UnheardFollower : public LateScene {
       pay(led, 1, 5);
       run_for(20 * kSimMs);
     }
-    const uint64_t known = unheard.replicator().commit_index();
+    const uint64_t known = unheard.replicator().rules().commit_index();
     const bool is_behind =
         led.is_leading() && led.term_at(match) == 0 && led.term_at(known - 1) != 0 && match < known;
     pay(led, 2, 5);
     run_for(100 * kSimMs);  // some heartbeats
-    const bool is_over = led.is_leading() && led.replicator().commit_index() > known;
+    const bool is_over = led.is_leading() && led.replicator().rules().commit_index() > known;
     mend();
     const bool is_even = run_until([&] { return unheard.has_all_applied(); }, 10);
     return is_behind && is_over && is_even && unheard.copies() == 0;

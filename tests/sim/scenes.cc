@@ -40,7 +40,7 @@ class Scene : public SimScene {
     Unlearned result;
     SimNode& deposed = *leader();
     cut_off({deposed.id()});
-    const uint64_t committed = deposed.replicator().commit_index();
+    const uint64_t committed = deposed.replicator().rules().commit_index();
     pay(deposed, kBursts, kBurst);
     while (deposed.term_at(committed + result.entries + 1) != 0) ++result.entries;
     // The next one writes as much, and another leads when the network is whole again.
@@ -49,7 +49,7 @@ class Scene : public SimScene {
     run_for(100 * kSimMs);  // until it may be paid there
     pay(second, kBursts, kBurst);
     run_until([&] { return second.has_all_applied(); }, 20);
-    result.others = second.replicator().commit_index() - committed;
+    result.others = second.replicator().rules().commit_index() - committed;
     second.kill();
     second.start();
     run_until([&] { return leader() && leader() != &deposed && leader() != &second; }, 5);

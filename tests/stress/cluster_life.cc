@@ -229,6 +229,7 @@ class ClusterVersions : public ClusterLife {
                   };
                   require(bind(fd, raw(from), sizeof *from) == 0, "the address is taken");
                   std::array<char, 100> bytes{'C', 'B', 'R', 'P', static_cast<char>(version)};
+                  bytes[16] = static_cast<char>(host), bytes[24] = static_cast<char>(to);
                   for (int i = 0; i < times; ++i)
                     require(
                         sendto(fd, bytes.data(), bytes.size(), 0, raw(there), sizeof *there) > 0,
@@ -274,7 +275,7 @@ TEST_F(ClusterVersions, ANodeOfAnotherReleaseIsCountedAndToldOnce) {
   ASSERT_TRUE(load.await_leader());
   ASSERT_NO_FATAL_FAILURE(say(3, 1, 9, 50));
   ASSERT_TRUE(await([&] { return load.look(1).dropped_newer == 50; })) << load.all_events();
-  EXPECT_EQ(told(1, "newer_node"), 1u);
+  ASSERT_TRUE(await([&] { return told(1, "newer_node") == 1; })) << load.all_events();
   const std::string line = "event=newer_node node=3 address=" + cluster_address(3) +
                            " version=9 own_version=" + std::to_string(transport::kWireVersion) +
                            " upgrade=\"this node\"";

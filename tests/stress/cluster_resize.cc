@@ -7,6 +7,7 @@
 #include "daemon/node_ground.h"
 #include "journal/directory_storage.h"
 #include "support/cluster_fixture.h"
+#include "support/gap_watch.h"
 #include "support/places.h"
 #include "support/small_book.h"
 
@@ -234,7 +235,7 @@ TEST_F(ClusterResize, TellsOfAHostThatWasFoundedInAnotherFormat) {
   EXPECT_TRUE(await_event(leader_, "other_shape node=3")) << run_->all_events();
 }
 
-TEST_F(ClusterResize, WaitsForOrShutsOutAHostOfTheFormerRelease) {
+TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
   const char* const former = std::getenv("CASBOOK_FORMER_COMMAND");
   if (!former || !make_group()) GTEST_SKIP() << "no hosts here, or no CASBOOK_FORMER_COMMAND";
   for (uint32_t host = 1; host <= 3; ++host) {
@@ -243,26 +244,22 @@ TEST_F(ClusterResize, WaitsForOrShutsOutAHostOfTheFormerRelease) {
     daemons().start(host, {}, former);
   }
   start_members();
-  const auto restart_two = [&] {
-    for (uint32_t host = 1; host <= 2; ++host) {
-      daemons().stop(host);
-      daemons().start(host);
-      EXPECT_TRUE(run_->await_caught_up(host));
-      await_payments();
-    }
+  const uint32_t leader = leader_, first = leader % 3 + 1;
+  const auto upgrade = [&](uint32_t host) {
+    daemons().stop(host);
+    daemons().start(host);
   };
-  restart_two();
-  if (leader_ == 3) run_on_leader({"cluster", "transfer", "b", "1"});
-  EXPECT_THAT(run_on(leader_, {"upgrade", "b"}).err, HasSubstr("node 3 runs a release"));
-  // The leader of a later life has not met it.
-  daemons().stop(3);
-  restart_two();
+  upgrade(first);
+  EXPECT_TRUE(await_event(first, "older_node")) << run_->all_events();
+  EXPECT_THAT(daemons().events(first), HasSubstr("runs release 0.1"));
+  EXPECT_TRUE(await_event(leader, "newer_node")) << run_->all_events();
+  await_payments();
+  GapWatch gaps(run_->truth());
+  upgrade(leader);
+  upgrade(first % 3 + 1);
+  await_payments();
+  std::printf("the stop: %.0f ms\n", gaps.longest_ms());
   run_on_leader({"upgrade", "b"});
-  daemons().start(3, {}, former);
-  EXPECT_TRUE(await_event(3, "book_quarantined")) << run_->all_events();
-  EXPECT_TRUE(await_event(leader_, "node_cannot_resize node=3"));
-  daemons().stop(3);
-  EXPECT_EQ(run_on(3, {"destroy", "b"}).exit_code, 0);
   run_->end({});
   expect_everywhere({{"format", 8}});
 }

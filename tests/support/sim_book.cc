@@ -11,6 +11,7 @@
 #include "lease/leases.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
+#include "log/terms.h"
 
 namespace casbook::test {
 
@@ -232,6 +233,10 @@ uint64_t SimBook::end_lsn() const { return next_lsn(); }
 replicate::Waits SimBook::waits() const {
   return is_open() ? replicate::what_is_waited_for(store()) : replicate::Waits::for_nothing;
 }
+bool SimBook::is_undone(Position position) const {
+  return is_open() && log::standing_of(store(), position) == log::Standing::undone;
+}
+
 void SimBook::tell_quorum(Position position) {
   if (is_open()) log::publish_quorum(store(), position);
 }

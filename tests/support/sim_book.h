@@ -8,8 +8,8 @@
 #include "api/core.h"
 #include "log/follower.h"
 #include "replicate/announce.h"
+#include "replicate/node.h"
 #include "replicate/replica.h"
-#include "replicate/replicator.h"
 
 namespace casbook::test {
 
@@ -68,6 +68,7 @@ class SimBook final : public replicate::HostedBook {
   Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;
+  bool is_undone(Position position) const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
   void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;

@@ -100,7 +100,7 @@ journal::OwnLog SimNode::own_log() const {
   const uint64_t last = log_->last_index();
   return {.last_index = last,
           .last_term = log_->term_at(last),
-          .current_term = std::max(node_->term(), log_->term_at(last))};
+          .current_term = std::max(node_->rules().term(), log_->term_at(last))};
 }
 
 bool SimNode::can_reach(const SimNode& other) const {
@@ -119,10 +119,9 @@ void SimNode::look_for_copy() {
   copying_->from = from, copying_->life = from->life_;
   copying_->hold = from->holds_.hold();
   const uint64_t end = from->log_->persisted_index();
-  auto source = journal::CopySource::open(from->storage_, from->state_.journal_id,
-                                          {end, from->log_->term_at(end)}, [from](uint64_t) {
-                                            return from->node_->configuration_of_copy();
-                                          });
+  auto source = journal::CopySource::open(
+      from->storage_, from->state_.journal_id, {end, from->log_->term_at(end)},
+      [from](uint64_t) { return from->node_->consensus().encode_kept_configuration(); });
   if (!source) return give_up_copy(source.error());
   const auto before = daemon::segments_before_copy(storage_);
   if (!before) return give_up_copy(before.error());

@@ -225,13 +225,14 @@ void Cluster::end() {
   run_until(events_.now() + kQuietNs / 5);  // what is under way arrives
   uint64_t term = 0, repaired = 0;
   for (auto& node : nodes_) {
-    term = std::max(term, node->replicator().term());
+    term = std::max(term, node->replicator().rules().term());
     repaired += node->repair_bytes();
   }
   run_until(events_.now() + kQuietNs);
   uint64_t repaired_now = 0;
   for (auto& node : nodes_) {
-    if (node->replicator().term() > term || (is_member(*node) && node->replicator().term() < term))
+    if (node->replicator().rules().term() > term ||
+        (is_member(*node) && node->replicator().rules().term() < term))
       truth_.fail("there are elections though everything is well");
     repaired_now += node->repair_bytes();
   }

@@ -31,7 +31,8 @@ SimNode* SimMembers::leader() {
 }
 
 const Configuration& SimMembers::members() {
-  if (SimNode* const node = leader()) members_ = node->replicator().committed_configuration();
+  if (SimNode* const node = leader())
+    members_ = node->replicator().rules().committed_configuration();
   return members_;
 }
 
@@ -60,7 +61,7 @@ void SimMembers::act() {
   // Now and then two at once: the second has to wait for its turn.
   if (SimNode* const node = leader())
     for (int i = 0; i < (random_.one_in(4) ? 2 : 1); ++i)
-      ask(*node, choose(node->replicator().configuration()));
+      ask(*node, choose(node->replicator().rules().configuration()));
   events_.after(static_cast<int64_t>(random_.below(static_cast<uint64_t>(2 * pause_ns_))),
                 [this] { act(); });
 }
@@ -103,7 +104,7 @@ bool SimMembers::can_change() {
   if (made_ > made) return true;
   SimNode* const node = leader();
   if (ticket_ || !node) return false;
-  const Configuration& all = node->replicator().configuration();
+  const Configuration& all = node->replicator().rules().configuration();
   MemberRequest request{.until_ns = events_.now() + kSimSecond};
   for (const auto& each : nodes_)
     if (!all.find(each->id()) && request.id == 0) {

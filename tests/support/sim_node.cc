@@ -11,7 +11,7 @@ namespace casbook::test {
 using journal::Appender;
 using raft::Log;
 using raft::Role;
-using replicate::Replicator;
+using replicate::Node;
 using replicate::Standing;
 using replicate::Task;
 
@@ -65,7 +65,7 @@ void SimNode::start() {
   ++life_;
   stopped_until_ = 0;
   if (auto opened = open(); !opened) return fail_to_start(opened.error());
-  events_.note(who(), "starts", node_->term(), log_->last_index());
+  events_.note(who(), "starts", node_->rules().term(), log_->last_index());
   for (uint64_t i = log_->base_index() + 1; i <= terms_at_death_.size(); ++i)
     if (const uint64_t term = terms_at_death_[i - 1]; log_->term_at(i) != term)
       lost_.insert({i, term});
@@ -135,8 +135,10 @@ Result<void> SimNode::open() {
   auto options = node_options();
   auto keys = open_keys();
   if (!keys) return keys.error();
-  auto node = Replicator::open(*options, storage_, state_, *log_, network_.port(options_.id), *keys,
-                               book_, applied, needs_rebuild, events_.now());
+  auto node = Node::open(
+      *options,
+      {storage_, state_, *log_, network_.port(options_.id), *keys, book_, applied, needs_rebuild},
+      events_.now());
   if (!node) return node.error();
   node_ = std::move(*node);
   commit_seen_ = commit_reached_ = log_->base_index(), term_seen_ = 0, role_seen_ = Role::follower;
@@ -165,8 +167,8 @@ void SimNode::on_reload_keys() {
   settle({});
 }
 
-Result<replicate::ReplicatorOptions> SimNode::node_options() {
-  replicate::ReplicatorOptions options;
+Result<replicate::NodeOptions> SimNode::node_options() {
+  replicate::NodeOptions options;
   options.configuration = sim_configuration(options_.nodes);
   const auto all = sim_configuration(std::max(options_.id, options_.nodes));
   options.self = all.servers[options_.id - 1];
@@ -314,11 +316,12 @@ void SimNode::on_collect() {
 }
 
 void SimNode::on_flush() {
+  node_->runs().sync(events_.now());
   settle(collect_all());
   if (!node_) return;
   after(kFlushNs, &SimNode::on_flush);
-  if (book_.is_quarantined() && !node_->quarantine())
-    settle(node_->quarantine(std::nullopt, events_.now()));
+  if (book_.is_quarantined() && !node_->book().quarantine())
+    settle(node_->quarantine(events_.now()));
   if (!std::exchange(is_task_scheduled_, true)) after(0, &SimNode::on_task);
 }
 
@@ -360,7 +363,7 @@ void SimNode::on_task() {
   // behind it.
   const bool is_short = task_.kind == Task::Kind::apply || task_.kind == Task::Kind::compare;
   if (is_short || random_.one_in(2)) {
-    if (auto done = carry_out_task(); !done) return settle_task(done.error());
+    if (auto done = carry_out_task(); !done) return finish_task(done);
     if (is_short) return on_task_done();
   }
   after(some(3 * kSimMs), &SimNode::on_task_done);
@@ -387,10 +390,10 @@ Result<void> SimNode::carry_out_task() {
       return rebuilt;
     }
     case Task::Kind::digest:
-      made_ = book_.make_digest(task_.plan, *log_);
+      task_.made = book_.make_digest(task_.plan, *log_);
       break;
     case Task::Kind::compare:
-      compared_ = book_.compare(*task_.digest, *log_);
+      task_.compared = book_.compare(*task_.digest, *log_);
       break;
     case Task::Kind::none:
       break;
@@ -399,25 +402,15 @@ Result<void> SimNode::carry_out_task() {
 }
 
 void SimNode::on_task_done() {
-  if (!is_task_carried_out_)
-    if (auto done = carry_out_task(); !done) return settle_task(done.error());
-  const Task task = std::exchange(task_, {});
-  if (task.kind == Task::Kind::apply) node_->applied(task.entry->index);
-  if (task.kind == Task::Kind::promote) node_->promoted(task.term);
-  if (task.kind == Task::Kind::rebuild) node_->rebuilt(log_->applied_index(book_.next_lsn()));
-  if (task.kind == Task::Kind::digest) node_->digested(made_);
-  if (task.kind == Task::Kind::compare) node_->compared(compared_);
-  if (task.kind == Task::Kind::promote || task.kind == Task::Kind::rebuild)
-    events_.note(who(), "has its book", static_cast<uint64_t>(node_->standing()));
-  settle({});
+  finish_task(is_task_carried_out_ ? Result<void>() : carry_out_task());
 }
 
-// As the daemon: the log goes on where the book does not take what it says.
-void SimNode::settle_task(const Error& error) {
-  const bool is_of_the_book = task_.kind != Task::Kind::rebuild &&
-                              (error.code == Code::quarantined || error.code == Code::damaged);
-  task_ = {};
-  settle(is_of_the_book ? node_->quarantine(error, events_.now()) : Result<void>(error));
+void SimNode::finish_task(const Result<void>& done) {
+  const Task task = std::exchange(task_, {});
+  const auto finished = node_->finish(task, done, events_.now());
+  if (task.kind == Task::Kind::promote || task.kind == Task::Kind::rebuild)
+    events_.note(who(), "has its book", static_cast<uint64_t>(node_->standing()));
+  settle(finished);
 }
 
 // --- after each event ---
@@ -442,16 +435,16 @@ void SimNode::give_up(const Error& error) {
     truth_.fail("node " + std::to_string(options_.id) + " gives up: " + error.message());
   start_later();
   if (!storage_.has_power()) return lose_power();
-  if (node_->standing() == Standing::leading) book_.seal(node_->led_term());
+  if (node_->standing() == Standing::leading) book_.seal(node_->book().led_term());
   book_.tell_leading_until(0);
   storage_.fail({});
   kill();
 }
 
 void SimNode::observe() {
-  const uint64_t term = node_->term();
-  if (term != term_seen_ || node_->role() != role_seen_) {
-    term_seen_ = term, role_seen_ = node_->role();
+  const uint64_t term = node_->rules().term();
+  if (term != term_seen_ || node_->rules().role() != role_seen_) {
+    term_seen_ = term, role_seen_ = node_->rules().role();
     events_.note(who(),
                  role_seen_ == Role::leader      ? "leads in term"
                  : role_seen_ == Role::candidate ? "stands in term"
@@ -463,7 +456,7 @@ void SimNode::observe() {
     standing_seen_ = node_->standing();
     events_.note(who(), "book stands", static_cast<uint64_t>(standing_seen_));
   }
-  const uint64_t commit = node_->commit_index();
+  const uint64_t commit = node_->rules().commit_index();
   if (commit < commit_reached_)
     truth_.fail("the commit index of node " + std::to_string(options_.id) + " falls from " +
                 std::to_string(commit_reached_) + " to " + std::to_string(commit));
@@ -479,17 +472,17 @@ void SimNode::observe_failed() {
   const Position durable = log::durable_position(book_.store());
   const uint64_t index = log_->index_of(durable.lsn());
   if (durable == durable_seen_ || log_->term_at(index) != durable.term()) return;
-  if (observe_committed(std::min(index, node_->commit_index()))) observe_told();
+  if (observe_committed(std::min(index, node_->rules().commit_index()))) observe_told();
 }
 
 void SimNode::observe_quarantine() {
-  if (!node_->quarantine() || may_be_quarantined) return;
+  if (!node_->book().quarantine() || may_be_quarantined) return;
   truth_.fail("node " + std::to_string(options_.id) + " quarantined its book: " + quarantine());
 }
 
 std::string SimNode::quarantine() const {
-  if (!node_ || !node_->quarantine()) return {};
-  const replicate::Quarantine& quarantine = *node_->quarantine();
+  if (!node_ || !node_->book().quarantine()) return {};
+  const replicate::Quarantine& quarantine = *node_->book().quarantine();
   if (quarantine.error) return quarantine.error->message();
   return quarantine.divergence ? quarantine.divergence->where(book_.store()) : "by hand";
 }
@@ -521,7 +514,7 @@ void SimNode::observe_told() {
   quorum_seen_ = quorum;
   const uint64_t index = log_->index_of(quorum.lsn());
   std::vector<uint64_t> voters;
-  for (const raft::Server& server : node_->configuration().servers)
+  for (const raft::Server& server : node_->rules().configuration().servers)
     if (server.is_voter()) voters.push_back(server.id);
   truth_.told_quorum(quorum, index, log_->term_at(index), std::move(voters));
 }
@@ -546,13 +539,13 @@ void SimNode::schedule() {
     is_read_scheduled_ = true;
     after(some(disk_ns), &SimNode::on_read);
   }
-  const bool wants_work =
-      node_->standing() == Standing::sealed ||
-      (node_->standing() == Standing::following &&
-       (node_->applied_index() < node_->commit_index() || node_->role() == Role::leader));
+  const bool wants_work = node_->standing() == Standing::sealed ||
+                          (node_->standing() == Standing::following &&
+                           (node_->book().applied_index() < node_->rules().commit_index() ||
+                            node_->rules().role() == Role::leader));
   if (!is_task_scheduled_ && task_.kind == Task::Kind::none && wants_work) {
     is_task_scheduled_ = true;
-    const bool is_apply = node_->applied_index() < node_->commit_index();
+    const bool is_apply = node_->book().applied_index() < node_->rules().commit_index();
     after(is_apply ? some(100 * kSimUs) : some(2 * kSimMs), &SimNode::on_task);
   }
 }
@@ -560,9 +553,10 @@ void SimNode::schedule() {
 bool SimNode::has_all_applied() const {
   if (!node_) return false;
   if (node_->standing() == Standing::leading)
-    return node_->commit_index() == log_->last_index() && book_.next_lsn() == log_->next_lsn();
+    return node_->rules().commit_index() == log_->last_index() &&
+           book_.next_lsn() == log_->next_lsn();
   return node_->standing() == Standing::following &&
-         node_->applied_index() == truth_.committed_index();
+         node_->book().applied_index() == truth_.committed_index();
 }
 
 std::string SimNode::describe() const {
@@ -571,8 +565,8 @@ std::string SimNode::describe() const {
   return text + "standing " + std::to_string(static_cast<int>(node_->standing())) + ", last " +
          std::to_string(log_->last_index()) + ", on disk " +
          std::to_string(log_->persisted_index()) + ", committed " +
-         std::to_string(node_->commit_index()) + ", applied " +
-         std::to_string(node_->applied_index()) + ", records to " +
+         std::to_string(node_->rules().commit_index()) + ", applied " +
+         std::to_string(node_->book().applied_index()) + ", records to " +
          std::to_string(log_->next_lsn()) + ", of the book " + std::to_string(book_.next_lsn()) +
          (log_->wants_roll() ? ", wants another segment" : "") +
          (log_->appender().wants_spare() ? ", wants a spare" : "") +

@@ -48,7 +48,7 @@ class SimNode {
   void jump_wall_clock(int64_t ms) { wall_offset_ms_ += ms; }
 
   void receive(const std::vector<std::byte>& datagram);
-  // What an operator asks of the daemon; see Replicator::ask().
+  // What an operator asks of the daemon; see Node::ask().
   Result<uint64_t> ask(const replicate::MemberRequest& request);
   std::optional<Result<void>> take_answer(uint64_t ticket) { return node_->take_answer(ticket); }
   // SIGHUP.
@@ -67,7 +67,7 @@ class SimNode {
   SimBook& book() { return book_; }
   const std::string& directory() const { return options_.directory; }
   FaultyStorage& storage() { return storage_; }
-  const replicate::Replicator& replicator() const { return *node_; }
+  const replicate::Node& replicator() const { return *node_; }
   bool is_leading() const { return node_ && node_->standing() == replicate::Standing::leading; }
   // Its disk does not let the entries be read that it committed last.
   bool is_blind() const { return is_blind_; }
@@ -94,7 +94,7 @@ class SimNode {
   struct Ground;
   Result<void> open();
   Result<journal::JournalState> open_state();
-  Result<replicate::ReplicatorOptions> node_options();
+  Result<replicate::NodeOptions> node_options();
   Result<transport::ClusterKeys> open_keys();
   // An event of this life of the daemon; waits while it is stopped.
   void after(int64_t ns, void (SimNode::*event)());
@@ -109,7 +109,7 @@ class SimNode {
   void observe_failed();
   bool observe_committed(uint64_t commit);
   void observe_told();
-  void settle_task(const Error& error);
+  void finish_task(const Result<void>& done);
   void observe_quarantine();
   void give_up(const Error& error);
   Result<void> collect_all();
@@ -177,13 +177,11 @@ class SimNode {
   std::deque<std::vector<std::byte>> socket_;  // while it is stopped
   journal::JournalState state_;
   std::unique_ptr<raft::Log> log_;
-  std::unique_ptr<replicate::Replicator> node_;
+  std::unique_ptr<replicate::Node> node_;
   std::optional<daemon::LiveKeys> keys_;
   replicate::Task task_;
   std::unique_ptr<Copying> copying_;
   int64_t next_copy_ns_ = 0;
-  transport::Digest made_;
-  replicate::Comparison compared_;
   bool is_task_carried_out_ = false, is_full_ = false, is_blind_ = false;
   int64_t tick_at_ = 0;
   bool is_disk_scheduled_ = false, is_prepare_scheduled_ = false, is_task_scheduled_ = false;

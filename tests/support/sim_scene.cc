@@ -45,7 +45,7 @@ SimNode* SimScene::leader() {
 }
 
 uint64_t SimScene::last_index(const SimNode& node) {
-  uint64_t index = node.replicator().commit_index();
+  uint64_t index = node.replicator().rules().commit_index();
   while (node.term_at(index + 1) != 0) ++index;
   return index;
 }

@@ -8,7 +8,8 @@
 #include <numeric>
 #include <thread>
 
-#include "replicate/divergence_watch.h"
+#include "replicate/digest_check.h"
+#include "replicate/digest_judge.h"
 #include "support/random.h"
 #include "support/replica_arena.h"
 
@@ -321,9 +322,8 @@ constexpr int64_t kMs = 1'000'000;
 
 class WatchOfALeader : public testing::Test {
  protected:
-  WatchOfALeader() { watch_.begin(5); }
   // The next digest, and the answers to it, by node: what is at block 1.
-  DivergenceWatch::Judgement ask(const std::map<uint64_t, uint64_t>& answers, size_t voters) {
+  DigestJudge::Judgement ask(const std::map<uint64_t, uint64_t>& answers, size_t voters) {
     now_ns_ += 100 * kMs;
     const auto plan = watch_.plan(10, Position::of(5, 77), 4, now_ns_);
     EXPECT_TRUE(plan);
@@ -336,7 +336,7 @@ class WatchOfALeader : public testing::Test {
     digest.blocks.assign(4, DigestBlock{0, {kRight, 2 * kRight}});
     first_units_.push_back(digest.first_unit);
     watch_.made(digest);
-    DivergenceWatch::Judgement last;
+    DigestJudge::Judgement last;
     std::vector<uint64_t> others(voters - 1);
     std::iota(others.begin(), others.end(), 2);
     for (const auto& [node, value] : answers) {
@@ -350,7 +350,7 @@ class WatchOfALeader : public testing::Test {
   }
 
   static constexpr uint64_t kRight = 1000;
-  DivergenceWatch watch_{{.node = 1}};
+  DigestJudge watch_{5, 8 << 20};
   std::vector<uint64_t> first_units_;
   int64_t now_ns_ = 1;
 };
@@ -420,27 +420,20 @@ TEST_F(WatchOfALeader, KeepsToItsPace) {
 }
 
 TEST(WatchOfAFollower, ComparesWhenSoMuchIsApplied) {
-  DivergenceWatch watch({.node = 2});
-  watch.begin(5);
-  watch.came({.term = 5, .number = 1, .index = 10, .blocks = {}});
-  watch.came({.term = 4, .number = 9, .index = 9, .blocks = {}});
-  EXPECT_EQ(watch.due(9), nullptr);
-  ASSERT_NE(watch.due(10), nullptr);
-  EXPECT_EQ(watch.due(10), nullptr);
-  watch.came({.term = 5, .number = 2, .index = 10, .blocks = {}});
-  watch.begin(6);
-  EXPECT_EQ(watch.due(10), nullptr) << "of a leader that is deposed";
+  DigestCheck check;
+  check.add({.term = 5, .number = 1, .index = 10, .blocks = {}});
+  EXPECT_EQ(check.take_due(9), nullptr);
+  ASSERT_NE(check.take_due(10), nullptr);
+  EXPECT_EQ(check.take_due(10), nullptr);
 }
 
 TEST(WatchOfAFollower, KnowsWhatItIsJudgedFor) {
-  DivergenceWatch watch({.node = 2});
-  watch.begin(5);
-  watch.compared({.answer = {.term = 5, .number = 3, .differing = 1, .sums = {}},
-                  .divergence = {.kind = Divergence::Kind::word, .first = 640}});
-  watch.compared({.answer = {.term = 5, .number = 4, .sums = {}}, .divergence = {}});
-  EXPECT_EQ(watch.judged({.term = 5, .number = 3})->first, 640u);
-  EXPECT_FALSE(watch.judged({.term = 5, .number = 4})) << "nothing differed there";
-  EXPECT_FALSE(watch.judged({.term = 4, .number = 3}));
+  DigestCheck check;
+  check.note({.answer = {.term = 5, .number = 3, .differing = 1, .sums = {}},
+              .divergence = {.kind = Divergence::Kind::word, .first = 640}});
+  check.note({.answer = {.term = 5, .number = 4, .sums = {}}, .divergence = {}});
+  EXPECT_EQ(check.find_divergence(3)->first, 640u);
+  EXPECT_FALSE(check.find_divergence(4)) << "nothing differed there";
 }
 
 }  // namespace

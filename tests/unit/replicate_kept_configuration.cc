@@ -6,7 +6,7 @@
 
 #include "base/probe.h"
 #include "journal/configuration_file.h"
-#include "replicate/replicator.h"
+#include "replicate/node.h"
 #include "support/consensus_cluster.h"
 #include "support/faulty_storage.h"
 
@@ -85,6 +85,7 @@ class PlainBook final : public HostedBook {
   Waits waits() const override { return Waits::for_disk; }
   void tell_quorum(Position) override {}
   void tell_durable(Position) override {}
+  bool is_undone(Position /*position*/) const override { return false; }
   void tell_leader(const std::optional<Server>&, uint64_t) override {}
   void tell_leading_until(int64_t) override {}
   uint64_t confirm_asked() const override { return 0; }
@@ -96,12 +97,12 @@ class PlainBook final : public HostedBook {
 class Pair {
  public:
   explicit Pair(uint64_t seed) {
-    for (uint64_t id = 1; id <= 2; ++id) nodes_.push_back(std::make_unique<Node>(*this, id, seed));
+    for (uint64_t id = 1; id <= 2; ++id) nodes_.push_back(std::make_unique<Host>(*this, id, seed));
     for (auto& node : nodes_) EXPECT_TRUE(open(*node)) << "node " << node->id;
   }
 
-  struct Node final : Network {
-    Node(Pair& owner, uint64_t number, uint64_t seed)
+  struct Host final : Network {
+    Host(Pair& owner, uint64_t number, uint64_t seed)
         : pair(owner), id(number), storage(seed * 2 + number) {}
     void multicast(std::span<const std::byte> d) override { pair.carry(3 - id, d); }
     void unicast(uint64_t to, std::span<const std::byte> d) override { pair.carry(to, d); }
@@ -113,11 +114,11 @@ class Pair {
     FaultyStorage storage;
     PlainBook book;
     std::unique_ptr<Log> log;
-    std::unique_ptr<Replicator> node;
+    std::unique_ptr<Node> node;
     uint64_t boots = 0;
   };
 
-  Result<void> open(Node& it) {
+  Result<void> open(Host& it) {
     it.node.reset(), it.log.reset();
     const Configuration two = ConsensusCluster::configuration(2);
     auto state = journal::read_state(it.storage);
@@ -130,19 +131,19 @@ class Pair {
                          {.appender = {.segment_bytes = 64 * journal::kBlockBytes, .buffers = 3}});
     if (!log) return log.error();
     it.log = std::move(*log);
-    ReplicatorOptions options{.self = two.servers[it.id - 1], .configuration = two};
+    NodeOptions options{.self = two.servers[it.id - 1], .configuration = two};
     options.transport.cluster = kCluster, options.transport.node = it.id;
     options.transport.boot = options.transport.seed = it.id * 100 + ++it.boots;
     options.consensus.seed = static_cast<uint32_t>(it.id);
-    auto node = Replicator::open(options, it.storage, *state, *it.log, it, key_, it.book,
-                                 it.log->base_index(), false, now_);
+    auto node = Node::open(
+        options, {it.storage, *state, *it.log, it, key_, it.book, it.log->base_index()}, now_);
     if (!node) return node.error();
     it.node = std::move(*node);
     return {};
   }
 
-  Node& node(uint64_t id) { return *nodes_[id - 1]; }
-  Node* leader() {
+  Host& node(uint64_t id) { return *nodes_[id - 1]; }
+  Host* leader() {
     for (auto& each : nodes_)
       if (each->node && each->node->standing() == Standing::leading) return each.get();
     return nullptr;
@@ -162,15 +163,15 @@ class Pair {
     return condition();
   }
   void pay(uint64_t entries) {
-    leader()->book.term = leader()->node->led_term();
+    leader()->book.term = leader()->node->book().led_term();
     leader()->book.end += entries;
   }
   // A checkpoint at what is applied: segments that are covered go, as the daemon does it.
-  Result<void> drop_old_segments(Node& it) {
+  Result<void> drop_old_segments(Host& it) {
     auto segments = journal::list_segments(it.storage, kJournal);
     if (!segments) return segments.error();
     while (segments->size() > 1 &&
-           (*segments)[1].header.first_index <= it.node->applied_index() + 1) {
+           (*segments)[1].header.first_index <= it.node->book().applied_index() + 1) {
       if (auto gone = it.storage.remove(journal::segment_name((*segments)[0].number)); !gone)
         return gone;
       segments->erase(segments->begin());
@@ -187,10 +188,10 @@ class Pair {
   void carry(uint64_t to, std::span<const std::byte> datagram) {
     arrivals_.emplace_back(to, std::vector<std::byte>(datagram.begin(), datagram.end()));
   }
-  void settle(Node& it, const Result<void>& done) {
+  void settle(Host& it, const Result<void>& done) {
     if (!done) it.node.reset();
   }
-  Result<void> turn(Node& it) {
+  Result<void> turn(Host& it) {
     if (now_ >= it.node->deadline_ns())
       if (auto done = it.node->tick(now_); !done) return done;
     for (int i = 0; i < 8; ++i) {
@@ -205,18 +206,14 @@ class Pair {
     if (auto done = it.node->disk_moved(now_); !done) return done;
     for (Task task = it.node->next_task(); task.kind != Task::Kind::none;
          task = it.node->next_task()) {
-      if (task.kind == Task::Kind::apply) {
-        if (task.entry->count) it.book.end = task.entry->first_lsn + task.entry->count;
-        it.node->applied(task.entry->index);
-      }
-      if (task.kind == Task::Kind::promote) it.node->promoted(task.term);
-      if (task.kind == Task::Kind::rebuild) it.node->rebuilt(it.node->commit_index());
+      if (task.entry && task.entry->count) it.book.end = task.entry->first_lsn + task.entry->count;
+      if (auto done = it.node->finish(task, {}, now_); !done) return done;
     }
     return {};
   }
 
   ClusterKey key_;
-  std::vector<std::unique_ptr<Node>> nodes_;
+  std::vector<std::unique_ptr<Host>> nodes_;
   std::vector<std::pair<uint64_t, std::vector<std::byte>>> arrivals_;
   int64_t now_ = 1'000'000'000;
 };
@@ -229,8 +226,8 @@ struct Outcome {
 void lose_power(uint64_t nth, uint64_t seed, Outcome& outcome) {
   Pair pair(seed);
   ASSERT_TRUE(pair.run_until([&] { return pair.leader(); }));
-  Pair::Node& leader = *pair.leader();
-  Pair::Node& follower = pair.node(3 - leader.id);
+  Pair::Host& leader = *pair.leader();
+  Pair::Host& follower = pair.node(3 - leader.id);
   follower.storage.lose_power_at(nth);
   const auto asked = leader.node->ask({.kind = MemberRequest::Kind::add,
                                        .id = 3,
@@ -249,7 +246,7 @@ void lose_power(uint64_t nth, uint64_t seed, Outcome& outcome) {
   ASSERT_TRUE(opened) << opened.error().message();
   if (follower.log->base_index() < 3) return;  // the change is entry 3
   ++outcome.dropped;
-  outcome.forgot += follower.node->configuration().servers.size() != 3;
+  outcome.forgot += follower.node->rules().configuration().servers.size() != 3;
 }
 
 TEST(KeptConfiguration, OutlivesItsEntry) {

@@ -58,13 +58,6 @@ TEST(Laggards, ThatAreSilentSlowNobodyDown) {
   EXPECT_FALSE(laggards.is_anybody_lagging(1150 * kMs, kSilence));
 }
 
-TEST(Laggards, AreNotKnownInANewTerm) {
-  Laggards laggards(kLimits);
-  laggards.note(2, 5000, 1);
-  laggards.begin();
-  EXPECT_FALSE(laggards.is_out(2));
-}
-
 TEST(Laggards, CostAQuarterOfThePaceAtMost) {
   for (const bool is_lagging : {false, true}) {
     Laggards laggards(kLimits);

@@ -162,7 +162,7 @@ TEST(Disks, ArePinnedWhenAPeerIsAccepted) {
   pair.begin(2, 102, 77);
   pair.run(300);
   EXPECT_GT(pair.delivered(1), 0u);
-  EXPECT_EQ(pair.transport(1).refused_node(), 0u);
+  EXPECT_TRUE(pair.transport(1).refusals().empty());
   EXPECT_EQ(pair.transport(2).refused_by(), 0u);
 }
 
@@ -175,7 +175,7 @@ bool is_refused(Mutant mutant) {
   pair.run(500);
   base::probes.mutant = Mutant::none;
   if (mutant == Mutant::none) {
-    EXPECT_EQ(pair.transport(1).refused_node(), 2u);
+    EXPECT_EQ(pair.transport(1).refusals()[2].reason, Refusal::Reason::disk);
     EXPECT_GT(pair.transport(1).counts().refused_disks, 0u);
     EXPECT_EQ(pair.transport(2).refused_by(), 1u);
     EXPECT_EQ(pair.disks(1).known(2), 102u);

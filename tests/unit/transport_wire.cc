@@ -5,6 +5,7 @@
 
 #include <cstring>
 
+#include "base/hash.h"
 #include "base/probe.h"
 
 namespace casbook::transport_wire_test {
@@ -98,8 +99,8 @@ std::vector<Frame> one_of_each() {
           TimeoutNow{1, 2, 3, 4},
           Received{1, 2, 3},
           nak_frame(),
-          HelloFrame{1, 2, 6},
-          WelcomeFrame{1, 2, 6, 3, 4},
+          HelloFrame{1, 2, 6, {3, 4, 5, 7}, "book=demo"},
+          WelcomeFrame{1, 2, 6, 3, 4, 5, {7, 8, 9, 10}},
           PulseFrame{1, 2, 3, 4},
           Offer{5, 3, 2},
           ProbeFrame{5},
@@ -108,7 +109,10 @@ std::vector<Frame> one_of_each() {
           DigestAnswer{1, 2, 3, true, DigestAnswer::kEntries, {4, 5}},
           DigestVerdict{1, 2, true},
           IntroductionFrame{"10.0.0.1:7400"},
-          DiskWanted{3, 4, true}};
+          DiskWanted{3, 4, true},
+          HistoryQuestion{1, 2, {3}, {4, 5, 6}},
+          HistoryAnswer{1, 2, {3, 4, 5}, {6, 7, 8}, true},
+          DiskNotice{true, 2, {3}, {4}}};
 }
 
 TEST(Wire, CarriesEveryFieldOfEveryFrame) {
@@ -191,7 +195,7 @@ TEST(Wire, HasTheBytesThatTheProtocolSays) {
          std::span<std::byte, kHeaderBytes>(header));
   EXPECT_EQ(hex(header),
             "43425250"
-            "02"
+            "03"
             "01"
             "0607"
             "0100000000000000"
@@ -241,12 +245,21 @@ TEST(Wire, RefusesFramesThatAreCutOrHaveBytesLeft) {
   }
 }
 
-TEST(Wire, RefusesUnknownKinds) {
-  for (int kind = 0; kind < 256; ++kind) {
+// What lets an upgrade roll: no frame of this version ever changes, and new kinds are skipped.
+TEST(Wire, KeepsEveryFrameOfThisVersion) {
+  std::string all;
+  for (const Frame& frame : one_of_each())
+    if (frame.index() < 22) all += hex(encoded(frame));
+  EXPECT_EQ(base::hash_bytes(all.data(), all.size()), 0x0u) << all;
+}
+
+TEST(Wire, SkipsTheKindsOfLaterReleases) {
+  for (size_t kind = 0; kind < 256; kind += kind == 0 ? std::variant_size_v<Frame> + 1 : 1) {
     Bytes bytes = encoded(Received{1, 2, 3});
     bytes[0] = static_cast<std::byte>(kind);
+    std::ranges::copy(encoded(ProbeSeenFrame{6}), std::back_inserter(bytes));
     const auto frame = decoded(bytes);
-    EXPECT_EQ(frame.has_value(), kind == 7) << kind;
+    EXPECT_EQ(frame && std::holds_alternative<ProbeSeenFrame>(*frame), kind != 0) << kind;
   }
 }
 
@@ -259,7 +272,7 @@ TEST(Wire, RefusesHeadersThatAreNotOurs) {
   EXPECT_EQ(*back, header);
   EXPECT_FALSE(decode_header(std::span(datagram).first(datagram.size() - 1)));
   EXPECT_FALSE(decode_header(Bytes(kDatagramBytesMax + 1)));
-  for (const size_t at : {0, 3, 4}) {  // magic, version
+  for (const size_t at : {0, 3}) {  // magic
     Bytes wrong = datagram;
     wrong[at] ^= std::byte{0x10};
     EXPECT_FALSE(decode_header(wrong)) << at;
@@ -267,11 +280,9 @@ TEST(Wire, RefusesHeadersThatAreNotOurs) {
   Bytes cipher = datagram;
   cipher[5] = std::byte{3};
   EXPECT_FALSE(decode_header(cipher));
-  EXPECT_EQ(decode_version(datagram), kWireVersion);
-  datagram[4] = std::byte{99};
-  EXPECT_EQ(decode_version(datagram), 99) << "of whatever version";
-  EXPECT_EQ(decode_version(std::span(datagram).first(5)), 99);
-  EXPECT_FALSE(decode_version(std::span(datagram).first(4)));
+  cipher[4] = std::byte{99};
+  EXPECT_EQ(decode_header(cipher)->version, 99);
+  EXPECT_EQ(decode_header(cipher)->sender, 2u) << "of whatever version";
   for (const size_t field : {16, 32, 40}) {  // sender, boot, seq
     Bytes zero = datagram;
     std::memset(zero.data() + field, 0, 8);

@@ -15,7 +15,6 @@
 
 #include <deque>
 #include <map>
-#include <memory>
 #include <set>
 #include <span>
 
@@ -23,19 +22,14 @@
 
 namespace casbook::replicate {
 
-struct DivergenceOptions {
-  uint64_t node = 0;
-  uint64_t bytes_per_second = 8ull << 20;  // of cells, at most; 0: no digests
-};
-
-class DivergenceWatch {
+// The leader's side, for one term; digest_check.h is a follower's.
+class DigestJudge {
  public:
-  explicit DivergenceWatch(const DivergenceOptions& options) : options_(options) {}
+  // `bytes_per_second`: of cells, at most; 0: no digests.
+  DigestJudge(uint64_t term, uint64_t bytes_per_second)
+      : term_(term), bytes_per_second_(bytes_per_second) {}
 
-  // Another term, or another standing of the book: what was under way is void.
-  void begin(uint64_t term);
-
-  // --- leader
+  bool may_plan(int64_t now_ns) const { return bytes_per_second_ != 0 && now_ns >= next_ns_; }
   // Nothing: it is not time yet.
   std::optional<DigestPlan> plan(uint64_t index, Position position, uint32_t blocks_max,
                                  int64_t now_ns);
@@ -51,25 +45,6 @@ class DivergenceWatch {
   Judgement answered(uint64_t from, const DigestAnswer& answer, std::span<const uint64_t> voters,
                      int64_t now_ns);
 
-  // --- follower
-  void came(Digest&& digest);
-  // That can be compared, now that so much is applied. Null: none.
-  std::shared_ptr<const Digest> due(uint64_t applied);
-  // Whether due(), or plan(), may have one.
-  bool is_due(uint64_t applied) const;
-  bool may_plan(int64_t now_ns) const {
-    return options_.bytes_per_second != 0 && now_ns >= next_ns_;
-  }
-  void compared(const Comparison& comparison);
-  // What this node said in that digest. Nothing: it said nothing of the kind, or long ago.
-  std::optional<Divergence> judged(const DigestVerdict& verdict) const;
-
-  struct Counts {
-    uint64_t digests = 0;  // made, or compared
-    Position position;     // of the last that was made, or of which nothing differed
-  };
-  const Counts& counts() const { return counts_; }
-
  private:
   struct Sent {
     Digest digest;
@@ -79,8 +54,8 @@ class DivergenceWatch {
                          std::span<const uint64_t> voters);
   void suspect(const Digest& digest, const DigestAnswer& answer, int64_t now_ns);
 
-  const DivergenceOptions options_;
-  uint64_t term_ = 0, number_ = 0;
+  const uint64_t term_, bytes_per_second_;
+  uint64_t number_ = 0;
   int64_t next_ns_ = 0;
   uint64_t next_unit_ = 0;
   std::optional<uint64_t> suspect_unit_;  // is looked at next
@@ -88,10 +63,6 @@ class DivergenceWatch {
   bool is_out_of_turn_ = false;
   std::deque<Sent> sent_;
   std::set<uint64_t> unfit_;  // nodes that cannot apply what is committed
-
-  std::deque<std::shared_ptr<const Digest>> waiting_;
-  std::map<uint64_t, Divergence> found_;  // by number of the digest
-  Counts counts_;
 };
 
 }  // namespace casbook::replicate

@@ -1,0 +1,75 @@
+// Raft for one node: decides by the Rules, and writes what they decided before it can be sent.
+//
+// An event syncs term and vote, appends to the log in memory, keeps a committed configuration on
+// disk, and only then queues its messages for take_messages(). write_due() hands entries to the
+// disk, so the caller sends first and followers write meanwhile.
+//
+// Events return the errors of the Rules and of the storage; after a fatal one failure() has it, and
+// the node has to stop. Not thread-safe.
+#pragma once
+
+#include <utility>
+
+#include "journal/configuration_file.h"
+#include "journal/state_file.h"
+#include "raft/log.h"
+#include "raft/rules.h"
+#include "raft/write_delay.h"
+
+namespace casbook::raft {
+
+class Consensus {
+ public:
+  Consensus(journal::Storage& storage, const journal::JournalState& state, Log& log,
+            const WriteDelayLimits& limits)
+      : storage_(storage), state_(state), log_(log), write_delay_(limits) {}
+  // Recovers the Rules, before any event. `members`: as of the log's base, where no file keeps
+  // them. `applied`: the book has the entries up to there.
+  Result<void> recover(const ConsensusOptions& options, const Configuration& members,
+                       uint64_t applied, int64_t now_ns);
+
+  Result<void> receive(uint64_t from, const Rpc& message, int64_t now_ns);
+  Result<void> timeout(int64_t now_ns);
+  Result<void> submit(EntryPtr entry, int64_t now_ns);
+  Result<void> transfer(uint64_t to, int64_t now_ns);
+  Result<void> compact(uint64_t index, int64_t now_ns);
+  Result<void> forget_matches(int64_t now_ns);
+  // Tells the Rules what the log has synced since the last call.
+  Result<void> note_synced(int64_t now_ns);
+  void set_may_lead(bool may_lead) { rules_->set_may_lead(may_lead); }
+
+  Result<void> write_due(int64_t now_ns);
+  WriteDelay& write_delay() { return write_delay_; }
+  int64_t deadline_ns() const;
+
+  // Returns whether a queued message rejects an AppendEntries.
+  bool has_rejection() const;
+  std::vector<OutgoingRpc> take_messages() { return std::exchange(messages_, {}); }
+  const std::optional<Error>& failure() const { return failure_; }
+
+  const Rules& rules() const { return *rules_; }
+  uint64_t synced_index() const { return synced_; }
+  // Returns the last entry that is both committed and synced here: the book may apply it.
+  uint64_t settled_index() const { return std::min(rules_->commit_index(), synced_); }
+  // Encodes the file `configuration` for a copy of the journal; empty: there is none yet.
+  std::vector<std::byte> encode_kept_configuration() const;
+
+ private:
+  Result<void> carry_out(Result<Update>&& update, int64_t now_ns);
+  Result<void> write(const Update& update, int64_t now_ns);
+  Result<void> recover_configuration(Recovered& recovered, uint64_t applied);
+  Result<void> keep_configuration(uint64_t index, const Configuration& configuration);
+
+  journal::Storage& storage_;
+  journal::JournalState state_;
+  Log& log_;
+  std::unique_ptr<Rules> rules_;
+  WriteDelay write_delay_;
+  uint64_t synced_ = 0;
+  journal::KeptConfiguration kept_;
+  uint64_t kept_version_ = UINT64_MAX;
+  std::vector<OutgoingRpc> messages_;
+  std::optional<Error> failure_;
+};
+
+}  // namespace casbook::raft

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include <signal.h>
-
 #include "base/clock.h"
 #include "daemon/event_log.h"
+#include "daemon/threads.h"
 
 namespace casbook::daemon {
 
@@ -139,10 +138,7 @@ void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
             {{"from", wanted.leader.id},
              {"last_index", own.last_index},
              {"base_index", wanted.base_index}});
-  fetcher_ = std::thread([this, question, keys = keys_] {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  const auto fetch = [this, question, keys = keys_] {
     const int64_t begun = base::monotonic_ns();
     const auto before = segments_before_copy(*node_.storage);
     auto fetched = before ? fetch_copy(*node_.storage, keys, question,
@@ -160,8 +156,14 @@ void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
     const std::lock_guard lock(mutex_);
     is_fetching_ = false;
     if (fetched) copy_ = std::move(*fetched);
-  });
+  };
   next_ns_ = base::monotonic_ns() + kRetryNs;
+  auto thread = try_start_thread({"fetcher", Haste::work, fetch});
+  const std::lock_guard lock(mutex_);
+  if (thread)
+    fetcher_ = std::move(*thread);
+  else
+    is_fetching_ = false;
 }
 
 Result<bool> CatchUp::install(const OwnLog& own) {

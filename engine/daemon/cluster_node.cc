@@ -2,14 +2,13 @@
 
 #include <algorithm>
 
-#include <signal.h>
-
 #include "base/clock.h"
 #include "daemon/event_log.h"
 #include "daemon/introduction.h"
 #include "daemon/member_commands.h"
 #include "daemon/node_figures.h"
 #include "daemon/service_manager.h"
+#include "daemon/threads.h"
 
 namespace casbook::daemon {
 
@@ -28,24 +27,41 @@ constexpr std::chrono::seconds kCloseAtMost{3};
 
 // --- beginning ---
 
-Result<void> ClusterNode::start(journal::Storage& storage, const journal::JournalState& state,
-                                uint64_t applied, bool needs_rebuild, bool is_quarantined) {
-  auto node = Node::open(
-      options(), {storage, state, *log_, *network_, keys_.keys(), *arena_, applied, needs_rebuild},
-      base::monotonic_ns());
+ClusterNode::ClusterNode(const Config& config, journal::Storage& storage, Ground ground,
+                         std::unique_ptr<transport::UdpNetwork> network, LiveKeys& keys)
+    : config_(config),
+      storage_(storage),
+      ground_(std::move(ground)),
+      catch_up_(std::make_unique<CatchUp>(
+          config.cluster, config.journal.segment_bytes, keys.keys(),
+          CatchUp::Node{&storage, ground_.state, ground_.shape, digest_of(ground_.shape)})),
+      arena_(std::move(ground_.arena)),
+      log_(std::move(ground_.log)),
+      shape_(digest_of(ground_.shape)),
+      settings_(describe_settings(ground_.shape)),
+      network_(std::move(network)),
+      keys_(keys) {}
+
+Result<void> ClusterNode::start() {
+  auto node = Node::open(options(),
+                         {storage_, ground_.state, *log_, *network_, keys_.keys(), *arena_,
+                          ground_.applied, ground_.needs_rebuild},
+                         base::monotonic_ns());
   if (!node) return node.error();
   node_ = std::move(*node);
-  if (is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
-  arena_->set_journal_end([this] { return log_->position_at(log_->persisted_index()).lsn(); });
-  arena_->spare_segments(&catch_up_->holds());
+  if (ground_.is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
+  arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
+                     &catch_up_->holds());
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
   if (auto opened = open_control(); !opened) return opened;
-  threads_.push_back(run("receiver", &ClusterNode::receive));
-  threads_.push_back(run("collector", &ClusterNode::collect));
-  threads_.push_back(run("completer", &ClusterNode::complete));
-  threads_.push_back(run("preparer", &ClusterNode::prepare, Haste::work));
-  threads_.push_back(run("reader", &ClusterNode::read_back, Haste::work));
-  threads_.push_back(run("worker", &ClusterNode::work, Haste::work));
+  auto threads = start_threads({{"receiver", Haste::answers, [this] { receive(); }},
+                                {"collector", Haste::answers, [this] { collect(); }},
+                                {"completer", Haste::answers, [this] { complete(); }},
+                                {"preparer", Haste::work, [this] { prepare(); }},
+                                {"reader", Haste::work, [this] { read_back(); }},
+                                {"worker", Haste::work, [this] { work(); }}});
+  if (!threads) return threads.error();
+  threads_ = std::move(*threads);
   return {};
 }
 
@@ -134,20 +150,10 @@ Json ClusterNode::describe() const {
           {"members", json_of(node_->rules().configuration())}};
 }
 
-std::thread ClusterNode::run(const char* name, void (ClusterNode::*body)(), Haste haste) {
-  return std::thread([this, name, body, haste] {
-    (void)pthread_setname_np(pthread_self(), name);  // for who looks by top or perf
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
-    ask_for_short_slices(haste);
-    (this->*body)();
-  });
-}
-
 // --- while it serves ---
 
-Result<ClusterNode::Left> ClusterNode::serve(const StopSignal& stop) {
+Result<Left> ClusterNode::serve(const StopSignal& stop) {
+  if (auto started = start(); !started) return started.error();
   notify_ready();
   notify_status("no leader is known yet");
   log_event(
@@ -157,35 +163,33 @@ Result<ClusterNode::Left> ClusterNode::serve(const StopSignal& stop) {
     if (told == Told::reload) (void)reload_keys();
     if (const auto failed = failure()) return give_up(*failed);
     look_after();
-    if (catch_up_->is_ready()) return leave();
-    if (must_restart_.load_relaxed() != 0) {
-      auto closed = hand_over();
-      return closed ? Result<Left>(Left::to_restart) : closed.error();
-    }
+    if (catch_up_->is_ready()) return install_copy();
+    if (must_restart_.load_relaxed() == 0 && !arena_->has_lost_file()) continue;
+    const auto closed = hand_over();
     if (arena_->has_lost_file()) {
-      auto closed = hand_over();
-      arena_->leave_lost_file();
-      return closed ? Result<Left>(Left::lost_file) : closed.error();
+      count_lost_file(config_.book, arena_->served()->mapping());
+      replicate::announce_retired(arena_->served()->store());
     }
+    return closed ? Result<Left>(Left::to_reopen) : closed.error();
   }
   if (auto closed = close(); !closed) return closed.error();
   return Left::stopped;
 }
 
 void ClusterNode::look_after() {
-  arena_->keep_checkpoints(log_->appender().counts().bytes);
-  arena_->keep_age();
-  arena_->watch_window();
-  node_->runs().sync(base::monotonic_ns());
+  const auto served = arena_->served();
+  const journal::AppenderCounts written = log_->appender().counts();
+  if (served) served->look_after(written.bytes, true);
   const Turn turn(*this);
   publish_figures(*node_, *log_, arena_->lines());
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
-  if (!node_->book().quarantine() && arena_->is_quarantined())
+  if (!node_->book().quarantine() && served && served->is_quarantined())
     settle(node_->quarantine(base::monotonic_ns()));
-  settle(compact());
-  arena_->keep_segments(log_->base_index(), log_->appender().counts().segments);
+  if (served) settle(compact(served->superfluous_index()));
+  if (served)
+    served->keep_segments(written.segments, log_->base_index(), catch_up_->holds().lowest());
   catch_up_->look(node_->catch_up_wanted(), own_log());
 }
 
@@ -200,8 +204,7 @@ Result<void> ClusterNode::reload_keys() {
 
 // What no checkpoint needs the log forgets first, with all that is to be noted of it; then the
 // segments go.
-Result<void> ClusterNode::compact() {
-  const uint64_t index = arena_->superfluous_index();
+Result<void> ClusterNode::compact(uint64_t index) {
   if (index <= log_->base_index()) return {};
   auto compacted = node_->compacted(index, base::monotonic_ns());
   if (!compacted) return compacted.error();
@@ -231,14 +234,18 @@ journal::OwnLog ClusterNode::own_log() const {
 }
 
 // A follower that has a copy of more than its log. Nothing is acknowledged from here on.
-ClusterNode::Left ClusterNode::leave() {
+Result<Left> ClusterNode::install_copy() {
   notify_status("installing a copy");
   {
     const std::lock_guard lock(mutex_);
     is_closing_ = true;
   }
   stop_threads();
-  return Left::to_install;
+  const journal::OwnLog own = own_log();
+  node_.reset(), arena_.reset(), log_.reset();
+  // A crash from here on leaves the old journal or the new one.
+  if (auto installed = catch_up_->install(own); !installed) return installed.error();
+  return Left::to_reopen;
 }
 
 Error ClusterNode::give_up(const Error& error) {
@@ -308,9 +315,9 @@ void ClusterNode::settle_disk() {
 
 void ClusterNode::stop_threads() {
   control_.reset();
+  catch_up_->stop();
   if (threads_.empty()) return;
   arena_->stop();
-  catch_up_->stop();
   settle_disk();
   {
     const std::lock_guard lock(mutex_);

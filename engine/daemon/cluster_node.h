@@ -29,7 +29,6 @@
 #include "daemon/network_watch.h"
 #include "daemon/node_events.h"
 #include "daemon/node_ground.h"
-#include "daemon/short_slices.h"
 #include "daemon/stop_signal.h"
 #include "transport/udp_network.h"
 
@@ -37,40 +36,26 @@ namespace casbook::daemon {
 
 class ClusterNode {
  public:
-  ClusterNode(const Config& config, Ground ground, std::unique_ptr<transport::UdpNetwork> network,
-              LiveKeys& keys, std::unique_ptr<CatchUp> catch_up)
-      : config_(config),
-        catch_up_(std::move(catch_up)),
-        arena_(std::move(ground.arena)),
-        log_(std::move(ground.log)),
-        shape_(digest_of(ground.shape)),
-        settings_(describe_settings(ground.shape)),
-        network_(std::move(network)),
-        keys_(keys) {}
+  ClusterNode(const Config& config, journal::Storage& storage, Ground ground,
+              std::unique_ptr<transport::UdpNetwork> network, LiveKeys& keys);
   ~ClusterNode() { stop_threads(); }
 
-  Result<void> start(journal::Storage& storage, const journal::JournalState& state,
-                     uint64_t applied, bool needs_rebuild, bool is_quarantined);
-
-  enum class Left { stopped, to_install, lost_file, to_restart };
-  // Until told to stop, or failed. to_install: a copy is there to take the place of the journal.
-  // lost_file: the book's file was removed; the next life builds it anew. to_restart: it sealed
-  // its term for a resize. All of this node is closed.
+  // Serves until told to stop, or failed; to_reopen: it has installed a copy, lost the book's file,
+  // or sealed its term for a resize. All of this node is closed then.
   Result<Left> serve(const StopSignal& stop);
-  // Behind serve().
-  journal::OwnLog own_log() const;
-  std::unique_ptr<CatchUp> take_catch_up() { return std::move(catch_up_); }
 
  private:
+  Result<void> start();
   replicate::NodeOptions options() const;
   CatchUpSupply supply() const;
   Result<void> open_control();
   Json describe() const;
 
   void look_after();
-  Left leave();
+  journal::OwnLog own_log() const;
+  Result<Left> install_copy();
   Result<void> reload_keys();
-  Result<void> compact();
+  Result<void> compact(uint64_t index);
   Error give_up(const Error& error);
   Result<void> close();
   Result<void> hand_over();
@@ -95,7 +80,6 @@ class ClusterNode {
     std::unique_lock<FairMutex> lock_;
   };
 
-  std::thread run(const char* name, void (ClusterNode::*body)(), Haste haste = Haste::answers);
   bool must_stop() const { return is_over_.load_relaxed() != 0; }  // nothing is read by it
   std::optional<Error> failure() const;
   // In a turn, after any event. An error ends the node.
@@ -121,6 +105,8 @@ class ClusterNode {
   Result<void> carry_out(replicate::Task& task);
 
   const Config& config_;
+  journal::Storage& storage_;
+  Ground ground_;  // its arena and log are below
   std::unique_ptr<CatchUp> catch_up_;
   std::unique_ptr<HostedArena> arena_;
   std::unique_ptr<raft::Log> log_;

@@ -18,11 +18,11 @@ Result<Json> ClusterNode::handle_resize_request(const Json& request) {
   if (auto able = expect_able_to_resize(); !able) return able.error();
   lock.unlock();
   // While payments go on: a refusal behind the SEAL costs an election.
-  if (auto tried = try_resize(config_, arena_->core()->store, *limits); !tried)
+  if (auto tried = try_resize(config_, arena_->served()->core()->store, *limits); !tried)
     return tried.error();
   lock.lock();
   if (auto able = expect_able_to_resize(); !able) return able.error();
-  const auto sealed = arena_->core();
+  const auto sealed = arena_->served()->core();
   const uint64_t term = node_->book().led_term();
   arena_->tell_leading_until(0);
   arena_->seal(term);

@@ -3,11 +3,9 @@
 
 #include "base/clock.h"
 #include "daemon/cluster_node.h"
-#include "daemon/event_log.h"
 
 namespace casbook::daemon {
 
-using arena::JournalState;
 using replicate::Task;
 
 namespace {
@@ -60,10 +58,10 @@ int64_t ClusterNode::take_in(Result<void> done, const transport::UdpBatch& batch
 // --- collector ---
 
 void ClusterNode::collect() {
-  const auto interval = std::chrono::nanoseconds(config_.journal.flush_interval);
   while (!must_stop()) {
     // Before the look: who asks during it is not slept over.
-    const auto demand = arena_->prepare_demand();
+    const auto served = arena_->served();
+    const uint64_t ticket = served ? arena::prepare_wait(served->demand()) : 0;
     for (bool may_have_more = true; may_have_more;) {
       const Turn turn(*this);
       if (is_stopping_) return;
@@ -71,7 +69,10 @@ void ClusterNode::collect() {
       settle(collected ? Result<void>() : collected.error());
       may_have_more = collected && *collected && !failure_;
     }
-    HostedArena::wait_for_demand(demand, interval);
+    if (served)
+      served->await_demand(ticket);
+    else
+      std::this_thread::sleep_for(kGather);
   }
 }
 
@@ -142,12 +143,7 @@ void ClusterNode::note_space(const Result<void>& prepared) {
   const Turn turn(*this);
   if (prepared.operator bool() != is_full_) return;
   is_full_ = !prepared;
-  if (is_full_)
-    log_event(Severity::error, "no_next_segment", {{"error", prepared.error().message()}});
-  else
-    log_event(Severity::info, "next_segment_ready");
-  arena_->tell_journal(is_full_ ? JournalState::no_space : JournalState::serving,
-                       is_full_ ? prepared.error().code : Code{});
+  report_journal_space(prepared, arena_->served().get());
   settle(node_->set_able(!is_full_, base::monotonic_ns()));
 }
 

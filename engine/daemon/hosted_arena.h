@@ -10,12 +10,7 @@
 
 #include <mutex>
 
-#include "api/core.h"
-#include "daemon/checkpoints.h"
-#include "daemon/clock_watch.h"
-#include "daemon/config.h"
-#include "daemon/lock_file.h"
-#include "daemon/window_watch.h"
+#include "daemon/served_arena.h"
 #include "journal/resize_order.h"
 #include "journal/state_file.h"
 #include "replicate/node.h"
@@ -43,47 +38,21 @@ class HostedArena : public replicate::HostedBook {
   Result<void> promote(uint64_t term);
   transport::Digest make_digest(const replicate::DigestPlan& plan, raft::Log& log);
   replicate::Comparison compare(const transport::Digest& digest, raft::Log& log);
-  // By whomever and whenever; the gate is shut.
-  bool is_quarantined() const;
   // Of the cell or entry, in the words of this book's tables.
   std::string where(const replicate::Divergence& divergence) const;
   // The file that is served has no name any more, or another file has it.
   bool has_lost_file() const;
-  // Counts and tells it; its sessions go where the name leads once there is another.
-  void leave_lost_file();
   // All that was committed is in the journal: the next daemon may go on with this arena.
   void mark_clean();
   // Ends a promotion that waits for room, and the checkpoint that is being taken: the node ends.
   void stop();
-  // Up to where this node's own journal is synced; asked by checkpoints. Before any is taken.
-  void set_journal_end(std::function<uint64_t()> synced_lsn);
-  // Segments that somebody reads stay. Before any checkpoint is taken.
-  void spare_segments(const journal::SegmentHolds* holds);
+  // Tells checkpoints up to where this node's own journal is synced, and which segments are being
+  // read. Before the node's threads begin.
+  void tie_to_log(std::function<uint64_t()> synced_lsn, const journal::SegmentHolds* holds);
 
-  std::shared_ptr<const api::Core> core() const;  // there is an arena
-  uint64_t next_lsn() const;  // of the arena's log
-  Position position() const;
-  journal::BookShape shape() const;
-  // Sleeps until somebody has asked for something since the demand was prepared, or for so long.
-  struct Demand {
-    std::shared_ptr<void> keep;
-    arena::EventLine* event = nullptr;
-    uint64_t ticket = 0;
-  };
-  Demand prepare_demand() const;
-  static void wait_for_demand(const Demand& demand, std::chrono::nanoseconds at_most);
+  std::shared_ptr<ServedArena> served() const;  // null: there is none yet
   void wake_demand();
   void tell_journal(arena::JournalState state, Code code = {});
-  // Also where nobody pays; tells when the host's clock disagrees. By one thread.
-  void keep_age();
-  // Takes checkpoints when they are due or asked for.
-  void keep_checkpoints(uint64_t bytes_written);
-  void watch_window();
-  // Entries up to here are needed for no checkpoint any more; 0: all are.
-  uint64_t superfluous_index() const;
-  // Removes the segments of those that the log forgot, up to `log_base`. Until this is called none
-  // is removed. `segments_begun`: the lines say anew what is kept when it has changed.
-  void keep_segments(uint64_t log_base, uint64_t segments_begun);
   // The lines for people and metrics, of the arena as it is now.
   struct Lines {
     std::shared_ptr<void> keep;
@@ -109,14 +78,12 @@ class HostedArena : public replicate::HostedBook {
   struct Arena;
   std::shared_ptr<Arena> current() const;
   Result<std::shared_ptr<Arena>> open_arena();
-  static Result<void> begin_following(Arena& arena);
-  void end_checkpoints(Arena& arena);
+  Result<void> begin_following(Arena& arena);
   Result<void> apply_resize_order(Arena& arena, const raft::LogEntry& entry);
   Result<void> load_founding_digest();
   bool must_stop() const;
   void install(std::shared_ptr<Arena> arena);
   void equip(Checkpoints& checkpoints) const;
-  void introduce(Arena& arena);
   Result<uint64_t> lsn_to_build(Position committed) const;
 
   const Config& config_;
@@ -125,19 +92,12 @@ class HostedArena : public replicate::HostedBook {
   replicate::Digests digests_;  // of the thread that applies, as the next two
   uint64_t founding_digest_ = 0;
   bool was_resized_ = false;
-  ClockWatch clock_watch_;
-  WindowWatch window_watch_;  // of the thread that calls watch_window()
   std::function<uint64_t()> synced_lsn_{};
   const journal::SegmentHolds* holds_ = nullptr;
   mutable std::mutex mutex_;  // of what follows
   std::shared_ptr<Arena> arena_;
   bool is_clean_ = false, is_stopping_ = false;
   bool is_exchanged_ = false;  // the name is about to lead to another file
-  struct Looked {
-    uint64_t log_base = 0, segments_begun = 0, held_from = 0;
-    bool operator==(const Looked&) const = default;
-  };
-  Looked looked_;  // when segments were removed last
 };
 
 // Derived from the cluster's name, so that all nodes come to the same.

@@ -1,12 +1,10 @@
 #include "daemon/keeper.h"
 
-#include <signal.h>
-
 #include "arena/duration_line.h"
 #include "base/clock.h"
 #include "base/trace.h"
 #include "daemon/event_log.h"
-#include "daemon/short_slices.h"
+#include "daemon/threads.h"
 #include "log/durable.h"
 
 namespace casbook::daemon {
@@ -19,35 +17,26 @@ namespace {
 constexpr std::chrono::seconds kSpaceRetry{1};
 constexpr int64_t kDrainPollNs = 1'000'000;
 
-// Signals are for the thread that serves.
-void block_signals() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
-}
-
 }  // namespace
 
-Keeper::Keeper(const commit::Store& store, std::unique_ptr<Appender> appender,
-               log::Follower follower, const JournalConfig& config)
-    : store_(store),
-      appender_(std::move(appender)),
-      follower_(follower),
-      flush_interval_ns_(std::chrono::nanoseconds(config.flush_interval).count()) {
-  tell(JournalState::serving, {});
-  const auto run = [this](void (Keeper::*body)()) {
-    return std::thread([this, body] {
-      block_signals();
-      ask_for_short_slices(Haste::answers);
-      (this->*body)();
-    });
-  };
-  collector_ = run(&Keeper::collect);
-  completer_ = run(&Keeper::complete);
-  preparer_ = run(&Keeper::prepare);
+Keeper::Keeper(ServedArena& arena, Appender& appender, const JournalConfig& config)
+    : arena_(arena),
+      appender_(appender),
+      flush_interval_ns_(std::chrono::nanoseconds(config.flush_interval).count()) {}
+
+Result<void> Keeper::start() {
+  auto threads = start_threads({{"collector", Haste::answers, [this] { collect(); }},
+                                {"completer", Haste::answers, [this] { complete(); }},
+                                {"preparer", Haste::answers, [this] { prepare(); }}});
+  if (!threads) return threads.error();
+  threads_ = std::move(*threads);
+  const std::lock_guard lock(mutex_);
+  if (!failure_ && !is_full_) arena_.publish_state(JournalState::serving);
+  return {};
 }
 
 Keeper::~Keeper() {
+  if (threads_.empty()) return;
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
@@ -55,15 +44,15 @@ Keeper::~Keeper() {
   changed_.notify_all();
   arena::notify(kick_);
   arena::notify(store_.own_event(arena::kDemandEvent));
-  collector_.join();
+  threads_[0].join();
   {
     const std::lock_guard lock(mutex_);
     is_collected_ = true;
   }
   // The completer goes on until the disk has what was handed to it.
-  appender_->wake();
-  completer_.join();
-  preparer_.join();
+  appender_.wake();
+  threads_[1].join();
+  threads_[2].join();
 }
 
 // Of the completer: nobody will hand anything over any more.
@@ -89,17 +78,10 @@ void Keeper::fail(const Error& error) {
     failure_ = error;
   }
   log_event(Severity::error, "journal_failed", {{"error", error.message()}});
-  tell(JournalState::failed, error.code);
+  arena_.publish_state(JournalState::failed, error.code);
   changed_.notify_all();
-  appender_->wake();
+  appender_.wake();
   arena::notify(kick_);
-  arena::notify(store_.own_event(arena::kDurableEvent));  // they look at the state
-}
-
-void Keeper::tell(JournalState state, Code code) const {
-  arena::JournalLines& lines = store_.mapping().journal();
-  lines.error_code.store_relaxed(static_cast<uint64_t>(code));
-  lines.state.store_relaxed(static_cast<uint64_t>(state));
 }
 
 // --- collector ---
@@ -109,9 +91,9 @@ void Keeper::collect() {
     // Both tickets before the look: what comes after it ends the wait.
     const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
     const uint64_t kick = arena::prepare_wait(kick_);
-    auto taken = appender_->take(store_);
+    auto taken = appender_.take(store_);
     if (!taken) return fail(taken.error());
-    if (appender_->wants_spare()) wake_preparer();
+    if (appender_.wants_spare()) wake_preparer();
     note_stuck(*taken == Appender::Taken::no_segment);
     if (*taken == Appender::Taken::submitted) continue;
     wait_for_more(*taken, demand, kick);
@@ -129,43 +111,40 @@ void Keeper::wake_preparer() {
 }
 
 void Keeper::wait_for_more(Appender::Taken taken, uint64_t demand_ticket, uint64_t kick_ticket) {
+  if (taken == Appender::Taken::nothing) return arena_.await_demand(demand_ticket);
   const int64_t until = base::monotonic_ns() + flush_interval_ns_;
-  const bool is_idle = taken == Appender::Taken::nothing;
-  const auto purpose = is_idle ? base::kForDemand : base::kForRoom;
-  CASBOOK_TRACE(wait, purpose, until);
-  const auto end = is_idle
-                       ? arena::wait(store_.own_event(arena::kDemandEvent), demand_ticket, until)
-                       : arena::wait(kick_, kick_ticket, until);
-  CASBOOK_TRACE(woken, purpose, static_cast<uint32_t>(end));
+  CASBOOK_TRACE(wait, base::kForRoom, until);
+  const auto end = arena::wait(kick_, kick_ticket, until);
+  CASBOOK_TRACE(woken, base::kForRoom, static_cast<uint32_t>(end));
 }
 
 // --- completer ---
 
 void Keeper::complete() {
   for (;;) {
-    const auto completed = appender_->complete();
+    const auto completed = appender_.complete();
     if (!completed) return fail(completed.error());
     publish();
     arena::notify(kick_);
-    if (is_over() && appender_->is_settled()) return;
+    if (is_over() && appender_.is_settled()) return;
   }
 }
 
 void Keeper::publish() {
-  const Position durable = appender_->durable();
+  const Position durable = appender_.durable();
   if (durable.value > log::durable_position(store_).value) {
     log::publish_durable(store_, durable);
     base::fault_point(base::FaultPoint::serve_after_publish);
-    if (!follower_.is_current())
+    if (!arena_.follower().is_current())
       return fail({.code = Code::overrun,
                    .detail = "the journal's registration as a follower was taken back"});
-    follower_.release_up_to(durable.lsn() + 1);
+    arena_.follower().release_up_to(durable.lsn() + 1);
   }
   arena::JournalLines& lines = store_.mapping().journal();
-  const auto counts = appender_->counts();
+  const auto counts = appender_.counts();
   lines.entries.store_relaxed(counts.entries);
   lines.bytes_written.store_relaxed(counts.bytes);
-  const auto sync = appender_->sync_time();
+  const auto sync = appender_.sync_time();
   if (sync.count != syncs_told_)
     arena::add_duration(lines.sync, std::chrono::nanoseconds(sync.last_ns));
   syncs_told_ = sync.count;
@@ -175,11 +154,11 @@ void Keeper::publish() {
 
 void Keeper::prepare() {
   while (!must_stop()) {
-    const auto prepared = appender_->prepare_spare();
-    note_space(prepared ? nullptr : &prepared.error());
+    const auto prepared = appender_.prepare_spare();
+    note_space(prepared);
     if (prepared) arena::notify(kick_);
     std::unique_lock lock(mutex_);
-    const auto is_wanted = [&] { return stopping_ || failure_ || appender_->wants_spare(); };
+    const auto is_wanted = [&] { return stopping_ || failure_ || appender_.wants_spare(); };
     if (prepared)
       changed_.wait(lock, is_wanted);
     else
@@ -188,18 +167,11 @@ void Keeper::prepare() {
 }
 
 // What the preparer meets, told once: no next segment, and again one.
-void Keeper::note_space(const Error* error) {
+void Keeper::note_space(const Result<void>& prepared) {
   const std::lock_guard lock(mutex_);
-  if (failure_ || stopping_ || is_full_ == (error != nullptr)) return;
-  is_full_ = error != nullptr;
-  if (is_full_)
-    tell(JournalState::no_space, error->code);
-  else
-    tell(JournalState::serving, {});
-  if (is_full_)
-    log_event(Severity::error, "no_next_segment", {{"error", error->message()}});
-  else
-    log_event(Severity::info, "next_segment_ready");
+  if (failure_ || stopping_ || is_full_ == !prepared) return;
+  is_full_ = !prepared;
+  report_journal_space(prepared, &arena_);
 }
 
 // --- draining ---

@@ -14,29 +14,26 @@
 #include <thread>
 
 #include "arena/event.h"
-#include "daemon/config.h"
+#include "daemon/served_arena.h"
 #include "journal/appender.h"
-#include "log/follower.h"
 
 namespace casbook::daemon {
 
 class Keeper {
  public:
-  // `follower` holds the ring from the appender's next LSN at the latest. Both are driven from now
-  // on. The store must outlive it.
-  Keeper(const commit::Store& store, std::unique_ptr<journal::Appender> appender,
-         log::Follower follower, const JournalConfig& config);
+  // `arena` holds its ring from the appender's next LSN at the latest. Both must outlive this.
+  Keeper(ServedArena& arena, journal::Appender& appender, const JournalConfig& config);
   // Stops at once; what is under way is waited for.
   ~Keeper();
   Keeper(const Keeper&) = delete;
   Keeper& operator=(const Keeper&) = delete;
 
+  Result<void> start();
   // Everything up to the end of the log, as of a book that is shut. Blocking. Errors: the failure;
   // no_space when the disk is full and there is no next segment.
   Result<void> drain();
   // The failure that ended it, if one did.
   std::optional<Error> failure() const;
-  journal::AppenderCounts counts() const { return appender_->counts(); }
 
  private:
   void collect();
@@ -47,14 +44,13 @@ class Keeper {
   void note_stuck(bool is_stuck);
   void wake_preparer();
   void fail(const Error& error);
-  void tell(arena::JournalState state, Code code) const;
   bool must_stop() const;
   bool is_over() const;
-  void note_space(const Error* error);
+  void note_space(const Result<void>& prepared);
 
-  const commit::Store& store_;
-  std::unique_ptr<journal::Appender> appender_;
-  log::Follower follower_;
+  ServedArena& arena_;
+  const commit::Store& store_ = arena_.store();
+  journal::Appender& appender_;
   const int64_t flush_interval_ns_;
   arena::EventLine kick_{};  // of this process: something completed, or a segment is there
   uint64_t syncs_told_ = 0;
@@ -66,7 +62,7 @@ class Keeper {
   bool is_stuck_ = false;      // the last that was taken found no segment
   std::optional<Error> failure_;
 
-  std::thread collector_, completer_, preparer_;
+  std::vector<std::thread> threads_;  // in the order above
 };
 
 }  // namespace casbook::daemon

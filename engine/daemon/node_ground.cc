@@ -2,50 +2,32 @@
 
 #include <algorithm>
 
-#include "base/error.h"
 #include "daemon/introduction.h"
+#include "daemon/opening.h"
+#include "daemon/troubles.h"
 #include "journal/entry_reader.h"
 
 namespace casbook::daemon {
 
-using base::error_of;
 using raft::Log;
 
 namespace {
 
-// An older program's directory has none yet.
-Result<journal::JournalState> with_storage_id(journal::Storage& storage,
-                                              journal::JournalState state) {
-  if (state.storage_id != 0) return state;
-  state.storage_id = random_number();
-  if (auto written = journal::write_state(storage, state); !written) return written.error();
-  return state;
-}
-
-Result<journal::JournalState> open_state(const Config& config, journal::Storage& storage,
-                                         bool& is_new) {
+// Gives an empty directory this node's identity.
+Result<journal::JournalState> open_state(const Config& config, journal::Storage& storage) {
   const ClusterConfig& cluster = config.cluster;
-  auto state = journal::read_state(storage);
-  is_new = !state && state.error().code == Code::book_missing;
-  if (!state && !is_new) return state.error();
-  if (!is_new) {
-    if (state->cluster == cluster_number(cluster) && state->node == cluster.node)
-      return with_storage_id(storage, *state);
-    return error_of(
-        Code::foreign_journal,
-        storage.describe() + " is the journal of " +
-            (state->cluster == 0                         ? "a book without a cluster"
-             : state->cluster != cluster_number(cluster) ? "another cluster"
-                                                         : "node " + std::to_string(state->node)) +
-            ", not of node " + std::to_string(cluster.node) + " of " + cluster.id);
-  }
-  const journal::JournalState fresh{.journal_id = journal_id_of(cluster),
-                                    .reserved_term = 1,
-                                    .cluster = cluster_number(cluster),
-                                    .node = cluster.node,
-                                    .storage_id = random_number()};
-  if (auto written = journal::write_state(storage, fresh); !written) return written.error();
-  return fresh;
+  auto state = open_journal(storage);
+  if (!state) return state;
+  if (state->journal_id == 0)
+    *state = {.journal_id = journal_id_of(cluster),
+              .reserved_term = 1,
+              .cluster = cluster_number(cluster),
+              .node = cluster.node};
+  if (auto own = expect_journal_of(cluster, storage, *state); !own) return own.error();
+  if (state->storage_id != 0) return state;
+  state->storage_id = random_number();
+  if (auto written = journal::write_state(storage, *state); !written) return written.error();
+  return state;
 }
 
 // The shape that segments bear: of the journal as it is, or of the book that it begins with.
@@ -56,7 +38,16 @@ Result<journal::BookShape> find_shape(Ground& ground, journal::Storage& storage,
   if (!has_book)
     if (auto made = ground.arena->rebuild({}); !made) return made.error();
   has_book = true;
-  return ground.arena->shape();
+  return ground.arena->served()->shape();
+}
+
+// A follower's arena holds what was committed, so its log has it.
+bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
+  const Position position = arena.position();
+  // A node that joins makes its empty book before it knows the group's shape.
+  if (position.value == 0 && journal::digest_cell_layout(arena.shape().header) != digest_of(shape))
+    return false;
+  return log.holds(position) && !log.begins_behind(position.lsn() + 1);
 }
 
 }  // namespace
@@ -74,8 +65,7 @@ raft::Configuration configuration_of(const ClusterConfig& cluster) {
 
 Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   Ground ground;
-  bool is_new = false;
-  auto state = open_state(config, storage, is_new);
+  auto state = open_state(config, storage);
   if (!state) return state.error();
   ground.state = *state;
   ground.arena = std::make_unique<HostedArena>(config, storage, ground.state);
@@ -91,30 +81,39 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   if (!log) return log.error();
   ground.log = std::move(*log);
   ground.shape = *shape;
-  // A follower's arena holds what was committed, so its log has it.
-  const Position position = ground.arena->position();
-  ground.is_quarantined = has_book && ground.arena->is_quarantined();
-  // A node that joins makes its empty book before it knows the group's shape.
-  const bool is_empty_of_other_shape =
-      position.value == 0 &&
-      journal::digest_cell_layout(ground.arena->shape().header) != digest_of(*shape);
-  ground.needs_rebuild = !has_book || (!ground.is_quarantined &&
-                                       (is_empty_of_other_shape || !ground.log->holds(position) ||
-                                        ground.log->begins_behind(ground.arena->next_lsn())));
-  ground.applied = ground.needs_rebuild ? 0 : ground.log->applied_index(ground.arena->next_lsn());
+  const auto arena = ground.arena->served();
+  ground.is_quarantined = has_book && arena->is_quarantined();
+  ground.needs_rebuild =
+      !has_book || (!ground.is_quarantined && !fits_log(*arena, *ground.log, *shape));
+  ground.applied = ground.needs_rebuild ? 0 : ground.log->applied_index(ground.arena->end_lsn());
   return ground;
 }
 
-// A new node that has no journal yet. False: told to stop before it got one.
-Result<bool> join_if_new(const Config& config, journal::Storage& storage,
-                         const transport::ClusterKeys& keys, const StopSignal& stop) {
-  if (!config.cluster.is_joining) return true;
+Result<std::unique_ptr<transport::UdpNetwork>> open_network(const ClusterConfig& cluster) {
+  transport::UdpOptions options;
+  for (const raft::Server& server : cluster.nodes) {
+    if (server.id == cluster.node)
+      options.address = server.address;
+    else
+      options.peers.push_back({server.id, server.address});
+  }
+  options.is_multicast = cluster.is_multicast;
+  options.group = cluster.group;
+  options.interface = cluster.interface;
+  options.mtu = static_cast<uint32_t>(cluster.mtu);
+  options.limits = daemon_limits();
+  return transport::UdpNetwork::open(options);
+}
+
+Result<std::optional<Left>> join_if_new(const Config& config, journal::Storage& storage,
+                                        const transport::ClusterKeys& keys,
+                                        const StopSignal& stop) {
+  if (!config.cluster.is_joining) return std::optional<Left>();
+  auto state = open_state(config, storage);
+  if (!state) return state.error();
   auto segments = journal::list_segments(storage, 0);
   if (!segments) return segments.error();
-  if (!segments->empty()) return true;
-  bool is_new = false;
-  auto state = open_state(config, storage, is_new);
-  if (!state) return state.error();
+  if (!segments->empty()) return std::optional<Left>();
   {
     // An empty book, for readers to find meanwhile.
     HostedArena arena(config, storage, *state);
@@ -131,7 +130,10 @@ Result<bool> join_if_new(const Config& config, journal::Storage& storage,
     if (!shape) return shape.error();
     guesses.push_back({&storage, *state, *shape, digest_of(*shape)});
   }
-  return join_cluster(config.cluster, config.journal.segment_bytes, keys, guesses, stop);
+  const auto joined =
+      join_cluster(config.cluster, config.journal.segment_bytes, keys, guesses, stop);
+  if (!joined) return joined.error();
+  return std::optional(*joined ? Left::to_reopen : Left::stopped);
 }
 
 }  // namespace casbook::daemon

@@ -4,6 +4,7 @@
 #include "daemon/catch_up.h"
 #include "daemon/hosted_arena.h"
 #include "raft/log.h"
+#include "transport/udp_network.h"
 
 namespace casbook::daemon {
 
@@ -24,9 +25,11 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage);
 // The members that a log begins with.
 raft::Configuration configuration_of(const ClusterConfig& cluster);
 
-// A new node that has no journal yet gets a copy of another's. False: told to stop before it had
-// one. Errors: those of join_cluster().
-Result<bool> join_if_new(const Config& config, journal::Storage& storage,
-                         const transport::ClusterKeys& keys, const StopSignal& stop);
+Result<std::unique_ptr<transport::UdpNetwork>> open_network(const ClusterConfig& cluster);
+
+// Fetches a copy of another's journal for a new node, which is a life of its own. Nothing: the node
+// needs none. Errors: those of join_cluster().
+Result<std::optional<Left>> join_if_new(const Config& config, journal::Storage& storage,
+                                        const transport::ClusterKeys& keys, const StopSignal& stop);
 
 }  // namespace casbook::daemon

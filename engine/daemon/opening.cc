@@ -9,13 +9,12 @@
 #include "commit/check.h"
 #include "commit/executor.h"
 #include "daemon/book_rights.h"
+#include "daemon/build_arena.h"
 #include "daemon/event_log.h"
+#include "daemon/hosted_arena.h"
 #include "daemon/introduction.h"
-#include "daemon/kept_limits.h"
 #include "daemon/next_file.h"
 #include "daemon/older_copy.h"
-#include "daemon/rebuild.h"
-#include "journal/checkpoint.h"
 #include "journal/installation.h"
 #include "journal/segment_records.h"
 #include "log/check.h"
@@ -37,14 +36,12 @@ class Opening {
       : config_(config), storage_(storage) {}
 
   Result<Opened> run() {
-    auto lock = LockFile::hold(storage_.describe());
-    if (!lock) return lock.error();
-    opened_.locks.push_back(std::move(*lock));
     if (auto done = look_and_choose(); !done) return done.error();
     if (!is_to_upgrade()) return std::move(opened_);
     try_upgrade();
     // Whatever came of it, memory and disk are as a start may find them.
-    close_book();
+    opened_ = {};
+    rejected_.reset();
     if (auto done = look_and_choose(); !done) return done.error();
     return std::move(opened_);
   }
@@ -55,16 +52,7 @@ class Opening {
     return choose();
   }
 
-  // Keeps the lock of the journal.
-  void close_book() {
-    opened_.appender.reset();
-    opened_.follower.reset();
-    opened_.locks.pop_back();
-    opened_.core.reset();
-    rejected_.reset();
-  }
-
-  bool is_to_upgrade() const { return may_upgrade_ && has_former_cells(*opened_.core->mapping); }
+  bool is_to_upgrade() const { return may_upgrade_ && has_former_cells(served().mapping()); }
 
   void try_upgrade() {
     may_upgrade_ = false;
@@ -82,73 +70,58 @@ class Opening {
   }
 
   Result<void> upgrade_book() {
-    const commit::Store& store = opened_.core->store;
+    const commit::Store& store = served().store();
     const auto request =
         plan_next_file(store.mapping(), config_.create.directory, config_.book, {});
     if (!request) return request.error();
-    if (!log::is_journaled(store)) return resize_locked(opened_.core, *request, nullptr);
+    if (!log::is_journaled(store)) return resize_locked(served().core(), *request, nullptr);
     // Payers of a killed daemon are still at work: they are not stopped in vain.
     if (auto read = expect_subscribers_caught_up(store, Subscribers::all); !read) return read;
-    if (is_open()) commit::Executor(store).seal(gate() >> 1);
-    if (auto synced = journal_all_records(store, *opened_.appender, *opened_.follower); !synced)
+    served().shut();
+    if (auto synced = journal_all_records(store, *opened_.appender, served().follower()); !synced)
       return synced;
     opened_.appender.reset();
-    return resize_locked(opened_.core, *request, &storage_);
+    return resize_locked(served().core(), *request, &storage_);
   }
 
   // What is there: the journal's state, and the arena.
   Result<void> look() {
-    auto state = journal::read_state(storage_);
-    if (!state && state.error().code != Code::book_missing) return state.error();
-    if (state) opened_.state = *state, has_journal_ = true;
-    if (opened_.state.cluster != 0)
-      return error_of(Code::foreign_journal,
-                      storage_.describe() + " is the journal of node " +
-                          std::to_string(opened_.state.node) +
-                          " of a cluster: its configuration needs [cluster]");
-    if (auto finished = journal::finish_installation(storage_); !finished) return finished.error();
+    const auto state = open_journal(storage_);
+    if (!state) return state.error();
+    opened_.state = *state, has_journal_ = state->journal_id != 0;
+    if (auto own = expect_journal_of({}, storage_, *state); !own) return own;
     auto segments = storage_.list();
     if (!segments) return segments.error();
     for (const std::string& name : *segments)
       if (!has_journal_ && (journal::segment_number(name) || journal::checkpoint_position(name)))
         return error_of(Code::damaged, storage_.describe() + " holds " + name +
                                            ", but not the file 'state' that says whose it is");
-    auto core = api::open_core(config_.create.directory, config_.book, arena::Access::read_write);
-    if (core) {
-      opened_.core = std::move(*core);
-      return hold_arena();
-    }
-    switch (core.error().code) {
-      case Code::book_missing:
-        return {};
-      case Code::damaged:
-      case Code::truncated:
-        if (!has_journal_) return core.error();
-        rejected_ = core.error();
-        return {};
-      default:
-        return core.error();
-    }
+    auto attached = attach();
+    if (attached || attached.error().code == Code::book_missing) return {};
+    const Code code = attached.error().code;
+    if (!has_journal_ || (code != Code::damaged && code != Code::truncated)) return attached;
+    rejected_ = attached.error();
+    return {};
   }
 
-  Result<void> hold_arena() {
-    auto lock = LockFile::hold(*opened_.core->mapping);
-    if (!lock) return lock.error();
-    opened_.locks.push_back(std::move(*lock));
+  Result<void> attach() {
+    auto locked = lock_arena(config_);
+    if (!locked) return locked.error();
+    opened_.arena = std::make_unique<ServedArena>(config_, std::move(*locked));
     return {};
   }
 
   Result<void> choose() {
     if (rejected_) return recover_rejected();
-    if (!opened_.core) return build();
-    const uint64_t id = log::journal_of(opened_.core->store).id;
+    if (!opened_.arena) return build();
+    const uint64_t id = log::journal_of(served().store()).id;
     if (id == 0) return adopt();
     if (!has_journal_)
-      return error_of(Code::foreign_journal, opened_.core->mapping->path() +
+      return error_of(Code::foreign_journal, served().mapping().path() +
                                                  " is kept by a journal that is not in " +
                                                  storage_.describe());
     if (id != opened_.state.journal_id)
-      return error_of(Code::foreign_journal, opened_.core->mapping->path() +
+      return error_of(Code::foreign_journal, served().mapping().path() +
                                                  " is kept by another journal than that in " +
                                                  storage_.describe());
     if (was_left_by_resize()) return recover_retired();
@@ -161,55 +134,58 @@ class Opening {
 
   // A quick look; all of it where nobody pays meanwhile.
   Result<void> check() {
-    const commit::Store& store = opened_.core->store;
+    const commit::Store& store = served().store();
     base::Findings findings;
     commit::check_log(store, findings);
     if (findings.list().empty()) commit::check_descriptors(store, findings);
     if (findings.list().empty()) log::check_records(store, findings);
-    if (findings.list().empty() && !is_open()) {
-      const CheckReport report = BookAccess::wrap(opened_.core).check();
+    if (findings.list().empty() && !served().is_open()) {
+      const CheckReport report = BookAccess::wrap(served().core()).check();
       for (const std::string& problem : report.problems) findings.add(problem);
     }
     if (!findings.list().empty()) return error_of(Code::damaged, findings.list().front());
     if (is_older_copy(store, storage_))
-      return error_of(Code::damaged,
-                      opened_.core->mapping->path() +
-                          " is an older copy: the journal has records that it has not");
+      return error_of(
+          Code::damaged,
+          served().mapping().path() + " is an older copy: the journal has records that it has not");
     return {};
   }
 
-  // [gate] Only looked at.
-  uint64_t gate() const { return opened_.core->store.control().gate.load_acquire(); }
-  bool is_open() const { return gate() & 1; }
+  ServedArena& served() const { return *opened_.arena; }
+
+  Result<ArenaSource> find_own_source() const {
+    const auto wanted = plan_book(config_);
+    if (!wanted) return wanted.error();
+    return find_source(storage_, opened_.state.journal_id, *wanted);
+  }
 
   // The arena is the last copy of what the journal lacks: it goes only when the journal is known to
   // be able to replace it, and to be this book's.
   Result<void> recover_rejected() {
     log_event(Severity::error, "arena_rejected", {{"error", rejected_->message()}});
-    auto request = plan_book(config_);
-    if (!request) return request.error();
-    if (auto able = can_rebuild(storage_, opened_.state, *request); !able) return able;
+    const auto source = find_own_source();
+    if (!source) return source.error();
+    if (auto able = expect_recoverable(storage_, *source); !able) return able;
     // Whoever is still attached pays no more into what nobody will keep.
-    if (!opened_.core) {
+    if (!opened_.arena) {
       auto shut = arena::shut_damaged(config_.create.directory, config_.book);
       if (!shut && shut.error().code != Code::truncated) return shut;
     } else {
-      Book book = BookAccess::wrap(opened_.core);
+      Book book = BookAccess::wrap(served().core());
       if (auto shut = book.set_quarantine(true); !shut) return shut;
       // It is another's, and a payer came first.
       if (rejected_->code == Code::foreign_journal && was_committed_in()) {
         (void)book.set_quarantine(false);
         return *rejected_;
       }
-      opened_.locks.pop_back();
-      opened_.core.reset();
+      opened_.arena.reset();
     }
     if (auto gone = arena::destroy(config_.create.directory, config_.book); !gone) return gone;
     return build();
   }
 
   // Outside of a group only a resize ends the lead, as the first step of retiring the file.
-  bool was_left_by_resize() const { return !opened_.core->store.is_leading(); }
+  bool was_left_by_resize() const { return !served().store().is_leading(); }
 
   // Z4 and Z5 of resize.h: the journal has all that the file has, in the old shape or in the new.
   Result<void> recover_retired() {
@@ -219,50 +195,29 @@ class Opening {
 
   // Creates or recovers.
   Result<void> build() {
-    auto request = plan_book(config_);
-    if (!request) return request.error();
-    if (!has_journal_) {
-      opened_.state.journal_id = random_number();
-      if (auto written = journal::write_state(storage_, opened_.state); !written) return written;
-    }
     const int64_t begun = base::monotonic_ns();
-    auto rebuilt = rebuild(storage_, opened_.state, *request,
-                           {.shm_directory = config_.create.directory,
-                            .appender = appender_options(),
-                            .seals_former_format = may_upgrade_});
-    if (!rebuilt) return rebuilt.error();
+    if (!has_journal_) opened_.state.journal_id = random_number();
+    const auto source = find_own_source();
+    if (!source) return source.error();
+    if (!has_journal_)
+      if (auto written = journal::write_state(storage_, opened_.state); !written) return written;
+    auto built = build_alone(storage_, *source, opened_.state, appender_options(), may_upgrade_);
+    if (!built) return built.error();
     log_event(Severity::info, has_journal_ ? "book_recovered" : "book_created",
               {{"book", config_.book},
-               {"durable", rebuilt->durable.value},
-               {"records", rebuilt->records},
-               {"checkpoint", rebuilt->checkpoint},
-               {"torn_tail", rebuilt->was_torn ? "cut" : "none"},
+               {"durable", built->replayed.last.value},
+               {"records", built->replayed.records},
+               {"checkpoint", source->checkpoint},
+               {"torn_tail", built->replayed.was_torn ? "cut" : "none"},
                {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
-    opened_.state = rebuilt->state;
-    opened_.appender = std::move(rebuilt->appender);
-    auto core = api::open_core(config_.create.directory, config_.book, arena::Access::read_write);
-    if (!core) return core.error();
-    opened_.core = std::move(*core);
-    if (auto held = hold_arena(); !held) return held;
-    return follow(log::FullPolicy::refuse_payments, log::Follower::Start::oldest);
-  }
-
-  Result<void> follow(log::FullPolicy policy, log::Follower::Start start) {
-    auto follower = log::Follower::open(opened_.core->store, opened_.core->attachment->ref(),
-                                        log::kJournalFollower, policy, start);
-    if (!follower) return follower.error();
-    opened_.follower = *follower;
-    update_rights(config_, *opened_.core->mapping);
-    tell_kept_limits(config_, opened_.core->mapping->geometry());
-    auto shape = journal::shape_of(*opened_.core->mapping);
-    if (!shape) return shape.error();
-    opened_.shape = *shape;
-    return {};
+    opened_.appender = std::move(built->appender);
+    if (auto attached = attach(); !attached) return attached;
+    return served().hold_ring(log::Follower::Start::oldest);
   }
 
   Result<void> open_appender(const journal::JournalEnd& end) {
-    auto appender = journal::Appender::open(storage_, opened_.state.journal_id, opened_.shape, end,
-                                            appender_options());
+    auto appender = journal::Appender::open(storage_, opened_.state.journal_id, served().shape(),
+                                            end, appender_options());
     if (!appender) return appender.error();
     opened_.appender = std::move(*appender);
     return {};
@@ -287,7 +242,7 @@ class Opening {
     for (const journal::Segment& segment : *segments)
       is_ours &= is_of_this_arena(segment.header.shape);
     if (!is_ours)
-      return error_of(Code::foreign_journal, opened_.core->mapping->path() +
+      return error_of(Code::foreign_journal, served().mapping().path() +
                                                  " is not the book that the journal in " +
                                                  storage_.describe() + " keeps");
     log_event(Severity::warn, "adoption_begun_anew", {{"segments", segments->size()}});
@@ -301,12 +256,12 @@ class Opening {
 
   // False: it was created and no more, perhaps because this journal's book was missing.
   bool was_committed_in() const {
-    return log::log_end(opened_.core->store) >
-           commit::kFirstPosition.lsn() + static_cast<uint64_t>(!is_open());
+    return log::log_end(served().store()) >
+           commit::kFirstPosition.lsn() + static_cast<uint64_t>(!served().is_open());
   }
 
   bool is_of_this_arena(const journal::BookShape& shape) const {
-    return shape.header.incarnation == opened_.core->mapping->header().incarnation;
+    return shape.header.incarnation == served().mapping().header().incarnation;
   }
 
   Result<void> adopt() {
@@ -319,15 +274,14 @@ class Opening {
       if (!cleared) return cleared;
     }
     if (is_to_upgrade()) return {};
-    if (opened_.core->has_retired())
+    if (served().core()->has_retired())
       return error_of(Code::book_moved, "a resize of the book was interrupted: run it again");
-    const commit::Store& store = opened_.core->store;
+    const commit::Store& store = served().store();
     opened_.state = {.journal_id = random_number(), .reserved_term = 0};
-    if (auto promised = promise_term(storage_, opened_.state, (gate() >> 1) + 1); !promised)
+    if (auto promised = promise_term(storage_, opened_.state, served().term() + 1); !promised)
       return promised;
-    if (auto held = follow(log::FullPolicy::refuse_payments, log::Follower::Start::end); !held)
-      return held;
-    const uint64_t next = opened_.follower->next_lsn();
+    if (auto held = served().hold_ring(log::Follower::Start::end); !held) return held;
+    const uint64_t next = served().follower().next_lsn();
     log::Record before;
     const bool is_known = next > 1 && log::fetch(store, next - 1, before) == log::Fetch::got;
     opened_.is_adopted = true;
@@ -339,9 +293,8 @@ class Opening {
   // The journal goes on behind what was told to be durable, in a new segment: what stands behind
   // that was perhaps never synced, and the ring holds all of it.
   Result<void> resume() {
-    const commit::Store& store = opened_.core->store;
-    if (auto held = follow(log::FullPolicy::refuse_payments, log::Follower::Start::oldest); !held)
-      return held;
+    const commit::Store& store = served().store();
+    if (auto held = served().hold_ring(log::Follower::Start::oldest); !held) return held;
     const Position durable = log::durable_position(store);
     auto end = journal::end_at(storage_, opened_.state.journal_id, durable.lsn());
     if (!end) return end.error();
@@ -349,9 +302,9 @@ class Opening {
       return error_of(Code::damaged, storage_.describe() + ": the record at lsn " +
                                          std::to_string(durable.lsn()) +
                                          " is of another term than the one that was durable");
-    if (opened_.follower->next_lsn() > durable.lsn() + 1)
+    if (served().follower().next_lsn() > durable.lsn() + 1)
       return error_of(Code::damaged, "the ring holds records from lsn " +
-                                         std::to_string(opened_.follower->next_lsn()) +
+                                         std::to_string(served().follower().next_lsn()) +
                                          " on, durable are those up to lsn " +
                                          std::to_string(durable.lsn()));
     if (auto ready = open_appender(*end); !ready) return ready;
@@ -359,7 +312,7 @@ class Opening {
     // What the file says and the arena does not was promised by a daemon that died in between.
     if (auto opened = open_gate(storage_, opened_); !opened) return opened;
     log_event(Severity::info, "book_resumed",
-              {{"book", config_.book}, {"durable", durable.value}, {"term", gate() >> 1}});
+              {{"book", config_.book}, {"durable", durable.value}, {"term", served().term()}});
     return {};
   }
 
@@ -372,13 +325,33 @@ class Opening {
 
 }  // namespace
 
-Result<void> open_gate(journal::Storage& storage, Opened& opened) {
-  const commit::Store& store = opened.core->store;
-  const auto is_shut = [&] {
-    // [gate] Only looked at.
-    return !(store.control().gate.load_acquire() & 1) && store.closed_code() == Code::book_closed;
+Result<journal::JournalState> open_journal(journal::Storage& storage) {
+  if (auto finished = journal::finish_installation(storage); !finished) return finished.error();
+  auto state = journal::read_state(storage);
+  if (!state && state.error().code == Code::book_missing) return journal::JournalState{};
+  return state;
+}
+
+Result<void> expect_journal_of(const ClusterConfig& cluster, const journal::Storage& storage,
+                               const journal::JournalState& state) {
+  const uint64_t number = cluster.is_set() ? cluster_number(cluster) : 0;
+  if (state.cluster == number && state.node == cluster.node) return {};
+  const auto refuse = [&](const std::string& whose) {
+    return error_of(Code::foreign_journal, storage.describe() + " is the journal of " + whose);
   };
-  const uint64_t epoch = store.control().gate.load_acquire() >> 1;  // [gate]
+  const std::string node = "node " + std::to_string(state.node);
+  if (number == 0) return refuse(node + " of a cluster: its configuration needs [cluster]");
+  const std::string wanted = ", not of node " + std::to_string(cluster.node) + " of " + cluster.id;
+  if (state.cluster == 0) return refuse("a book without a cluster" + wanted);
+  return refuse((state.cluster == number ? node : "another cluster") + wanted);
+}
+
+Result<void> open_gate(journal::Storage& storage, Opened& opened) {
+  const commit::Store& store = opened.arena->store();
+  const auto is_shut = [&] {
+    return !opened.arena->is_open() && store.closed_code() == Code::book_closed;
+  };
+  const uint64_t epoch = opened.arena->term();
   const uint64_t term = is_shut() ? epoch + 1 : epoch;
   if (term >= kTermMax) return error_of(Code::book_full, "terms: go on in another book");
   if (auto promised = promise_term(storage, opened.state, term + 1); !promised) return promised;
@@ -388,7 +361,7 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened) {
   return {};
 }
 
-Result<Opened> open_book(const Config& config, journal::DirectoryStorage& storage) {
+Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage) {
   return Opening(config, storage).run();
 }
 

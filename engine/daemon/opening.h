@@ -12,29 +12,27 @@
 //   another's, or one of both is missing: refused, nothing is touched
 //
 // A book in the former format is then sealed, journaled to its end and upgraded (resize.h) before
-// its gate opens. Where that fails it is served as it is.
+// its gate opens. Where that fails it is served as it is. A node begins as node_ground.h says.
 #pragma once
 
-#include <optional>
-#include <vector>
-
-#include "api/core.h"
-#include "daemon/config.h"
-#include "daemon/lock_file.h"
+#include "daemon/served_arena.h"
 #include "journal/appender.h"
 #include "journal/directory_storage.h"
 #include "journal/state_file.h"
-#include "log/follower.h"
 
 namespace casbook::daemon {
 
+// Finishes an installation, and reads whose journal it is; a state with id 0: the directory has
+// none. The first step of every life of a daemon.
+Result<journal::JournalState> open_journal(journal::Storage& storage);
+// Refuses, with foreign_journal, a journal of another node, group or kind than is configured.
+Result<void> expect_journal_of(const ClusterConfig& cluster, const journal::Storage& storage,
+                               const journal::JournalState& state);
+
 struct Opened {
-  std::shared_ptr<api::Core> core;
-  std::vector<LockFile> locks;
+  std::unique_ptr<ServedArena> arena;
   journal::JournalState state;
-  journal::BookShape shape{};
   std::unique_ptr<journal::Appender> appender;
-  std::optional<log::Follower> follower;
   bool is_adopted = false;   // not journaled yet: a checkpoint has to be taken first
   uint64_t adopted_lsn = 0;  // the first that is journaled then
 };
@@ -43,9 +41,9 @@ struct Opened {
 // to disk and to the arena, which is journaled from here on.
 Result<void> open_gate(journal::Storage& storage, Opened& opened);
 
-// The book is attached, followed and locked; its gate is open unless it is quarantined. Errors:
-// already_served, foreign_journal, format_newer, format_older, no_permission, those of the storage,
-// of the journal and of creating a book.
-Result<Opened> open_book(const Config& config, journal::DirectoryStorage& storage);
+// Opens the book of a host alone, for a caller that holds the journal's lock. Its gate is open
+// unless it is quarantined. Errors: already_served, foreign_journal, format_newer, format_older,
+// no_permission, those of the storage, of the journal and of creating a book.
+Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage);
 
 }  // namespace casbook::daemon

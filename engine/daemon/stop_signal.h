@@ -11,6 +11,8 @@
 namespace casbook::daemon {
 
 enum class Told { nothing, stop, reload };
+// How one life of a daemon ends: with the process, or for another that opens the book anew.
+enum class Left { stopped, to_reopen };
 
 class StopSignal {
  public:

@@ -20,10 +20,9 @@ class FollowerArenaKilled : public testing::TestWithParam<FaultPoint> {
     write_segments(*storage_, leader_.replica.mapping(), records_of(leader_.store(), 1, end_));
     must(rebuild(nullptr));
   }
-  Result<FollowerArena> rebuild(const commit::Store* replaced) {
-    FollowerArenaOptions options = follower_options(book_.path(), end_ - 1);
-    options.replaced = replaced;
-    return rebuild_follower(*storage_, empty_request(leader_.replica.mapping()), options);
+  Result<journal::Replayed> rebuild(const commit::Store* replaced) {
+    return rebuild_follower(*storage_, empty_request(leader_.replica.mapping()), book_.path(),
+                            end_ - 1, replaced);
   }
 
   BusyLeader leader_{1024};

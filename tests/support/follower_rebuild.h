@@ -1,19 +1,19 @@
 // Building a follower's arena from a leader's records, kept in a journal.
 #pragma once
 
-#include "daemon/follower_arena.h"
+#include "daemon/build_arena.h"
 #include "support/replica_arena.h"
 
 namespace casbook::test_support {
 
-inline daemon::FollowerArenaOptions follower_options(const std::string& directory,
-                                                     uint64_t to_lsn) {
-  return {.shm_directory = directory,
-          .journal_id = kTestJournalId,
-          .promised_term = 9,
-          .cluster = 77,
-          .node = 2,
-          .to_lsn = to_lsn};
+inline Result<journal::Replayed> rebuild_follower(const journal::Storage& storage,
+                                                  arena::CreateRequest wanted,
+                                                  const std::string& directory, uint64_t to_lsn,
+                                                  const commit::Store* replaced = nullptr) {
+  wanted.directory = directory;
+  return daemon::build_follower(
+      storage, must(daemon::find_source(storage, kTestJournalId, wanted, to_lsn)),
+      {.promised_term = 9, .cluster = 77, .node = 2, .replaced = replaced});
 }
 
 // Of an empty book like that.

@@ -6,7 +6,7 @@
 #include "api/plan.h"
 #include "base/clock.h"
 #include "commit/executor.h"
-#include "daemon/follower_arena.h"
+#include "daemon/build_arena.h"
 #include "journal/checkpoint.h"
 #include "lease/leases.h"
 #include "log/durable.h"
@@ -146,14 +146,13 @@ Result<void> SimBook::rebuild_from(journal::Storage& storage, uint64_t promised_
   if (!request) return request.error();
   request->geometry.hash_seed = kHashSeed;
   if (is_open()) replicate::announce_role(store(), ReplicaRole::sealed);
-  auto rebuilt = daemon::rebuild_follower(storage, *request,
-                                          {.shm_directory = options_.directory,
-                                           .journal_id = options_.journal_id,
-                                           .promised_term = promised_term,
-                                           .cluster = options_.cluster,
-                                           .node = options_.node,
-                                           .to_lsn = lsn,
-                                           .replaced = is_open() ? &store() : nullptr});
+  const auto source = daemon::find_source(storage, options_.journal_id, *request, lsn);
+  if (!source) return source.error();
+  auto rebuilt = daemon::build_follower(storage, *source,
+                                        {.promised_term = promised_term,
+                                         .cluster = options_.cluster,
+                                         .node = options_.node,
+                                         .replaced = is_open() ? &store() : nullptr});
   if (!rebuilt) return rebuilt.error();
   let_go();
   if (auto opened = open_arena(arena_); !opened) return opened;

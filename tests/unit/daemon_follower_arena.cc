@@ -22,10 +22,9 @@ class FollowerRebuild : public testing::Test {
   }
   EncodedRecords records() const { return records_of(leader_.store(), 1, end()); }
   uint64_t end() const { return log::log_end(leader_.store()); }
-  Result<FollowerArena> rebuild(uint64_t to_lsn, const commit::Store* replaced = nullptr) {
-    FollowerArenaOptions options = follower_options(directory_.path(), to_lsn);
-    options.replaced = replaced;
-    return rebuild_follower(disk_, empty_request(leader_.replica.mapping()), options);
+  Result<journal::Replayed> rebuild(uint64_t to_lsn, const commit::Store* replaced = nullptr) {
+    return rebuild_follower(disk_, empty_request(leader_.replica.mapping()), directory_.path(),
+                            to_lsn, replaced);
   }
   ReplicaArena open() const { return {directory_.path(), "book"}; }
   // The end of the entry that holds `lsn`.
@@ -46,7 +45,7 @@ class FollowerRebuild : public testing::Test {
 };
 
 TEST_F(FollowerRebuild, OfAllIsTheLeadersArena) {
-  const FollowerArena built = must(rebuild(end() - 1));
+  const journal::Replayed built = must(rebuild(end() - 1));
   EXPECT_EQ(built.last, leader_.book.book.position());
   EXPECT_EQ(built.records, end() - 1);
   const ReplicaArena arena = open();
@@ -74,7 +73,7 @@ TEST_F(FollowerRebuild, OfAllIsTheLeadersArena) {
 TEST_F(FollowerRebuild, OfAPartIsGoneOnWithByApplying) {
   for (const uint64_t part : {uint64_t{1}, end() / 3, end() / 2}) {
     const uint64_t to = end_of_entry(part);
-    const FollowerArena built = must(rebuild(to));
+    const journal::Replayed built = must(rebuild(to));
     EXPECT_EQ(built.last.lsn(), to);
     ReplicaArena arena = open();
     EXPECT_EQ(arena->next_lsn(), to + 1);
@@ -92,14 +91,13 @@ TEST_F(FollowerRebuild, OfAPartIsGoneOnWithByApplying) {
 TEST_F(FollowerRebuild, BeginsAtACheckpointThatIsNotTooNew) {
   const auto info =
       must(journal::write_checkpoint(leader_.store(), disk_, checkpoint_request(leader_.store())));
-  const FollowerArena whole = must(rebuild(info.position.lsn()));
-  EXPECT_EQ(whole.checkpoint, info.name);
+  const journal::Replayed whole = must(rebuild(info.position.lsn()));
   EXPECT_EQ(whole.records, 0u);
   EXPECT_EQ(whole.last, info.position);
   EXPECT_EQ(first_difference(leader_.store(), open().store()), "");
   const uint64_t to = end_of_entry(end() / 2);
-  const FollowerArena part = must(rebuild(to));
-  EXPECT_EQ(part.checkpoint, "");
+  const journal::Replayed part = must(rebuild(to));
+  EXPECT_EQ(part.records, to);
   EXPECT_EQ(part.last.lsn(), to);
 }
 
@@ -114,8 +112,8 @@ TEST_F(FollowerRebuild, WithoutALogIsOfTheGivenGeometry) {
   CreateOptions options = small_options();
   options.directory = directory_.path();
   const auto request = must(api::plan_arena("book", options, 4711));
-  const FollowerArena built =
-      must(rebuild_follower(FaultyStorage(1), request, follower_options(directory_.path(), 0)));
+  const journal::Replayed built =
+      must(rebuild_follower(FaultyStorage(1), request, directory_.path(), 0));
   EXPECT_EQ(built.last, Position{});
   const ReplicaArena arena = open();
   EXPECT_EQ(arena.mapping().geometry().hash_seed, 4711u);

@@ -11,6 +11,7 @@
 
 #include "daemon/group_resize.h"
 #include "daemon/hosted_arena.h"
+#include "daemon/introduction.h"
 #include "daemon/reporter.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
@@ -60,7 +61,7 @@ TEST_F(Hosted, MetricsAreOfTheArenaThatIsThereNow) {
   write_journal(1, end());
   HostedArena& arena = host();
   const auto committed = [&] {
-    return "casbook_committed_lsn{book=\"book\"} " + std::to_string(arena.next_lsn() - 1) + "\n";
+    return "casbook_committed_lsn{book=\"book\"} " + std::to_string(arena.end_lsn() - 1) + "\n";
   };
   for (uint64_t term = 5; term < 8; ++term) {
     must(arena.rebuild(last()));
@@ -88,7 +89,8 @@ TEST_F(Hosted, AFileIsLostWhenItIsRemovedAndNotWhenItIsExchanged) {
   Book attached = must(Book::attach("book", directory_.path()));
   std::filesystem::remove(directory_.path() + "/casbook.book");
   EXPECT_TRUE(arena.has_lost_file());
-  arena.leave_lost_file();
+  count_lost_file("book", arena.served()->mapping());
+  replicate::announce_retired(arena.served()->store());
   must(host().rebuild(last()));
   EXPECT_EQ(attached.status().journal.files_lost, 1u) << "who had it open is in the new file";
 }
@@ -103,7 +105,7 @@ TEST_F(Hosted, ABookHasTheShapeOfItsLogWhateverIsConfigured) {
   config_.create.accounts = 2 * of_log.accounts;
   for (const Position committed : {Position{}, last()}) {
     must(host().rebuild(committed));
-    const arena::Geometry kept = host_->shape().header.geometry;
+    const arena::Geometry kept = host_->served()->shape().header.geometry;
     EXPECT_EQ(kept.payments, of_log.payments);
     EXPECT_EQ(kept.accounts, of_log.accounts);
     EXPECT_EQ(kept.hash_seed, of_log.hash_seed);
@@ -123,7 +125,7 @@ class HostedResize : public Hosted {
     write_segments(disk_, leader_.replica.mapping(), records, {.per_entry = 1, .per_segment = 300});
     index_ = before + 1;
     must(host().rebuild(entry().last()));
-    ASSERT_EQ(host_->position(), last()) << "a replay ends in front of the order";
+    ASSERT_EQ(host_->served()->position(), last()) << "a replay ends in front of the order";
   }
   raft::LogEntry entry() const {
     return {.index = index_,
@@ -138,7 +140,7 @@ class HostedResize : public Hosted {
 };
 
 TEST_F(HostedResize, KeepsTheFoundingDigestAndTheSubscribers) {
-  const uint64_t founding = digest_of(host_->shape());
+  const uint64_t founding = digest_of(host_->served()->shape());
   Book book = must(Book::attach("book", directory_.path()));
   must(book.follow("auditor", FullPolicy::refuse_payments));
   must(host_->apply(entry()));
@@ -146,14 +148,14 @@ TEST_F(HostedResize, KeepsTheFoundingDigestAndTheSubscribers) {
   EXPECT_EQ(book.status().accounts_max, 500u);
   EXPECT_EQ(book.status().followers.size(), 2u);
   ASSERT_TRUE(must(host().attach()));
-  EXPECT_EQ(digest_of(host_->shape()), founding);
+  EXPECT_EQ(digest_of(host_->served()->shape()), founding);
   const std::string name = journal::checkpoint_name(entry().last());
   EXPECT_EQ(must(journal::read_checkpoint_header(disk_, name)).format, 2u) << "release 0.1 reads 1";
 }
 
 TEST_F(HostedResize, IsNotJudgedByADigestOfTheLayoutBefore) {
   FaultyStorage other_disk{2};
-  const auto log = must(raft::Log::open(other_disk, kTestJournalId, host_->shape(), {},
+  const auto log = must(raft::Log::open(other_disk, kTestJournalId, host_->served()->shape(), {},
                                         {.appender = {.segment_bytes = 1 << 16}}));
   const auto digest = host_->make_digest({.position = last(), .blocks = 32}, *log);
   must(host_->apply(entry()));
@@ -177,9 +179,9 @@ TEST_F(Hosted, ASealOfATermThatWasNeverOpenedChangesNothing) {
   must(arena.rebuild(last()));
   arena.seal(7);
   EXPECT_EQ(role(arena), kFollowing);
-  EXPECT_EQ(arena.position(), last());
+  EXPECT_EQ(arena.served()->position(), last());
   must(arena.promote(7));
-  EXPECT_EQ(arena.position().term(), 7u);
+  EXPECT_EQ(arena.served()->position().term(), 7u);
   EXPECT_EQ(role(arena), static_cast<uint64_t>(arena::ReplicaRole::leading));
   arena.seal(7);
   EXPECT_EQ(role(arena), static_cast<uint64_t>(arena::ReplicaRole::sealed));
@@ -201,19 +203,19 @@ TEST_F(Hosted, AConfiguredGroupWinsOverTheRecordedOne) {
 TEST_F(Hosted, CheckpointsAreBegunWhileArenasAreExchanged) {
   write_journal(1, end());
   HostedArena& arena = host();
-  arena.set_journal_end([this] { return end() - 1; });
+  arena.tie_to_log([this] { return end() - 1; }, nullptr);
   must(arena.rebuild(last()));
   mallopt(M_PERTURB, 0x5a);  // what was let go is not to be taken for what is there
   std::atomic<bool> is_over = false;
   std::jthread keeper([&] {
     while (!is_over) {
       arena.lines().journal->checkpoint_asked.add_relaxed(1);
-      for (int i = 0; i < 100; ++i) arena.keep_checkpoints(0);
+      for (int i = 0; i < 100; ++i) arena.served()->look_after(0, false);
     }
   });
   for (int i = 0; i < 100; ++i) {
     must(arena.rebuild(last()));
-    EXPECT_EQ(arena.position(), last());
+    EXPECT_EQ(arena.served()->position(), last());
   }
   is_over = true;
   keeper.join();
@@ -228,9 +230,9 @@ TEST_F(Hosted, ACheckpointWaitsForTheJournalOfItsOwnNode) {
   write_journal(1, part + 1);
   std::atomic<uint64_t> synced = part;
   HostedArena& arena = host();
-  arena.set_journal_end([&] { return synced.load(); });
+  arena.tie_to_log([&] { return synced.load(); }, nullptr);
   must(arena.rebuild(must(leader_.replica->take(part, 1)).last()));
-  ASSERT_EQ(arena.next_lsn(), part + 1);
+  ASSERT_EQ(arena.end_lsn(), part + 1);
   for (uint64_t lsn = part + 1; lsn < end();) {
     const raft::LogEntry entry = must(leader_.replica->take(lsn, 2000));
     must(arena.apply(entry));
@@ -240,7 +242,7 @@ TEST_F(Hosted, ACheckpointWaitsForTheJournalOfItsOwnNode) {
   const HostedArena::Lines lines = arena.lines();
   lines.journal->checkpoint_asked.add_relaxed(1);
   const auto answered = [&] { return lines.journal->checkpoint_answered.load_relaxed() != 0; };
-  arena.keep_checkpoints(0);
+  arena.served()->look_after(0, false);
   sleep_us(50'000);
   EXPECT_FALSE(answered()) << "records that are not on this disk yet";
   for (const std::string& name : must(disk_.list()))
@@ -259,7 +261,7 @@ class KeptSegments : public Hosted {
   static constexpr uint64_t kBarriers = 2;
   KeptSegments() {
     write_all();
-    host().set_journal_end([this] { return end() - 1; });
+    host().tie_to_log([this] { return end() - 1; }, nullptr);
     must(host_->rebuild(last()));
   }
   void write_all() {
@@ -275,7 +277,7 @@ class KeptSegments : public Hosted {
   // That the log begins with.
   uint64_t base() const { return segments().front().header.first_index - 1; }
   void look(uint64_t log_base) {
-    host_->keep_segments(log_base, ++looks_);
+    host_->served()->keep_segments(++looks_, log_base);
     sleep_us(20'000);
   }
   void take_checkpoint() {
@@ -283,7 +285,7 @@ class KeptSegments : public Hosted {
     const uint64_t asked = lines.journal->checkpoint_asked.load_relaxed() + 1;
     lines.journal->checkpoint_asked.store_relaxed(asked);
     ASSERT_TRUE(await([&] {
-      host_->keep_checkpoints(0);
+      host_->served()->look_after(0, false);
       return lines.journal->checkpoint_answered.load_relaxed() == asked;
     }));
     ASSERT_EQ(lines.journal->checkpoint_failures.load_relaxed(), 0u);
@@ -304,17 +306,17 @@ class KeptSegments : public Hosted {
 };
 
 TEST_F(KeptSegments, WithoutACheckpointAreAll) {
-  EXPECT_EQ(host_->superfluous_index(), 0u);
+  EXPECT_EQ(host_->served()->superfluous_index(), 0u);
   look(UINT64_MAX);
   EXPECT_EQ(segments().size(), before_);
-  EXPECT_EQ(host_->superfluous_index(), 0u);
+  EXPECT_EQ(host_->served()->superfluous_index(), 0u);
 }
 
 TEST_F(KeptSegments, AreNotThoseThatTheLogForgot) {
   take_two_checkpoints();
-  EXPECT_TRUE(await([this] { return host_->superfluous_index() > kBarriers; }));
+  EXPECT_TRUE(await([this] { return host_->served()->superfluous_index() > kBarriers; }));
   EXPECT_EQ(segments().size(), before_) << "the log begins with them";
-  const uint64_t superfluous = host_->superfluous_index();
+  const uint64_t superfluous = host_->served()->superfluous_index();
   look(kBarriers);
   EXPECT_TRUE(await([this] { return base() == kBarriers; }));
   look(superfluous - 1);
@@ -329,7 +331,7 @@ TEST_F(KeptSegments, AreAllWhileTheLogIsNotKnown) {
   host_.reset();
   ASSERT_TRUE(must(host().attach()));
   EXPECT_EQ(segments().size(), before_);
-  EXPECT_GT(host_->superfluous_index(), kBarriers);
+  EXPECT_GT(host_->served()->superfluous_index(), kBarriers);
   look(kBarriers);
   EXPECT_TRUE(await([this] { return base() == kBarriers; }));
 }
@@ -340,7 +342,7 @@ TEST_F(KeptSegments, AreThoseThatSomebodyReads) {
   host_.reset();
   ASSERT_TRUE(must(host().attach()));
   journal::SegmentHolds holds;
-  host_->spare_segments(&holds);
+  host_->tie_to_log({}, &holds);
   auto hold = holds.hold();
   look(UINT64_MAX);
   EXPECT_EQ(segments().size(), before_);
@@ -367,7 +369,7 @@ class LeftArena : public Hosted {
 
 TEST_F(LeftArena, OfAFollowerIsGoneOnWith) {
   EXPECT_TRUE(is_gone_on_with());
-  EXPECT_EQ(host_->position(), last());
+  EXPECT_EQ(host_->served()->position(), last());
 }
 
 TEST_F(LeftArena, OfAKilledLeaderIsNot) {
@@ -384,14 +386,14 @@ TEST_F(LeftArena, OfASealedLeaderIsNot) {
 // A majority has all of it. That its node is deposed in the next moment changes nothing about that.
 TEST_F(LeftArena, OfALeaderThatWasStoppedCleanlyIsGoneOnWith) {
   must(host_->promote(7));
-  const Position opened = host_->position();
+  const Position opened = host_->served()->position();
   host_->seal(7);
   host_->mark_clean();
   host_->seal(7);
   EXPECT_TRUE(is_gone_on_with());
-  EXPECT_GE(host_->position(), opened);
+  EXPECT_GE(host_->served()->position(), opened);
   must(host_->promote(8));
-  EXPECT_EQ(host_->position().term(), 8u);
+  EXPECT_EQ(host_->served()->position().term(), 8u);
 }
 
 }  // namespace

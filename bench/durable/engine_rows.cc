@@ -206,6 +206,34 @@ void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& b
                microseconds(times.subject.p99()), times.p99_ratio(), &kP99);
 }
 
+void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter) {
+  Latencies times[2];
+  std::vector<double> rates[2];
+  ServedBook* const books[] = {&alone, &voter};
+  Random random(9);
+  for (uint32_t block = 0; block < 2 * effort.blocks; ++block) {
+    ServedBook& book = *books[block % 2];
+    pin_daemon(book, kDaemonCore);
+    const Pinned pinned(kCallerCore);
+    Session session = must(book.book().open_session());
+    for (uint64_t series = next_series(), i = 0; i < effort.rounds; ++i)
+      times[block % 2].time([&] {
+        must(session.pay(transfer(book.accounts(), random, series, i), Level::durable, kPatience));
+      });
+  }
+  for (uint32_t block = 0; block < std::max(2u, effort.blocks / 4 * 2); ++block) {
+    ServedBook& book = *books[block % 2];
+    pin_daemon(book, -1);
+    rates[block % 2].push_back(
+        run_group(book.book(), book.accounts(), effort.seconds, Level::durable));
+  }
+  Table table({"durable", "alone", "one voter"});
+  table.add({"one caller, p50", microseconds(times[0].p50()), microseconds(times[1].p50())});
+  table.add({"4 callers with 1,024 in flight each", per_second(median(rates[0])),
+             per_second(median(rates[1]))});
+  table.print();
+}
+
 void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
   constexpr Aim kAim{0.6, false};
   uint64_t refused = 0;

@@ -17,5 +17,7 @@ void add_floor_rows(const Place& place, const Effort& effort, Table& table);
 void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_follower_rows(const Effort& effort, ServedBook& book, Table& table);
+// Prints a host alone beside a group of one voter, measured in turn.
+void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter);
 
 }  // namespace casbook::bench

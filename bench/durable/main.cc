@@ -2,6 +2,7 @@
 // Markdown.
 //
 //   bench_durable [--tiny] [--without-servers] [--without-peers] [--without-engine]
+//   bench_durable --one-voter [--tiny]      a host alone beside a group of one
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.
 #include "durable/choice.h"
@@ -38,6 +39,16 @@ void print_engine(const Place& place, const Effort& effort) {
   table.print();
 }
 
+int compare_with_one_voter(const Place& place, const Effort& effort) {
+  const ServedShape shape{.accounts = effort.accounts, .payments = effort.payments};
+  static ServedBook alone(place.folder("alone"), shape), voter(place.folder("voter"), shape);
+  if (!alone.serve().empty() || !voter.serve().empty()) return 1;
+  alone.fill(), voter.fill();
+  if (!voter.grow_to_one_voter()) return std::puts(voter.said().c_str()), 1;
+  print_one_voter(effort, alone, voter);
+  return 0;
+}
+
 void print_peers(const Place& place, const Effort& effort) {
   Table table({"one payment at a time, durable", "p50, us", "times floor", "p99, us", "times floor",
                "1 caller, per s", "4 callers, per s"});
@@ -50,9 +61,11 @@ void print_peers(const Place& place, const Effort& effort) {
 
 int main(int argc, char** argv) {
   using namespace casbook::bench;
-  const Choice choice = read_choice(argc, argv);
+  const int one_voter = argc > 1 && std::strcmp(argv[1], "--one-voter") == 0;
+  const Choice choice = read_choice(argc - one_voter, argv + one_voter);
   static const Place place("durable");  // removed by exit() too
   print_machine(place);
+  if (one_voter) return compare_with_one_voter(place, choice.effort);
   if (choice.with_engine) print_engine(place, choice.effort);
   if (choice.with_peers) print_peers(place, choice.effort);
   return 0;

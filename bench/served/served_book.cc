@@ -114,6 +114,23 @@ void ServedBook::fill() {
   accounts_ = open_accounts(session, shape_.accounts);
 }
 
+bool ServedBook::grow_to_one_voter() {
+  const std::string file = folder_ + "/casbook.toml", key = folder_ + "/key";
+  std::ofstream config(file, std::ios::app);
+  config << "[cluster]\nid = 'one'\nnode = 1\nmode = 'unicast'\ndigest_bytes_per_second = 0\n"
+         << "election_timeout = '10s'\nkey_file = '" << key << "'\nnodes = [";
+  for (const int id : {1, 2, 3})
+    config << "{id = " << id << ", address = '127.77.0." << id << ":17400'},";
+  config << "]" << std::endl;
+  const auto cluster = [](std::vector<std::string> words) {
+    words.insert(words.begin(), {casbook_command(), "cluster"});
+    return run_to_end({.words = words});
+  };
+  cluster({"keygen", key});
+  cluster({"grow", file, "--timeout", "3s"});  // no other host comes
+  return cluster({"remove", name_, "2"}) && cluster({"remove", name_, "3"});
+}
+
 void ServedBook::attach() {
   book_.emplace(must(Book::attach(name_, kArenaDirectory)));
   accounts_.clear();

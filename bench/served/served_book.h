@@ -36,6 +36,8 @@ class ServedBook {
   int64_t ready_ns() const { return ready_ns_; }
   // Opens and funds the accounts. Once, while it is served.
   void fill();
+  // Makes the served book that of a group with one voter, on the loopback interface.
+  bool grow_to_one_voter();
   // Attaches, and takes up the accounts that are there.
   void attach();
   // Lets go of the book, kills the daemon, removes the arena: the journal alone is left.

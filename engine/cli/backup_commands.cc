@@ -1,7 +1,12 @@
 // checkpoint, backup, restore.
+#include <filesystem>
+
+#include "base/error.h"
+#include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
-#include "journal/backup.h"
+#include "cli/time_text.h"
+#include "daemon/point_in_time.h"
 #include "journal/directory_storage.h"
 
 namespace casbook::cli {
@@ -34,10 +39,14 @@ constexpr CommandText kRestoreText{
     "identity of its own: segments and backups of the former journal are never mixed with it.\n"
     "Remove or rename what is left of the former book in /dev/shm before it is served, or give\n"
     "the restored one another name.\n"
+    "For a group, restore the same backup on every host, and serve with [cluster].\n"
+    "With --until, BACKUP is the directory of a journal, or a copy of it; the book is built in\n"
+    "memory for that. The DIR that it makes is a backup for further hosts.\n"
     "\n"
     "Examples:\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /srv/audit --book audit\n"
+    "  casbook restore /var/lib/casbook/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z\n"
     "  casbook serve --book demo --dir /var/lib/casbook/demo"};
 
 constexpr uint32_t kCopyTriesMax = 3;  // the daemon may remove the one that is copied
@@ -88,21 +97,53 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
 }
 
 struct RestoreArguments {
-  std::string backup, directory, book;
+  std::string backup, directory, book, shm;
+  std::optional<std::string> until;
 };
 
-Result<journal::CheckpointInfo> restore(const RestoreArguments& arguments) {
-  auto from = DirectoryStorage::observe(arguments.backup);
+Result<int64_t> read_until(const std::string& text, const journal::Storage& from) {
+  const auto time_ms = parse_time(text);
+  if (!time_ms)
+    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " +
+                              base::quoted(text));
+  const auto earliest_ms = daemon::find_earliest_time(from);
+  if (!earliest_ms) return earliest_ms.error();
+  if (*time_ms >= *earliest_ms) return *time_ms;
+  return base::bad_argument("--until: expected " + format_time(*earliest_ms) + " or later, where " +
+                            from.describe() + " begins");
+}
+
+Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
+  std::error_code ignored;
+  const auto path = std::filesystem::absolute(arguments.backup, ignored);
+  const bool is_file = journal::checkpoint_position(path.filename().string()) &&
+                       std::filesystem::is_regular_file(path, ignored);
+  const auto from =
+      DirectoryStorage::observe(is_file ? path.parent_path().string() : arguments.backup);
   if (!from) return from.error();
-  auto to = DirectoryStorage::open(arguments.directory);
+  const auto until_ms = arguments.until ? read_until(*arguments.until, **from) : int64_t{0};
+  if (!until_ms) return until_ms.error();
+  const auto to = DirectoryStorage::open(arguments.directory);
   if (!to) return to.error();
-  return journal::restore(**from, **to, {.book = arguments.book});
+  const journal::RestoreRequest request{.book = arguments.book,
+                                        .checkpoint = is_file ? path.filename().string() : ""};
+  if (!arguments.until) {
+    const auto restored = journal::restore(**from, **to, request);
+    return restored ? Result<Json>(checkpoint_json(*restored)) : restored.error();
+  }
+  const auto restored = daemon::restore_until(
+      **from, **to, request, *until_ms, arguments.shm.empty() ? common.directory : arguments.shm);
+  if (!restored) return restored.error();
+  Json said = checkpoint_json(restored->checkpoint);
+  said["last_record"] = restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
+  said["source_ends_earlier"] = !restored->is_cut;
+  return said;
 }
 
 ExitCode restore_backup(const RestoreArguments& arguments, const Common& common) {
-  const auto restored = restore(arguments);
+  const auto restored = restore(arguments, common);
   if (!restored) return refuse(common, restored.error());
-  print_object(checkpoint_json(*restored), common.json);
+  print_object(*restored, common.json);
   return ExitCode::done;
 }
 
@@ -111,13 +152,21 @@ void add_restore(Menu& menu) {
   CLI::App& command = menu.plain_command(
       menu.root(), kRestoreText,
       [arguments](const Common& common) { return restore_backup(*arguments, common); });
-  command.add_option("BACKUP", arguments->backup, "Directory of the backup")
+  command.add_option("BACKUP", arguments->backup, "Directory of the backup, or the file in it")
       ->required()
       ->type_name("");
   command.add_option("--dir", arguments->directory, "Directory of the journal to be made")
       ->required()
       ->type_name("DIR");
   command.add_option("--book", arguments->book, "Another name for the book")->type_name("NAME");
+  command
+      .add_option_function<std::string>(
+          "--until", [arguments](const std::string& text) { arguments->until = text; },
+          "The book as it was then; UTC unless it has an offset")
+      ->type_name("TIME");
+  command.add_option("--shm", arguments->shm, "Where --until builds the book")
+      ->type_name("DIR")
+      ->default_str("/dev/shm");
 }
 
 void add_timeout(CLI::App& command, BackupArguments& arguments) {

@@ -154,6 +154,7 @@ void add_cluster_commands(Menu& menu) {
   add_keygen(menu, group);
   add_status(menu, group);
   add_member_commands(menu, group);
+  add_founding_commands(menu, group);
 }
 
 }  // namespace casbook::cli

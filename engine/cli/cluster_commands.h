@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "cli/menu.h"
+#include "cli/output.h"
 #include "daemon/control_socket.h"
 
 namespace casbook::cli {
@@ -12,6 +13,10 @@ namespace casbook::cli {
 Result<daemon::Json> ask_book(const std::string& book, const daemon::Json& request,
                               std::chrono::milliseconds timeout, const Common& common);
 
+// Returns what is printed of the answer to a member command.
+Json members_answer(const daemon::Json& answer, bool as_json);
+
+void add_founding_commands(Menu& menu, CLI::App& group);
 void add_member_commands(Menu& menu, CLI::App& group);
 
 }  // namespace casbook::cli

@@ -75,14 +75,7 @@ ExitCode ask(const char* command, const MemberArguments& arguments, const Common
   if (arguments.is_standby) request["standby"] = true;
   const auto answer = ask_book(arguments.book, request, arguments.timeout, common);
   if (!answer) return refuse(common, answer.error());
-  if (common.json) {
-    print_object(Json(*answer), true);
-  } else {
-    print_object({{"leader", answer->value("leader", uint64_t{0})},
-                  {"term", answer->value("term", uint64_t{0})},
-                  {"members", members_text(*answer)}},
-                 false);
-  }
+  print_object(members_answer(*answer, common.json), common.json);
   return ExitCode::done;
 }
 
@@ -105,6 +98,13 @@ Result<daemon::Json> ask_book(const std::string& book, const daemon::Json& reque
   const auto path = daemon::control_path(common.directory, book);
   if (!path) return path.error();
   return daemon::ask_daemon(*path, request, (timeout + kGrace).count());
+}
+
+Json members_answer(const daemon::Json& answer, bool as_json) {
+  if (as_json) return Json(answer);
+  return {{"leader", answer.value("leader", uint64_t{0})},
+          {"term", answer.value("term", uint64_t{0})},
+          {"members", members_text(answer)}};
 }
 
 void add_member_commands(Menu& menu, CLI::App& group) {

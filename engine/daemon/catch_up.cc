@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "daemon/event_log.h"
 #include "daemon/threads.h"
+#include "daemon/troubles.h"
 
 namespace casbook::daemon {
 
@@ -38,6 +39,22 @@ void tell_fetched(uint64_t from, const CopyTarget& copy, int64_t begun_ns) {
              {"bytes", copy.bytes()},
              {"last_index", copy.begin().end_index},
              {"ms", (base::monotonic_ns() - begun_ns) / 1'000'000}});
+}
+
+Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy) {
+  // A term that the copy has entries of is one that may have been seen: never less than what this
+  // node promised, and no vote of it is given away twice.
+  auto state = journal::read_state(storage);
+  if (!state) return state.error();
+  if (copy.begin().end_term > state->reserved_term) {
+    state->reserved_term = copy.begin().end_term, state->voted_for = 0;
+    if (auto written = journal::write_state(storage, *state); !written) return written.error();
+  }
+  if (auto installed = journal::install(storage, copy.installation()); !installed)
+    return installed.error();
+  log_event(Severity::info, "copy_installed",
+            {{"position", copy.begin().position}, {"last_index", copy.begin().end_index}});
+  return {};
 }
 
 }  // namespace
@@ -176,36 +193,24 @@ Result<bool> CatchUp::install(const OwnLog& own) {
       return discarded.error();
     return false;
   }
-  // A term that the copy has entries of is one that may have been seen: never less than what this
-  // node promised, and no vote of it is given away twice.
-  auto state = journal::read_state(*node_.storage);
-  if (!state) return state.error();
-  if (copy->begin().end_term > state->reserved_term) {
-    state->reserved_term = copy->begin().end_term, state->voted_for = 0;
-    if (auto written = journal::write_state(*node_.storage, *state); !written)
-      return written.error();
-  }
-  if (auto installed = journal::install(*node_.storage, copy->installation()); !installed)
-    return installed.error();
-  log_event(Severity::info, "copy_installed",
-            {{"position", copy->begin().position}, {"last_index", copy->begin().end_index}});
+  if (auto installed = put_in_place(*node_.storage, *copy); !installed) return installed.error();
   return true;
 }
 
 // --- a new node ---
 
-Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
-                          const transport::ClusterKeys& keys,
-                          std::span<const CatchUp::Node> guesses, const StopSignal& stop) {
+Result<Left> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
+                          const transport::ClusterKeys& keys, const CatchUp::Node& node,
+                          const StopSignal& stop) {
   // Asked one after the other, for ever: until then there is nothing to serve.
   for (size_t turn = 0;; ++turn) {
     const raft::Server& server = config.nodes[turn % config.nodes.size()];
     if (server.id == config.node) continue;
-    const CatchUp::Node& node = guesses[turn / config.nodes.size() % guesses.size()];
     bool is_told_to_stop = false;
     CatchUpQuestion question = question_of(config, node, server, {});
     question.channel.must_stop = [&] { return is_told_to_stop |= stop.has_come_within(0); };
-    log_event(Severity::info, "copy_asked_for", {{"from", server.id}, {"last_index", 0}});
+    if (turn < config.nodes.size())
+      log_event(Severity::info, "copy_asked_for", {{"from", server.id}, {"last_index", 0}});
     const int64_t begun = base::monotonic_ns();
     auto copy = fetch_copy(*node.storage, keys, question,
                            {.journal_id = node.state.journal_id,
@@ -213,25 +218,23 @@ Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
                             .segments_before = 0,
                             .segment_bytes = segment_bytes,
                             .must_stop = question.channel.must_stop});
-    if (is_told_to_stop) return false;
+    if (is_told_to_stop) return Left::stopped;
     if (copy) {
       tell_fetched(server.id, **copy, begun);
-      CatchUp::Node joined = node;
-      joined.state.reserved_term = std::max(node.state.reserved_term, (*copy)->begin().end_term);
-      if (auto written = journal::write_state(*node.storage, joined.state); !written)
-        return written.error();
-      if (auto installed = journal::install(*node.storage, (*copy)->installation()); !installed)
+      clear_troubles("copy_failed");
+      if (auto installed = put_in_place(*node.storage, **copy); !installed)
         return installed.error();
-      log_event(
-          Severity::info, "copy_installed",
-          {{"position", (*copy)->begin().position}, {"last_index", (*copy)->begin().end_index}});
-      return true;
+      return Left::to_reopen;
     }
-    log_event(Severity::warn, "copy_failed",
-              {{"from", server.id}, {"error", copy.error().message()}});
+    raise_trouble({.name = "copy_failed",
+                   .subject = std::to_string(server.id),
+                   .severity = Severity::warn,
+                   .text = "this node waits for a copy (" + copy.error().detail +
+                           "): a host of the group has to run with the same key and cluster.id"},
+                  {{"from", server.id}, {"error", copy.error().message()}});
     if (copy.error().code == Code::foreign_journal || is_of_own_disk(copy.error()))
       return copy.error();
-    if (stop.has_come_within(kRetryNs)) return false;
+    if (stop.has_come_within(kRetryNs)) return Left::stopped;
   }
 }
 

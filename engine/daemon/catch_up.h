@@ -73,10 +73,10 @@ Result<uint64_t> segments_before_copy(const journal::Storage& storage);
 journal::OfferedLog offered_by(const journal::CopyTarget& copy);
 
 // A new node's journal, from any of the nodes of its configuration that gives it one; tried until
-// then. False: told to stop before. Errors: this node's own disk; foreign_journal: it is known
-// there with another disk. `guesses`: this node with each shape that the group may have.
-Result<bool> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
-                          const transport::ClusterKeys& keys,
-                          std::span<const CatchUp::Node> guesses, const StopSignal& stop);
+// then. Errors: this node's own disk; foreign_journal: it is known
+// there with another disk.
+Result<Left> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
+                          const transport::ClusterKeys& keys, const CatchUp::Node& node,
+                          const StopSignal& stop);
 
 }  // namespace casbook::daemon

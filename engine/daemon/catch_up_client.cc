@@ -15,17 +15,26 @@ Error refused(const CatchUpQuestion& question, std::span<const std::byte> plain)
                     " gives no copy: " + text_of(answer)};
 }
 
-Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
-                   journal::CopyTarget& target) {
+Result<CatchUpChannel> ask_for_copy(const transport::ClusterKeys& keys,
+                                    const CatchUpQuestion& question) {
   auto channel = CatchUpChannel::connect(question.address, keys, question.name, question.channel);
   if (!channel) return channel.error();
-  if (auto sent = channel->send(encode(question.request)); !sent) return sent;
+  if (auto sent = channel->send(encode(question.request)); !sent) return sent.error();
   std::vector<std::byte> plain;
   bool is_last = false;
-  if (auto received = channel->receive(plain, is_last); !received) return received;
+  if (auto received = channel->receive(plain, is_last); !received) return received.error();
   const bool is_yes =
       plain.size() == 1 && !is_last && plain[0] == static_cast<std::byte>(CatchUpAnswer::yes);
   if (!is_yes) return refused(question, plain);
+  return channel;
+}
+
+Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
+                   journal::CopyTarget& target) {
+  auto channel = ask_for_copy(keys, question);
+  if (!channel) return channel.error();
+  std::vector<std::byte> plain;
+  bool is_last = false;
   // Bounded by the copy; each frame has its time.
   for (;;) {
     if (auto received = channel->receive(plain, is_last); !received) return received;
@@ -49,6 +58,19 @@ Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(
   target->reset();
   if (auto discarded = journal::discard_copy(storage); !discarded) return discarded.error();
   return fetched.error();
+}
+
+Result<journal::CopyBegin> peek_at_copy(const transport::ClusterKeys& keys,
+                                        const CatchUpQuestion& question) {
+  auto channel = ask_for_copy(keys, question);
+  if (!channel) return channel.error();
+  std::vector<std::byte> plain;
+  bool is_last = false;
+  const auto message =
+      channel->receive(plain, is_last) ? journal::decode_copy_message(plain) : std::nullopt;
+  if (const auto* begin = message ? std::get_if<journal::CopyBegin>(&*message) : nullptr)
+    return *begin;
+  return Error{.code = Code::damaged, .detail = "the copy has no beginning"};
 }
 
 }  // namespace casbook::daemon

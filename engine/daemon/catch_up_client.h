@@ -21,5 +21,8 @@ Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(journal::Storage& storag
                                                         const transport::ClusterKeys& keys,
                                                         const CatchUpQuestion& question,
                                                         const journal::CopyTargetOptions& target);
+// Returns how a copy would begin, which says where that node's log ends, and hangs up.
+Result<journal::CopyBegin> peek_at_copy(const transport::ClusterKeys& keys,
+                                        const CatchUpQuestion& question);
 
 }  // namespace casbook::daemon

@@ -144,9 +144,8 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
 }
 
 CatchUpAnswer CatchUpServer::judge(const CatchUpRequest& request, uint64_t node) const {
-  // After a resize the checkpoint brings the shape, whatever a new node was configured with.
-  if (request.shape != options_.shape && !journal::has_resized_checkpoint(*supply_.storage))
-    return CatchUpAnswer::other_shape;
+  // A new node names no shape: it takes that of the copy.
+  if (request.shape != 0 && request.shape != options_.shape) return CatchUpAnswer::other_shape;
   if (supply_.is_known_disk && !supply_.is_known_disk(node, request.storage_id))
     return CatchUpAnswer::other_disk;
   return CatchUpAnswer::yes;
@@ -167,8 +166,6 @@ Result<void> CatchUpServer::give(CatchUpChannel& channel, const CatchUpRequest& 
     (void)!refuse(channel, CatchUpAnswer::cannot);
     return source.error();
   }
-  if (request.shape != options_.shape && !(*source)->is_resized())
-    return refuse(channel, CatchUpAnswer::other_shape);
   hold->narrow((*source)->begin().base_next_lsn);
   log_event(Severity::info, "copy_begun",
             {{"to", channel.peer()},

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "daemon/arena_room.h"
 #include "daemon/event_log.h"
+#include "daemon/founding.h"
 #include "daemon/introduction.h"
 #include "daemon/member_commands.h"
 #include "daemon/node_figures.h"
@@ -19,6 +21,7 @@ using replicate::Standing;
 namespace {
 
 constexpr long kTickNs = 20'000'000;
+constexpr uint64_t kTicksBetweenRoomLooks = 250;
 // Followers apply what is on disk: readers there would wait for so long.
 constexpr std::chrono::milliseconds kWriteDelayMax{10};
 constexpr std::chrono::seconds kCloseAtMost{3};
@@ -162,6 +165,7 @@ Result<Left> ClusterNode::serve(const StopSignal& stop) {
   for (Told told = stop.wait(kTickNs); told != Told::stop; told = stop.wait(kTickNs)) {
     if (told == Told::reload) (void)reload_keys();
     if (const auto failed = failure()) return give_up(*failed);
+    if (has_heard_successor()) return give_up(mark_superseded(storage_));
     look_after();
     if (catch_up_->is_ready()) return install_copy();
     if (must_restart_.load_relaxed() == 0 && !arena_->has_lost_file()) continue;
@@ -180,6 +184,11 @@ void ClusterNode::look_after() {
   const auto served = arena_->served();
   const journal::AppenderCounts written = log_->appender().counts();
   if (served) served->look_after(written.bytes, true);
+  // Not while a second file is being built. Relaxed: a stale role costs one report.
+  const bool is_settled = served && served->store().replication().role.load_relaxed() !=
+                                        static_cast<uint64_t>(arena::ReplicaRole::sealed);
+  if (is_settled && room_looks_++ % kTicksBetweenRoomLooks == 0)
+    report_room_for_second(served->mapping(), config_.create.directory);
   const Turn turn(*this);
   publish_figures(*node_, *log_, arena_->lines());
   network_watch_.look(node_->transport(), base::monotonic_ns());
@@ -191,6 +200,15 @@ void ClusterNode::look_after() {
   if (served)
     served->keep_segments(written.segments, log_->base_index(), catch_up_->holds().lowest());
   catch_up_->look(node_->catch_up_wanted(), own_log());
+}
+
+// A peer's digest comes only from a greeting that was sealed with the group's key.
+bool ClusterNode::has_heard_successor() const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(node_->transport().refusals(), [this](const auto& peer) {
+    return peer.second.reason == transport::Refusal::Reason::shape &&
+           is_successor_digest(peer.second.number, shape_);
+  });
 }
 
 // Sessions go on.

@@ -52,6 +52,7 @@ class ClusterNode {
   Json describe() const;
 
   void look_after();
+  bool has_heard_successor() const;
   journal::OwnLog own_log() const;
   Result<Left> install_copy();
   Result<void> reload_keys();
@@ -113,7 +114,8 @@ class ClusterNode {
   const uint64_t shape_;  // what has to be equal on all nodes
   const std::string settings_;  // the same, in words
   std::unique_ptr<transport::UdpNetwork> network_;
-  LiveKeys& keys_;  // main thread
+  LiveKeys& keys_;  // main thread, as the next
+  uint64_t room_looks_ = 0;
 
   std::mutex resizing_;      // one request at a time; taken before the next
   mutable FairMutex mutex_;  // of all below

@@ -176,6 +176,7 @@ void ClusterNode::work() {
     }
     looks_in_vain = 0;
     const Result<void> done = carry_out(task);
+    if (!done && done.error().code == Code::wait_cancelled) return;  // the node ends
     // A reader of this host holds the ring: the same entry again, a little later.
     if (!done && done.error().code == Code::backpressure) {
       worker_.wait_for(kRingRetry);

@@ -14,7 +14,7 @@ namespace {
 
 // `keys` outlive a life: the file may be wrong by now.
 Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& storage,
-                           std::optional<LiveKeys>& keys, const StopSignal& stop) {
+                           std::optional<LiveKeys>& keys, Grown grown, const StopSignal& stop) {
   if (!keys) {
     auto read = LiveKeys::read(config.cluster.key_file);
     if (!read) return read.error();
@@ -28,12 +28,14 @@ Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& stor
   if (*joined) return **joined;
   auto ground = find_ground(config, storage);
   if (!ground) return ground.error();
+  grown.core.reset();
   return ClusterNode(config, storage, std::move(*ground), std::move(*network), *keys).serve(stop);
 }
 
 }  // namespace
 
-Result<void> serve(const Config& config) {
+Result<void> serve(const Config& at_start) {
+  Config config = at_start;
   const StopSignal stop;
   if (auto checked = check_config(config); !checked) return checked;
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
@@ -45,12 +47,15 @@ Result<void> serve(const Config& config) {
   const auto reporter = Reporter::start(config);
   if (!reporter) return reporter.error();
   std::optional<LiveKeys> keys;
-  // Progress: each life but the last one lost its file, installed a copy, or resized.
+  Grown grown;
+  // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
   for (;;) {
-    const auto left = config.cluster.is_set() ? serve_as_node(config, **storage, keys, stop)
-                                              : serve_alone(config, **storage, stop);
+    const auto left = config.cluster.is_set()
+                          ? serve_as_node(config, **storage, keys, std::exchange(grown, {}), stop)
+                          : serve_alone(config, **storage, stop, grown);
     if (!left) return left.error();
     if (*left == Left::stopped) return {};
+    if (grown.core) config.cluster = grown.cluster;
     clear_troubles("no_next_segment");  // the next life finds out anew
   }
 }

@@ -12,6 +12,6 @@ namespace casbook::daemon {
 // journal answers; already_served, foreign_journal; io_error: the journal has failed, the book is
 // closed. Blocks SIGTERM and SIGINT in the calling thread and those that it starts. One call at a
 // time.
-Result<void> serve(const Config& config);
+Result<void> serve(const Config& at_start);
 
 }  // namespace casbook::daemon

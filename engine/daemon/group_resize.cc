@@ -19,8 +19,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kResizeTimeout = std::chrono::minutes(10);
 constexpr std::chrono::milliseconds kOutcomePoll{10};
-// An order cannot be taken back, and a daemon needs sessions and a ring of its own to lead.
-constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
 
 constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFields[] = {
     {"accounts", &NewLimits::accounts},

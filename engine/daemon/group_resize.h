@@ -16,6 +16,9 @@
 
 namespace casbook::daemon {
 
+// An order cannot be taken back, and a daemon needs sessions and a ring of its own to lead.
+constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
+
 // Returns when this host has the new file and the next term is open. Errors: not_served;
 // not_leader: another host leads, or the order was undone; outcome_unknown; the leader's refusal.
 Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,

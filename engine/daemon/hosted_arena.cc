@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "commit/executor.h"
+#include "daemon/arena_room.h"
 #include "daemon/book_rights.h"
-#include "daemon/build_arena.h"
 #include "daemon/event_log.h"
 #include "daemon/group_resize.h"
 #include "log/durable.h"
@@ -34,11 +34,9 @@ uint64_t hash_of(const ClusterConfig& cluster, uint64_t salt) {
 uint64_t cluster_number(const ClusterConfig& cluster) { return hash_of(cluster, 0); }
 uint64_t journal_id_of(const ClusterConfig& cluster) { return hash_of(cluster, cluster.node); }
 
-Result<arena::CreateRequest> plan_group_book(const Config& config, Founded founded) {
-  const uint64_t seed = hash_of(config.cluster, UINT64_MAX);
-  if (founded == Founded::by_former_release) return plan_book(config, seed);
+Result<arena::CreateRequest> plan_group_book(const Config& config) {
   auto request = plan_book(config);
-  if (request) request->geometry.hash_seed = seed;
+  if (request) request->geometry.hash_seed = hash_of(config.cluster, UINT64_MAX);
   return request;
 }
 
@@ -154,26 +152,23 @@ Result<void> HostedArena::load_founding_digest() {
 
 Result<void> HostedArena::rebuild(Position committed) {
   const int64_t begun = base::monotonic_ns();
-  const auto old = current();
   {
     const std::lock_guard lock(mutex_);
     is_exchanged_ = true;
   }
-  if (old) {
+  if (const auto old = current()) {
     old->end_checkpoints();
     replicate::announce_role(old->store(), ReplicaRole::sealed);
   }
-  auto request = plan_group_book(config_, Founded::now);
+  auto request = plan_group_book(config_);
   if (!request) return request.error();
   auto lsn = lsn_to_build(committed);
   if (!lsn) return lsn.error();
   const auto source = find_source(storage_, state_.journal_id, *request, *lsn);
   if (!source) return source.error();
-  const auto rebuilt = build_follower(storage_, *source,
-                                      {.promised_term = state_.reserved_term,
-                                       .cluster = cluster_number(config_.cluster),
-                                       .node = config_.cluster.node,
-                                       .replaced = old ? &old->store() : nullptr});
+  auto rebuilt = replace(*source, ReplicaRole::following);
+  if (!rebuilt && rebuilt.error().code == Code::no_memory && current())
+    rebuilt = replace_without_room(*source);
   if (!rebuilt) return rebuilt.error();
   auto arena = open_arena();
   if (!arena) return arena.error();
@@ -185,6 +180,50 @@ Result<void> HostedArena::rebuild(Position committed) {
              {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
   install(std::move(*arena));
   return {};
+}
+
+Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, ReplicaRole role) {
+  const auto old = current();
+  return build_follower(storage_, source,
+                        {.promised_term = state_.reserved_term,
+                         .cluster = cluster_number(config_.cluster),
+                         .node = config_.cluster.node,
+                         .replaced = old ? &old->store() : nullptr,
+                         .role = role});
+}
+
+// Sessions leave a file only for another. The stand-in is sealed, so the next daemon replaces it
+// too.
+Result<void> HostedArena::put_stand_in(const arena::CreateRequest& book) {
+  const auto request = plan_stand_in(book);
+  if (!request) return request.error();
+  const auto old = current();
+  std::shared_ptr<Arena> stand_in;
+  if (replace({state_.journal_id, 0, *request}, ReplicaRole::sealed)) {
+    auto opened = open_arena();
+    if (!opened) return opened.error();
+    stand_in = std::move(*opened);
+    if (auto held = stand_in->hold_ring(log::Follower::Start::end); !held) return held;
+  } else {
+    // Not even that fits: the name leads nowhere meanwhile.
+    replicate::announce_retired(old->store());
+    if (auto gone = arena::destroy(book.directory, book.name); !gone) return gone;
+  }
+  const std::lock_guard lock(mutex_);
+  arena_ = std::move(stand_in);
+  arena::notify(old->demand());  // the collector holds it while it sleeps
+  return {};
+}
+
+// The node votes and keeps the log meanwhile.
+Result<journal::Replayed> HostedArena::replace_without_room(const ArenaSource& source) {
+  if (auto put = put_stand_in(source.request); !put) return put.error();
+  // Progress: that of the processes which have the old file open.
+  while (await_room(source.request, [this] { return must_stop(); })) {
+    auto rebuilt = replace(source, ReplicaRole::following);
+    if (rebuilt || rebuilt.error().code != Code::no_memory) return rebuilt;
+  }
+  return Code::wait_cancelled;
 }
 
 void HostedArena::install(std::shared_ptr<Arena> arena) {
@@ -210,8 +249,13 @@ void HostedArena::tie_to_log(std::function<uint64_t()> synced_lsn,
 
 Result<void> HostedArena::apply(const raft::LogEntry& entry) {
   const auto arena = current();
-  if (!journal::decode_resize_order(entry.body) || entry.first_lsn != log::log_end(arena->store()))
-    return arena->replica->apply(entry);
+  if (!journal::decode_resize_order(entry.body) ||
+      entry.first_lsn != log::log_end(arena->store())) {
+    auto applied = arena->replica->apply(entry);
+    // The journal has the entry. One that a host alone wrote may be larger than this ring.
+    if (!applied) arena->release_up_to(arena->replica->next_lsn());
+    return applied;
+  }
   const int64_t begun = base::monotonic_ns();
   auto resized = apply_resize_order(*arena, entry);
   if (resized)

@@ -10,6 +10,7 @@
 
 #include <mutex>
 
+#include "daemon/build_arena.h"
 #include "daemon/served_arena.h"
 #include "journal/resize_order.h"
 #include "journal/state_file.h"
@@ -27,7 +28,8 @@ class HostedArena : public replicate::HostedBook {
   // such arena. Errors: already_served, foreign_journal, no_permission and the like.
   Result<bool> attach();
   // A new one from checkpoint and journal, up to `committed` if the journal's checkpoints do not
-  // have more; it takes the place of the one that is there.
+  // have more; it takes the place of the one that is there. Where memory has no room for both, a
+  // small, empty stand-in has the name until all processes have left the old file.
   Result<void> rebuild(Position committed);
   // Applies its records. An order to resize exchanges the arena, as rebuild() does.
   Result<void> apply(const raft::LogEntry& entry);
@@ -44,7 +46,8 @@ class HostedArena : public replicate::HostedBook {
   bool has_lost_file() const;
   // All that was committed is in the journal: the next daemon may go on with this arena.
   void mark_clean();
-  // Ends a promotion that waits for room, and the checkpoint that is being taken: the node ends.
+  // Ends a promotion or rebuild that waits for room, and the checkpoint that is being taken: the
+  // node ends.
   void stop();
   // Tells checkpoints up to where this node's own journal is synced, and which segments are being
   // read. Before the node's threads begin.
@@ -80,6 +83,9 @@ class HostedArena : public replicate::HostedBook {
   Result<std::shared_ptr<Arena>> open_arena();
   Result<void> begin_following(Arena& arena);
   Result<void> apply_resize_order(Arena& arena, const raft::LogEntry& entry);
+  Result<journal::Replayed> replace(const ArenaSource& source, arena::ReplicaRole role);
+  Result<void> put_stand_in(const arena::CreateRequest& book);
+  Result<journal::Replayed> replace_without_room(const ArenaSource& source);
   Result<void> load_founding_digest();
   bool must_stop() const;
   void install(std::shared_ptr<Arena> arena);
@@ -103,9 +109,8 @@ class HostedArena : public replicate::HostedBook {
 // Derived from the cluster's name, so that all nodes come to the same.
 uint64_t cluster_number(const ClusterConfig& cluster);
 uint64_t journal_id_of(const ClusterConfig& cluster);
-// Plans the empty book that a group begins with: in this release's format, or in the former.
-enum class Founded { now, by_former_release };
-Result<arena::CreateRequest> plan_group_book(const Config& config, Founded founded);
+// Plans the empty book that a group begins with.
+Result<arena::CreateRequest> plan_group_book(const Config& config);
 // Returns what has to be equal on all nodes for records to fit: the layout that the log began with.
 uint64_t digest_of(const journal::BookShape& shape);
 

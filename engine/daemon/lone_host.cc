@@ -1,10 +1,13 @@
 #include "daemon/lone_host.h"
 
+#include <future>
+
+#include "base/error.h"
 #include "daemon/build_arena.h"
 #include "daemon/event_log.h"
+#include "daemon/growth.h"
 #include "daemon/introduction.h"
 #include "daemon/keeper.h"
-#include "daemon/opening.h"
 #include "daemon/service_manager.h"
 #include "log/durable.h"
 
@@ -19,10 +22,11 @@ class LoneHost {
   LoneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened)
       : config_(config), storage_(storage), opened_(std::move(opened)) {}
 
-  Result<Left> run(const StopSignal& stop) {
+  Result<Left> run(const StopSignal& stop, Grown& grown) {
     arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
       checkpoints.begin_journal_at(opened_.adopted_lsn);
     });
+    open_control();
     keeper_.emplace(arena_, *opened_.appender, config_.journal);
     if (auto started = keeper_->start(); !started) return give_up(started.error());
     if (opened_.is_adopted)
@@ -36,6 +40,7 @@ class LoneHost {
       if (!opened_.is_adopted && !store_.mapping().name().holds()) return leave_lost_file(stop);
       if (auto kept = opened_.is_adopted ? keep_adopted() : keep_promise(); !kept)
         return give_up(kept.error());
+      if (const auto cluster = growth_asked()) return grow_into(*cluster, grown);
       const journal::AppenderCounts counts = opened_.appender->counts();
       arena_.look_after(counts.bytes, !opened_.is_adopted);
       arena_.keep_segments(counts.segments);
@@ -45,6 +50,68 @@ class LoneHost {
   }
 
  private:
+  // A failure is logged and no more: payments do not depend on it.
+  void open_control() {
+    ControlCommands commands;
+    for (const char* name : {"try_to_grow", "grow"})
+      commands.add(name, std::bind_front(&LoneHost::handle_growth, this));
+    for (const char* name : {"add", "remove", "promote", "transfer", "move"})
+      commands.add(name, [](const auto&...) -> Result<Json> {
+        return base::error_of(Code::not_served,
+                              "one host keeps this book: see casbook cluster grow");
+      });
+    const auto path = control_path(config_.create.directory, config_.book);
+    auto opened = path ? ControlSocket::open(*path, std::move(commands)) : path.error();
+    if (opened)
+      control_ = std::move(*opened);
+    else
+      log_event(Severity::warn, "control_unavailable", {{"error", opened.error().message()}});
+  }
+
+  // In a thread of the control socket.
+  Result<Json> handle_growth(const Json& request, const ControlCommands::MustStop& must_stop) {
+    const Json file = request.value("config", Json());
+    if (!file.is_string()) return base::bad_argument("config: expected the path of a file");
+    const auto next = read_config(file.get<std::string>());
+    if (!next) return next.error();
+    {
+      const std::lock_guard lock(mutex_);
+      if (growth_) return base::error_of(Code::backpressure, "the book is growing already");
+      if (auto able = expect_able_to_grow(*next, storage_, arena_); !able) return able.error();
+      if (request["command"] != "grow") return Json::object();
+      growth_ = next->cluster;
+    }
+    auto outcome = founded_.get_future();
+    for (bool is_last = false; !is_last;) {
+      is_last = must_stop();
+      if (outcome.wait_for(std::chrono::nanoseconds(kLookNs)) != std::future_status::ready)
+        continue;
+      const Result<void> founded = outcome.get();
+      return founded ? Result<Json>(Json::object()) : founded.error();
+    }
+    return base::error_of(Code::not_served, "this daemon stops: nothing is changed");
+  }
+
+  std::optional<ClusterConfig> growth_asked() {
+    const std::lock_guard lock(mutex_);
+    return growth_;
+  }
+
+  // After a failure the next life is a single host's again.
+  Left grow_into(const ClusterConfig& cluster, Grown& grown) {
+    arena_.end_checkpoints();
+    seal_for_growth(arena_);
+    auto founded = keeper_->drain();
+    keeper_.reset();
+    if (founded) founded = found_on_own_book(storage_, cluster, opened_);
+    if (founded)
+      grown = {cluster, arena_.core()};
+    else
+      log_event(Severity::error, "group_not_founded", {{"error", founded.error().message()}});
+    founded_.set_value(founded);
+    return Left::to_reopen;
+  }
+
   void tell_ready() {
     notify_ready();
     notify_status("serving");
@@ -139,15 +206,19 @@ class LoneHost {
   ServedArena& arena_ = *opened_.arena;
   const commit::Store& store_ = arena_.store();
   std::optional<Keeper> keeper_;
+  std::mutex mutex_;  // of the next
+  std::optional<ClusterConfig> growth_;
+  std::promise<Result<void>> founded_;
+  std::unique_ptr<ControlSocket> control_;  // ends before what its threads use
 };
 
 }  // namespace
 
 Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
-                         const StopSignal& stop) {
+                         const StopSignal& stop, Grown& grown) {
   auto opened = open_alone(config, storage);
   if (!opened) return opened.error();
-  return LoneHost(config, storage, std::move(*opened)).run(stop);
+  return LoneHost(config, storage, std::move(*opened)).run(stop, grown);
 }
 
 }  // namespace casbook::daemon

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/founding.h"
 #include "daemon/introduction.h"
 #include "daemon/opening.h"
 #include "daemon/troubles.h"
@@ -13,11 +14,22 @@ using raft::Log;
 
 namespace {
 
-// Gives an empty directory this node's identity.
+bool is_restored(const journal::Storage& storage, const journal::JournalState& state) {
+  if (state.journal_id == 0 || state.cluster != 0) return false;
+  const auto segments = journal::list_segments(storage, state.journal_id);
+  return segments && segments->empty();
+}
+
+// Gives an empty or restored directory this node's identity.
 Result<journal::JournalState> open_state(const Config& config, journal::Storage& storage) {
   const ClusterConfig& cluster = config.cluster;
   auto state = open_journal(storage);
   if (!state) return state;
+  if (is_restored(storage, *state)) {
+    if (auto founded = found_on_backup(storage, config, *state); !founded) return founded.error();
+    return journal::read_state(storage);
+  }
+  if (auto current = expect_not_superseded(storage); !current) return current.error();
   if (state->journal_id == 0)
     *state = {.journal_id = journal_id_of(cluster),
               .reserved_term = 1,
@@ -119,21 +131,20 @@ Result<std::optional<Left>> join_if_new(const Config& config, journal::Storage& 
     HostedArena arena(config, storage, *state);
     auto attached = arena.attach();
     if (!attached) return attached.error();
-    if (!*attached)
-      if (auto made = arena.rebuild({}); !made) return made.error();
+    // One from before may be of another history: it is replaced behind the copy.
+    if (*attached)
+      replicate::announce_role(arena.served()->store(), arena::ReplicaRole::sealed);
+    else if (auto made = arena.rebuild({}); !made)
+      return made.error();
   }
-  std::vector<CatchUp::Node> guesses;
-  for (const Founded founded : {Founded::now, Founded::by_former_release}) {
-    const auto request = plan_group_book(config, founded);
-    if (!request) return request.error();
-    const auto shape = journal::shape_of(*request);
-    if (!shape) return shape.error();
-    guesses.push_back({&storage, *state, *shape, digest_of(*shape)});
-  }
-  const auto joined =
-      join_cluster(config.cluster, config.journal.segment_bytes, keys, guesses, stop);
-  if (!joined) return joined.error();
-  return std::optional(*joined ? Left::to_reopen : Left::stopped);
+  const auto request = plan_group_book(config);
+  if (!request) return request.error();
+  const auto shape = journal::shape_of(*request);
+  if (!shape) return shape.error();
+  const auto left = join_cluster(config.cluster, config.journal.segment_bytes, keys,
+                                 {&storage, *state, *shape}, stop);
+  if (!left) return left.error();
+  return std::optional(*left);
 }
 
 }  // namespace casbook::daemon

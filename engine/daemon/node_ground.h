@@ -18,8 +18,8 @@ struct Ground {
   bool is_quarantined = false;  // the arena; it stays as it is
 };
 
-// Of a directory that is empty, the beginning of a log. Errors: foreign_journal: it is of another
-// node or cluster; those of the log and of the arena.
+// Begins a log in an empty directory, and founds the group on a restored one. Errors:
+// foreign_journal: it is of another node or cluster; those of the log and of the arena.
 Result<Ground> find_ground(const Config& config, journal::Storage& storage);
 
 // The members that a log begins with.

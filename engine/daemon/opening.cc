@@ -1,6 +1,6 @@
 #include "daemon/opening.h"
 
-#include <algorithm>
+#include <sys/stat.h>
 
 #include "api/book_impl.h"
 #include "base/clock.h"
@@ -124,6 +124,10 @@ class Opening {
       return error_of(Code::foreign_journal, served().mapping().path() +
                                                  " is kept by another journal than that in " +
                                                  storage_.describe());
+    if (served().store().replication().cluster.load_relaxed() != 0)  // under the file's lock
+      return error_of(Code::foreign_journal, served().mapping().path() + " has become a group's; " +
+                                                 storage_.describe() + " is a copy from before");
+    replicate::announce_role(served().store(), arena::ReplicaRole::none);  // G1 of growth.h
     if (was_left_by_resize()) return recover_retired();
     if (auto sound = check(); !sound) {
       rejected_ = sound.error();
@@ -342,8 +346,27 @@ Result<void> expect_journal_of(const ClusterConfig& cluster, const journal::Stor
   const std::string node = "node " + std::to_string(state.node);
   if (number == 0) return refuse(node + " of a cluster: its configuration needs [cluster]");
   const std::string wanted = ", not of node " + std::to_string(cluster.node) + " of " + cluster.id;
-  if (state.cluster == 0) return refuse("a book without a cluster" + wanted);
+  if (state.cluster == 0)
+    return refuse("a book without a cluster" + wanted +
+                  ": casbook cluster grow CONFIG makes it one");
   return refuse((state.cluster == number ? node : "another cluster") + wanted);
+}
+
+Result<LockedJournal> lock_own_journal(const std::string& directory) {
+  const std::string path = directory + "/state";
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0) return arena::os_error(errno, "stat", path);
+  if (status.st_uid != geteuid())
+    return error_of(Code::no_permission, directory + " is written by user " +
+                                             std::to_string(status.st_uid) +
+                                             ": run this as that user");
+  auto storage = journal::DirectoryStorage::open(directory);
+  if (!storage) return storage.error();
+  auto lock = LockFile::hold(directory);
+  if (!lock) return lock.error();
+  const auto state = open_journal(**storage);
+  if (!state) return state.error();
+  return LockedJournal{std::move(*storage), std::move(*lock), *state};
 }
 
 Result<void> open_gate(journal::Storage& storage, Opened& opened) {

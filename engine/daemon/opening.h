@@ -29,6 +29,15 @@ Result<journal::JournalState> open_journal(journal::Storage& storage);
 Result<void> expect_journal_of(const ClusterConfig& cluster, const journal::Storage& storage,
                                const journal::JournalState& state);
 
+struct LockedJournal {
+  std::unique_ptr<journal::DirectoryStorage> storage;
+  LockFile lock;
+  journal::JournalState state;
+};
+// Opens a journal for a command that writes it in the daemon's place. Errors: book_missing,
+// already_served; no_permission: the daemon could not read what another user wrote.
+Result<LockedJournal> lock_own_journal(const std::string& directory);
+
 struct Opened {
   std::unique_ptr<ServedArena> arena;
   journal::JournalState state;

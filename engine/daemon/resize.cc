@@ -1,21 +1,17 @@
 #include "daemon/resize.h"
 
-#include <sys/stat.h>
-
 #include "api/book_impl.h"
 #include "base/error.h"
 #include "commit/executor.h"
 #include "daemon/group_resize.h"
 #include "daemon/introduction.h"
-#include "daemon/lock_file.h"
 #include "daemon/next_file.h"
 #include "daemon/older_copy.h"
+#include "daemon/opening.h"
 #include "journal/appender.h"
-#include "journal/directory_storage.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
 #include "journal/segment_records.h"
-#include "journal/state_file.h"
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
@@ -160,17 +156,6 @@ class Resize {
   const arena::CreateRequest request_;
 };
 
-// The daemon could not read files that root wrote into its journal.
-Result<void> expect_own_journal(const std::string& directory) {
-  const std::string path = directory + "/state";
-  struct stat status {};
-  if (stat(path.c_str(), &status) != 0) return arena::os_error(errno, "stat", path);
-  if (status.st_uid == geteuid()) return {};
-  return error_of(Code::no_permission, directory + " is written by user " +
-                                           std::to_string(status.st_uid) +
-                                           ": run this as that user");
-}
-
 Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
                              const arena::CreateRequest& request) {
   const auto book_lock = LockFile::hold(*core->mapping);
@@ -181,17 +166,11 @@ Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
   if (!core->mapping->name().holds()) return Code::book_moved;
   if (!log::is_journaled(core->store)) return resize_locked(core, request, nullptr);
   const std::string directory = api::read_journal_status(*core, {}).directory;
-  if (auto own = expect_own_journal(directory); !own) return own;
-  auto storage = journal::DirectoryStorage::open(directory);
-  if (!storage) return storage.error();
-  const auto journal_lock = LockFile::hold(directory);
-  if (!journal_lock) return journal_lock.error();
-  const auto state = journal::read_state(**storage);
-  if (!state) return state.error();
-  if (state->journal_id != log::journal_of(core->store).id)
+  const auto locked = lock_own_journal(directory);
+  if (!locked) return locked.error();
+  if (locked->state.journal_id != log::journal_of(core->store).id)
     return error_of(Code::foreign_journal, directory);
-  if (auto finished = journal::finish_installation(**storage); !finished) return finished.error();
-  return resize_locked(core, request, storage->get());
+  return resize_locked(core, request, locked->storage.get());
 }
 
 Resized describe_format(const arena::Mapping& mapping) {

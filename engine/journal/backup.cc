@@ -14,10 +14,6 @@ namespace casbook::journal {
 
 namespace {
 
-// Terms that the book of the backup may have opened since. Few enough that the term of the backup
-// is still remembered when the next one is open, so that its positions are known to be held.
-constexpr uint64_t kTermsSkipped = kTermStarts - 2;
-
 struct Free {
   void operator()(std::byte* memory) const { std::free(memory); }
 };
@@ -67,6 +63,7 @@ class Reidentified {
 
   // Chunk after chunk; each was checked, and is again, for it is about to be vouched for.
   Result<void> copy_chunks() {
+    if (!buffer_) return Code::no_memory;
     for (uint64_t offset = kBlockBytes; offset < from_.bytes();) {
       ChunkHeader header{};
       if (auto read = from_.read(offset, std::as_writable_bytes(std::span(&header, 1))); !read)
@@ -128,15 +125,6 @@ Result<void> rename_book(BookShape& shape, const std::string& name) {
   return {};
 }
 
-Result<void> refuse_journal(const Storage& storage) {
-  const auto names = storage.list();
-  if (!names) return names.error();
-  for (const std::string& name : *names)
-    if (name == "state" || segment_number(name) || checkpoint_position(name))
-      return error_in(storage, Code::book_exists, "it holds a journal, or a part of one: " + name);
-  return {};
-}
-
 }  // namespace
 
 Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
@@ -152,6 +140,7 @@ Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Sto
   auto copy = Copy::begin(to);
   if (!copy) return copy.error();
   const Buffer buffer(static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kChunkBytesMax)));
+  if (!buffer) return Code::no_memory;
   const uint64_t bytes = (*file)->bytes();
   for (uint64_t offset = 0; offset < bytes; offset += kChunkBytesMax) {
     const uint64_t step = std::min(bytes - offset, kChunkBytesMax);
@@ -169,7 +158,7 @@ Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string
   auto header = read_checkpoint_header(from, name);
   if (!header) return header.error();
   const uint64_t from_id = header->journal_id;
-  if (shape) header->shape = *shape;
+  if (shape) header->shape = *shape, header->format = checkpoint_format_for(*shape);
   auto file = from.open(name, Storage::Access::read);
   if (!file) return file.error();
   auto copy = Copy::begin(to);
@@ -180,18 +169,30 @@ Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string
   return copy->finish(Position{header->position});
 }
 
+Result<void> expect_no_journal(const Storage& storage) {
+  const auto names = storage.list();
+  if (!names) return names.error();
+  for (const std::string& name : *names)
+    if (name == "state" || segment_number(name) || checkpoint_position(name))
+      return error_in(storage, Code::book_exists, "it holds a journal, or a part of one: " + name);
+  return {};
+}
+
 Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
                                const RestoreRequest& request) {
-  if (auto free = refuse_journal(journal); !free) return free.error();
+  if (auto free = expect_no_journal(journal); !free) return free.error();
   const auto names = list_checkpoints(backup);
   if (!names) return names.error();
   if (names->empty()) return error_in(backup, Code::book_missing, "it holds no checkpoint");
-  const std::string& name = names->front();
+  const std::string& name = request.checkpoint.empty() ? names->front() : request.checkpoint;
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();
+  const auto original = read_state(backup);  // where it is a journal's directory
+  const uint64_t term = std::max(Position{header->position}.term() + kTermsSkipped,
+                                 original ? original->reserved_term : 0);
   const JournalState state{
       .journal_id = request.journal_id ? request.journal_id : base::random_word(),
-      .reserved_term = std::min(Position{header->position}.term() + kTermsSkipped, kTermMax - 1)};
+      .reserved_term = std::min(term, kTermMax - 1)};
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);
   if (!restored) return restored;

@@ -24,6 +24,7 @@ struct Encode {
          {m.journal_id, m.position, m.checkpoint_bytes, m.committed_index, m.base_index,
           m.base_term, m.base_next_lsn, m.end_index, m.end_term})
       put(out, value);
+    put(out, m.shape);
   }
   void operator()(const CopyPiece& m) const {
     put(out, m.offset);
@@ -57,8 +58,9 @@ struct Decode {
          {&m.journal_id, &m.position, &m.checkpoint_bytes, &m.committed_index, &m.base_index,
           &m.base_term, &m.base_next_lsn, &m.end_index, &m.end_term})
       get(*value);
+    get(m.shape);
     is_good &= m.journal_id != 0 && (m.position == 0) == (m.checkpoint_bytes == 0) &&
-               (m.base_index == 0) == (m.base_term == 0) && m.base_next_lsn != 0 &&
+               (m.base_index == 0 || m.base_term != 0) && m.base_next_lsn != 0 &&
                m.base_index <= m.end_index && m.end_index <= INT64_MAX &&
                m.committed_index <= m.end_index && m.base_term <= m.end_term &&
                m.end_term <= kTermMax;

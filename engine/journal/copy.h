@@ -31,7 +31,7 @@ struct CopyBegin {
   // Before the first entry that comes; none comes where it is the end.
   uint64_t base_index = 0, base_term = 0, base_next_lsn = 0;
   uint64_t end_index = 0, end_term = 0;
-  bool operator==(const CopyBegin&) const = default;
+  BookShape shape{};  // of the book where the copy begins, with the group's founding digest
 };
 struct CopyPiece {
   uint64_t offset = 0;

@@ -42,10 +42,10 @@ Result<void> CopySource::find_checkpoint(uint64_t journal_id) {
   if (!names) return names.error();
   for (const std::string& name : *names) {
     auto header = read_checkpoint_header(storage_, name);
-    if (!header || header->journal_id != journal_id || header->index == 0) continue;
+    if (!header || header->journal_id != journal_id || header->position == 0) continue;
     auto file = storage_.open(name, Storage::Access::read);
     if (!file) continue;
-    is_resized_ = header->shape.is_resized();
+    begin_.shape = header->shape;
     begin_.position = header->position;
     begin_.committed_index = header->index;
     begin_.checkpoint_bytes = (*file)->bytes();
@@ -58,16 +58,19 @@ Result<void> CopySource::find_checkpoint(uint64_t journal_id) {
 // The first entry that is sent is the one that holds the checkpoint's position, for that may lie
 // inside of it. Where its segment is gone, it ends with that position.
 Result<void> CopySource::find_base(uint64_t journal_id) {
-  auto segments = list_segments(storage_, journal_id,
-                                checkpoint_ ? Position{begin_.position}.lsn() : uint64_t{0});
+  const uint64_t lsn = Position{begin_.position}.lsn();
+  auto segments = list_segments(storage_, journal_id, lsn);
+  if (!segments && checkpoint_) segments = list_segments(storage_, journal_id, lsn + 1);
   if (!segments) return segments.error();
   if (segments->empty()) return missing(storage_, "it has no segments");
   const SegmentHeader& header = segments->front().header;
+  if (!checkpoint_) begin_.shape = header.shape;
+  // The group may have been founded behind the checkpoint.
+  if (const uint64_t founding = segments->back().header.shape.founding_digest)
+    begin_.shape.founding_digest = founding;
   // Segments without a record may be gone before there is a checkpoint.
   if (!checkpoint_) begin_.committed_index = std::max<uint64_t>(header.first_index - 1, 1);
-  const bool has_all =
-      checkpoint_ ? header.first_index <= begin_.committed_index + 1 : header.next_lsn == 1;
-  if (!has_all)
+  if (header.next_lsn > lsn + 1)
     return missing(storage_, "it begins with entry " + std::to_string(header.first_index) +
                                  ", and entry " + std::to_string(begin_.committed_index) +
                                  " is needed");

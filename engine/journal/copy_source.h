@@ -30,7 +30,6 @@ class CopySource {
   // was cut off meanwhile, or is; those of the storage.
   Result<bool> next(std::vector<std::byte>& into);
   const CopyBegin& begin() const { return begin_; }
-  bool is_resized() const { return is_resized_; }  // as the shape of its checkpoint says
 
  private:
   explicit CopySource(const Storage& storage) : storage_(storage) {}
@@ -42,7 +41,6 @@ class CopySource {
 
   const Storage& storage_;
   std::vector<std::byte> configuration_;
-  bool is_resized_ = false;
   CopyBegin begin_;
   std::unique_ptr<File> checkpoint_;  // open, so that its successor does not take it away
   std::unique_ptr<EntryReader> reader_;

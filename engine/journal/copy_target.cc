@@ -28,6 +28,7 @@ Result<void> write_padded(File& file, uint64_t offset, std::span<const std::byte
   const uint64_t padded = round_up_to_block(bytes.size());
   const std::unique_ptr<std::byte, Free> buffer(
       static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, padded)));
+  if (!buffer) return Code::no_memory;
   std::memset(buffer.get(), 0, padded);
   std::memcpy(buffer.get(), bytes.data(), bytes.size());
   return file.write(offset, {buffer.get(), padded});
@@ -74,8 +75,13 @@ Result<void> CopyTarget::take_begin(const CopyBegin& begin) {
   if (phase_ != Phase::begin) return unsound("it begins twice");
   begin_ = begin;
   last_index_ = begin.base_index, last_term_ = begin.base_term;
-  if (begin.position == 0 && shape_.is_resized())
-    return unsound("it is from before the book was resized");
+  const arena::FixedHeader& book = begin.shape.header;
+  if (!std::ranges::equal(book.book_name, shape_.header.book_name))
+    return Error{.code = Code::foreign_journal,
+                 .detail = "book: expected the name that the group's hosts have configured"};
+  if (begin.shape.is_resized() || digest_cell_layout(book) != digest_cell_layout(shape_.header))
+    shape_.header = book;
+  shape_.founding_digest = begin.shape.founding_digest;
   if (begin.position == 0) return begin_entries();
   phase_ = Phase::checkpoint;
   auto file = received_.create(checkpoint_name(Position{begin.position}));
@@ -101,10 +107,6 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
   if (!header) return header.error();
   if (header->journal_id != begin_.journal_id || header->index != begin_.committed_index)
     return unsound("its checkpoint is another than it says");
-  if (header->shape.is_resized() || shape_.is_resized()) {
-    shape_.header = header->shape.header;
-    shape_.founding_digest = header->shape.founding_digest;
-  }
   auto restored = restore_checkpoint(received_, name, incoming_, options_.journal_id, &shape_);
   if (!restored) return restored.error();
   if (auto removed = received_.remove(name); !removed) return removed;

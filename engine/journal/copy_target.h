@@ -17,7 +17,7 @@ namespace casbook::journal {
 
 struct CopyTargetOptions {
   uint64_t journal_id = 0;       // of the journal that it is going to be
-  BookShape shape{};             // of its book; the sender's counts after a resize
+  BookShape shape{};             // name and rights count; sessions and ring where all else is equal
   uint64_t segments_before = 0;  // the numbers of its segments come behind those that are there
   uint64_t segment_bytes = kSegmentBytesDefault;
   std::function<bool()> must_stop = [] { return false; };

@@ -47,6 +47,8 @@ Result<std::optional<Installation>> read_mark(const Storage& storage) {
 
 // Of the journal that the copy takes the place of.
 bool is_old(const std::string& name, const Installation& installation) {
+  if (installation.first_segment == kFounding.first_segment)
+    return name == "peers" || name == kSupersededName;
   if (const auto number = segment_number(name)) return *number < installation.first_segment;
   if (const auto position = checkpoint_position(name))
     return position->value != installation.checkpoint;

@@ -23,6 +23,10 @@ struct Installation {
   uint64_t checkpoint = 0;     // its position; 0: none
   uint64_t last_index = 0, last_term = 0;
 };
+// What comes in continues the journal for a new group (../daemon/founding.h). Segments and
+// checkpoints stay; what was known of the former members goes.
+constexpr Installation kFounding{};
+constexpr const char* kSupersededName = "superseded";  // empty: the group went on without this disk
 
 // Marks the copy, and puts it in place. Nobody uses the journal meanwhile. Errors: those of the
 // storage; then the next start goes on. Blocking.

@@ -69,6 +69,7 @@ const char* take_record(const uint64_t* words, const RecordRun& run, const CellM
                         const RebuiltCells* cells, RunResult& result) {
   const Position position{words[2]};
   if (!is_position(position, result.lsn, run.term)) return "a record of another position";
+  if (result.lsn > run.to_lsn) return nullptr;
   result.last_position = position.value;
   if (result.lsn < run.from_lsn) return nullptr;
   ++result.applied;

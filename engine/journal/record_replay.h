@@ -15,6 +15,7 @@ struct RecordRun {
   uint64_t first_lsn = 0, count = 0;
   uint64_t term = 0;      // of all of them; 0: any
   uint64_t from_lsn = 0;  // those before it are checked only
+  uint64_t to_lsn = UINT64_MAX;  // and those behind it
 };
 
 struct RunResult {

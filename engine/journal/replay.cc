@@ -134,7 +134,8 @@ void Replay::apply(const Batch& batch) {
                     .first_lsn = header.first_lsn,
                     .count = header.count,
                     .term = header.term,
-                    .from_lsn = from_lsn_},
+                    .from_lsn = from_lsn_,
+                    .to_lsn = to_lsn_},
                    cells_.map(), &cells_);
     if (result.fault)
       return pipeline_.fail(header.index, damage(entry.segment, entry.offset,

@@ -21,8 +21,8 @@ struct Replayed {
   std::vector<Position> terms;
   Position last;  // of the last record applied; {}: none was
 };
-// All records from `from_lsn` to the end of the journal, or to the end of the last entry that begins
-// at `to_lsn` or before: what stands behind that is not looked at, and `end` is not told.
+// Applies the records from `from_lsn` to the end of the journal, or to `to_lsn`: then later entries
+// are not looked at, and `end` is not told.
 Result<Replayed> replay(const commit::Store& store, const Storage& storage, uint64_t journal_id,
                         uint64_t from_lsn, uint64_t to_lsn = UINT64_MAX);
 

@@ -12,7 +12,8 @@ struct BookShape {
   arena::FixedHeader header;  // of the arena that the journal was begun with, or rebuilt last
   uint32_t owner, group, mode;
   uint32_t reserved[3];
-  // Of a group's book that was resized: digest_cell_layout() as the group was founded. Else 0.
+  // What the nodes of a group know each other by, where that is not digest_cell_layout() of this:
+  // after a resize, or a founding on a book that was there. Else 0.
   uint64_t founding_digest;
 
   bool is_resized() const { return founding_digest != 0; }

@@ -97,6 +97,12 @@ Result<void> Log::read_all() {
     if (!*read) break;
     JournalEnd end = reader.end();
     end.segment = last_number;  // the next one follows the last, wherever it is cut
+    // A host alone began this log; Raft's begins with members or behind a base. The founding of the
+    // group has synced it.
+    if (end.index == 1 && (*read)->header.count != 0) {
+      base_ = end, base_last_ = end.position();
+      continue;
+    }
     proven = std::max(proven, (*read)->header.synced_index);
     unproven_.push_back(entry_of(**read));
     note(unproven_.back(), end);

@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 
+#include "daemon/book_rights.h"
 #include "daemon/node_ground.h"
 #include "journal/directory_storage.h"
 #include "support/cluster_fixture.h"
@@ -44,7 +45,8 @@ class ClusterResize : public ClusterFaults {
   void found_in_former_format(uint32_t host) {
     ASSERT_TRUE(run_->on_host(host, [] {
       const auto config = must(daemon::read_config("casbook.toml"));
-      const auto request = must(plan_group_book(config, daemon::Founded::by_former_release));
+      const auto request =
+          must(plan_book(config, must(plan_group_book(config)).geometry.hash_seed));
       const auto storage = must(journal::DirectoryStorage::open(config.journal.directory));
       must(raft::Log::open(*storage, journal_id_of(config.cluster),
                            must(journal::shape_of(request)), configuration_of(config.cluster),

@@ -113,6 +113,19 @@ TEST_F(Hosted, ABookHasTheShapeOfItsLogWhateverIsConfigured) {
   }
 }
 
+// As in one large entry of a host alone: nothing is published in between.
+TEST_F(Hosted, AppliesMoreThanItsRingHolds) {
+  write_journal(1, end());
+  must(host().rebuild(last()));
+  for (const uint64_t to = end() + leader_.store().ring_slots(); end() < to;) {
+    const uint64_t from = end();
+    for (int i = 0; i < 20; ++i)
+      must(leader_.book.session.set_limits(leader_.accounts[0], {.min_available = -i}));
+    const raft::LogEntry entry = must(leader_.replica->take(from, 1 << 20));
+    ASSERT_TRUE(host_->apply(entry) || host_->apply(entry));
+  }
+}
+
 // The journal ends with an order to resize, and the arena right before it.
 class HostedResize : public Hosted {
  protected:

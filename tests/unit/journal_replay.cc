@@ -128,7 +128,7 @@ TEST_F(JournalReplay, LooksAtNothingBehindTheEntryThatItIsToEndWith) {
     twin_.clear();
     const auto replayed = replay(twin_.store(), disk_, kTestJournalId, 1, to);
     ASSERT_TRUE(replayed) << to << ": " << replayed.error().message();
-    EXPECT_EQ(replayed->records, 7u);
+    EXPECT_EQ(replayed->records, to);
   }
   EXPECT_EQ(code_of(replay(twin_.store(), disk_, kTestJournalId, 1, 8)), Code::damaged);
 }

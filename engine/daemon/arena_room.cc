@@ -1,0 +1,74 @@
+#include "daemon/arena_room.h"
+
+#include <thread>
+
+#include <linux/magic.h>
+#include <sys/statfs.h>
+
+#include "api/plan.h"
+#include "arena/available_memory.h"
+#include "arena/header.h"
+#include "daemon/troubles.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr std::chrono::milliseconds kRoomLook{20};
+constexpr uint32_t kRoomLooksInSilence = 50;
+
+// Errs towards room: the allocation has the last word.
+bool has_room(const std::string& directory, uint64_t bytes) {
+  struct statfs found {};
+  if (statfs(directory.c_str(), &found) != 0) return true;
+  if (found.f_blocks != 0 && found.f_bavail * static_cast<uint64_t>(found.f_bsize) < bytes)
+    return false;
+  return found.f_type == HUGETLBFS_MAGIC ||
+         arena::available_memory_bytes().value_or(bytes) >= bytes;
+}
+
+std::string text_of_lack(const std::string& directory, uint64_t bytes) {
+  return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
+         " MiB";
+}
+
+}  // namespace
+
+void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
+  const uint64_t bytes = mapping.header().file_bytes;
+  if (has_room(directory, bytes)) return clear_troubles("room_for_one_book");
+  raise_trouble({.name = "room_for_one_book",
+                 .severity = Severity::warn,
+                 .text = text_of_lack(directory, bytes) +
+                         ": after leading, this host has no book to read until it is rebuilt, and "
+                         "it cannot resize; give it room for two"});
+}
+
+Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book) {
+  CreateOptions least;
+  least.directory = book.directory;
+  least.accounts = least.payments = least.leases = least.ledgers = 1;
+  least.records = 64;
+  least.sessions = static_cast<uint32_t>(book.geometry.sessions);
+  auto request = api::plan_arena(book.name, least);
+  if (request) request->owner = book.owner, request->group = book.group, request->mode = book.mode;
+  return request;
+}
+
+bool await_room(const arena::CreateRequest& book, const std::function<bool()>& must_stop) {
+  const auto header = arena::lay_out(book, arena::kPageBytes);
+  const uint64_t bytes = header ? header->file_bytes : 0;
+  for (uint32_t looks = 0; !must_stop(); ++looks) {
+    std::this_thread::sleep_for(kRoomLook);
+    if (has_room(book.directory, bytes)) break;
+    if (looks == kRoomLooksInSilence)
+      raise_trouble({.name = "no_room_for_book",
+                     .text = text_of_lack(book.directory, bytes) +
+                             ", so this host votes but cannot lead: make room, or restart the "
+                             "processes that still map the old file (lsof +L1)"});
+  }
+  clear_troubles("no_room_for_book");
+  return !must_stop();
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,116 @@
+#include "daemon/point_in_time.h"
+
+#include "base/error.h"
+#include "daemon/build_arena.h"
+#include "daemon/next_file.h"
+#include "journal/installation.h"
+#include "journal/prefixed_storage.h"
+#include "journal/segment_records.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// Returns the headers of the checkpoints, newest first; and one of the empty book, at time 0, where
+// the segments begin with that.
+Result<std::vector<journal::CheckpointHeader>> list_starts(const journal::Storage& from) {
+  const auto names = journal::list_checkpoints(from);
+  if (!names) return names.error();
+  std::vector<journal::CheckpointHeader> starts;
+  for (const std::string& name : *names)
+    if (auto header = journal::read_checkpoint_header(from, name)) starts.push_back(*header);
+  if (const auto all = journal::list_segments(from, 0, commit::kFirstLsn); all && !all->empty())
+    starts.push_back(
+        {.journal_id = all->front().header.journal_id, .shape = all->front().header.shape});
+  if (!starts.empty()) return starts;
+  return base::error_of(Code::book_missing, from.describe() + ": it holds no checkpoint");
+}
+
+struct CutInTime {
+  uint64_t lsn = 0, index = 0;  // of the last record that stays, and of its entry
+  RestoredUntil restored{};
+};
+
+Result<CutInTime> find_cut(const journal::Storage& from, const journal::CheckpointHeader& start,
+                           int64_t time_ms) {
+  CutInTime cut{.lsn = Position{start.position}.lsn(), .index = start.index};
+  auto segments = journal::list_segments(from, start.journal_id, cut.lsn + 1);
+  if (!segments) return segments.error();
+  journal::EntryReader reader(from, std::move(*segments));
+  // Bounded by the entries. Replay finds a record that is not whole.
+  while (!cut.restored.is_cut) {
+    const auto entry = reader.next();
+    if (!entry) return entry.error();
+    if (!*entry) break;
+    journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {
+      const uint64_t lsn = Position{words[2]}.lsn();
+      const auto dated_ms = static_cast<int64_t>(words[3]);
+      cut.restored.is_cut |= lsn > cut.lsn && dated_ms > time_ms;
+      if (lsn <= cut.lsn || cut.restored.is_cut) return;
+      cut.lsn = lsn, cut.index = (*entry)->header.index;
+      cut.restored.last_time_ms = std::max(cut.restored.last_time_ms, dated_ms);
+    });
+  }
+  return cut;
+}
+
+Result<void> checkpoint_at(const journal::Storage& from, const journal::CheckpointHeader& start,
+                           const CutInTime& cut, const std::string& shm_directory,
+                           journal::Storage& to) {
+  auto wanted = journal::request_of(start.shape, shm_directory);
+  if (!wanted) return wanted.error();
+  wanted->owner = geteuid(), wanted->group = getegid(), wanted->mode = arena::kModeDefault;
+  const auto source = find_source(from, start.journal_id, *wanted, cut.lsn);
+  if (!source) return source.error();
+  return arena::create_unnamed(source->request, [&](arena::Mapping& mapping) -> Result<void> {
+    const auto loaded = load_arena(from, *source, mapping);
+    if (!loaded) return loaded.error();
+    if (loaded->has_met_resize)
+      return base::bad_argument("--until: expected a time before the resize at lsn " +
+                                std::to_string(loaded->last.lsn() + 1) +
+                                ", which this disk has not carried out");
+    const journal::BookShape& shape =
+        source->checkpoint.empty() ? start.shape : source->header.shape;
+    return checkpoint_next_file(commit::Store(mapping), to,
+                                {.journal_id = start.journal_id, .shape = shape}, loaded->last,
+                                cut.index);
+  });
+}
+
+}  // namespace
+
+Result<RestoredUntil> restore_until(const journal::Storage& from, journal::Storage& to,
+                                    const journal::RestoreRequest& request, int64_t time_ms,
+                                    const std::string& shm_directory) {
+  if (auto free = journal::expect_no_journal(to); !free) return free.error();
+  const auto starts = list_starts(from);
+  if (!starts) return starts.error();
+  const auto start = std::ranges::find_if(*starts, [&](const journal::CheckpointHeader& header) {
+    return static_cast<int64_t>(header.created_ms) <= time_ms;
+  });
+  if (start == starts->end()) return base::bad_argument("--until: expected a later time");
+  auto cut = find_cut(from, *start, time_ms);
+  if (!cut) return cut.error();
+  if (cut->lsn == 0 || (start->position == 0 && cut->restored.last_time_ms == 0))
+    return base::bad_argument("--until: expected a time after the book's first record");
+  if (auto discarded = journal::discard_copy(to); !discarded) return discarded.error();
+  journal::PrefixedStorage backup(to, journal::kReceivedPrefix);
+  if (auto written = checkpoint_at(from, *start, *cut, shm_directory, backup); !written)
+    return written.error();
+  // restore() skips the terms that the source has promised.
+  if (const auto state = journal::read_state(from))
+    if (auto written = journal::write_state(backup, *state); !written) return written.error();
+  const auto restored = journal::restore(backup, to, {.book = request.book});
+  (void)!journal::discard_copy(to);  // else the first start does
+  if (!restored) return restored.error();
+  cut->restored.checkpoint = *restored;
+  return cut->restored;
+}
+
+Result<int64_t> find_earliest_time(const journal::Storage& from) {
+  const auto starts = list_starts(from);
+  if (!starts) return starts.error();
+  return static_cast<int64_t>(starts->back().created_ms);
+}
+
+}  // namespace casbook::daemon

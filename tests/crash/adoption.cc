@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <set>
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 #include <sys/resource.h>
 
@@ -116,8 +117,10 @@ std::atomic<bool> entry_is_made{false};
 // In the daemon: its first entry is refused by the system, and the checkpoint waits for that.
 void fail_the_first_entry(FaultPoint point) {
   if (point == FaultPoint::entry_before_write) {
-    const rlimit limit{.rlim_cur = 4096, .rlim_max = 4096};  // its events are shorter
-    if (setrlimit(RLIMIT_FSIZE, &limit) != 0) _exit(1);
+    std::error_code closed;
+    for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd"))
+      if (std::filesystem::read_symlink(fd, closed).filename().string().starts_with("segment-"))
+        dup2(open(fd.path().c_str(), O_RDONLY), std::stoi(fd.path().filename()));
     entry_is_made = true;
   }
   if (point == FaultPoint::checkpoint_cells_written)
@@ -126,7 +129,6 @@ void fail_the_first_entry(FaultPoint point) {
 
 TEST_F(Adoption, OfWhichTheJournalFailsLeavesTheBookOpen) {
   DaemonProcess daemon(place_, [] {
-    signal(SIGXFSZ, SIG_IGN);
     base::probes.fault = fail_the_first_entry;
   });
   ASSERT_TRUE(await([&] { return daemon.events().find("book_adopted") != std::string::npos; }));

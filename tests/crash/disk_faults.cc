@@ -206,7 +206,9 @@ TEST(BrokenDisk, AFailedWriteEndsTheDaemonAndLosesNothing) {
   Teller teller(served.place());
   served.payers().start();
   const auto told = teller.pay(5000ms);
-  EXPECT_EQ(code_of(told), Code::outcome_unknown);
+  // The other payers may meet the failure first.
+  EXPECT_THAT(code_of(told),
+              testing::AnyOf(Code::outcome_unknown, Code::level_unavailable, Code::book_closed));
   const Ended ended = daemon.wait();
   EXPECT_EQ(ended.exit_code, 3);
   EXPECT_THAT(ended.err, HasSubstr("event=journal_failed"));

@@ -81,6 +81,79 @@ class HostLimits : public testing::Test {
   std::optional<DaemonProcess> daemon_;
 };
 
+// --- tasks ---
+
+// `ulimit -u` counts by user and spares root: the daemon gets a user that no other process has.
+class TaskLimit : public HostLimits {
+ protected:
+  void SetUp() override {
+    place().journal = folder_.path() + "/journal";
+    if (chown(folder_.path().c_str(), user_, user_) != 0 ||
+        chown(place().shm.c_str(), user_, user_) != 0 || !as_user([this] {
+          return access(folder_.path().c_str(), W_OK) == 0 &&
+                 access(place().shm.c_str(), W_OK) == 0;
+        }))
+      GTEST_SKIP() << "no other user can be had, or reach the temporary files";
+    place().write_config();
+    fs::permissions(place().config_file(), fs::perms(0644));
+    ASSERT_TRUE(start_with(RLIM_INFINITY).await_serving() && is_paid_through());
+    for (const auto& task :
+         fs::directory_iterator("/proc/" + std::to_string(daemon_->pid()) + "/task")) {
+      std::string name;
+      std::ifstream(task.path() / "comm") >> name;
+      needed_ += !name.empty() && !name.starts_with("iou-") && name != "checkpoint";
+    }
+    daemon_->kill();
+    served_.lose_arena();  // so that a recovery meets the limit too
+  }
+  bool become_user() const { return setgid(user_) == 0 && setuid(user_) == 0; }
+  bool as_user(const std::function<bool()>& body) const {
+    return Started([&] { return become_user() && body() ? 0 : 1; }).wait().exit_code == 0;
+  }
+  DaemonProcess& start_with(rlim_t tasks) {
+    return start([this, tasks, parent = getpid()] {
+      if (!become_user() || !set_limit(0, RLIMIT_NPROC, tasks)) _exit(9);
+      die_with(parent);
+    });
+  }
+  bool allow(rlim_t tasks) {
+    return as_user([&] { return set_limit(daemon_->pid(), RLIMIT_NPROC, tasks); });
+  }
+
+  const uid_t user_ = 1'900'000'000 + static_cast<uid_t>(getpid());
+  rlim_t needed_ = 0;
+};
+
+TEST_F(TaskLimit, IsSaidAtTheStartAndWaitedOutUntilSigterm) {
+  for (const rlim_t tasks : {1, 2, 3}) {
+    start_with(tasks);
+    ASSERT_TRUE(comes("thread_refused", "ulimit -u")) << tasks;
+    const Ended ended = daemon_->stop();
+    EXPECT_EQ(ended.exit_code, 3) << ended.err;
+    EXPECT_THAT(ended.err, Not(HasSubstr("event=serving")));
+  }
+  start_with(2);
+  ASSERT_TRUE(comes("thread_refused", "ulimit -u") && allow(RLIM_INFINITY));
+  EXPECT_TRUE(is_paid_through());
+  EXPECT_EQ(trouble("thread_refused"), "");
+}
+
+TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
+  start_with(2);
+  ASSERT_TRUE(comes("thread_refused", "ulimit -u") && allow(needed_));
+  ASSERT_TRUE(is_paid_through());
+  EXPECT_TRUE(comes("io_uring_refused", "pwrite and fdatasync"));
+  EXPECT_EQ(code_of(attach().request_checkpoint(10ms)), Code::wait_timeout);
+  EXPECT_TRUE(comes("thread_refused", "checkpoint") && syncs());
+  ASSERT_TRUE(allow(RLIM_INFINITY));
+  EXPECT_TRUE(await([&] { return attach().status().journal.checkpoint_ms != 0; }));
+  EXPECT_TRUE(goes("thread_refused"));
+  EXPECT_TRUE(await([&] {
+    return syncs() && trouble("io_uring_refused").find("no thread") == std::string::npos;
+  }));
+  expect_nothing_lost();
+}
+
 // --- seccomp ---
 
 class ForbiddenCalls : public HostLimits {
@@ -185,13 +258,19 @@ TEST_F(HostLimits, AFullBtrfsIsWrittenInPlaceAndAfterASnapshotWaitedFor) {
   if (!mount(256, {"mkfs.btrfs", "-q"})) GTEST_SKIP() << disk_->why_not();
   start();
   ASSERT_TRUE(is_paid_through());
+  // What the preparer gave back would be room.
+  ASSERT_TRUE(await([&] {
+    std::error_code ignored;
+    return fs::file_size(place().journal + "/segment.new", ignored) == 4 << 20;
+  }));
   Filler filler(disk_->path() + "/filler");
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(syncs());
   const Words snapshot{"btrfs", "subvolume", "snapshot", disk_->path(),
                        disk_->path() + "/snapshot"};
   if (Started("/usr/bin/env", snapshot).wait().exit_code != 0) GTEST_SKIP() << "no snapshot";
   const Filler rest(disk_->path() + "/rest");
-  ASSERT_TRUE(await([&] { return !syncs(100ms) && !trouble("journal_waits").empty(); }));
+  if (!await([&] { return !syncs(100ms) && !trouble("journal_waits").empty(); }) && syncs())
+    GTEST_SKIP() << "this btrfs has found room again";
   filler.remove();
   fs::remove(disk_->path() + "/snapshot/filler");
   EXPECT_TRUE(syncs(60s) && goes("journal_waits") && is_paid_through());

@@ -1,4 +1,5 @@
 // `apply` on a host of a group while the lead moves. The test plays the daemon.
+#include <atomic>
 #include <filesystem>
 
 #include <fcntl.h>
@@ -89,11 +90,12 @@ TEST_F(ApplyInAGroup, IsRefusedWholeWhereThisHostNeverLed) {
 TEST_F(ApplyInAGroup, ABookIsNeverMissingWhileItsFileIsExchanged) {
   const std::string path = mapping_->path(), other = path + "2";
   std::filesystem::copy_file(path, other);
-  const std::jthread daemon([&](const std::stop_token& stop) {
-    for (; !stop.stop_requested(); sleep_us(1000))
+  std::atomic<int> left = 90;  // fewer than an attach has attempts
+  const std::jthread daemon([&] {
+    for (; left > 0; --left, sleep_us(2000))
       renameat2(AT_FDCWD, path.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
   });
-  for (int i = 0; i < 1000; ++i) {
+  while (left > 0) {
     const auto book = Book::attach("b", bench_.directory());
     ASSERT_TRUE(book) << book.error().message();
   }

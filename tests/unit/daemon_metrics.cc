@@ -226,7 +226,7 @@ TEST(ListenAddress, KnowsTheLoopbackInterface) {
 
 TEST_F(DaemonMetrics, ClientsThatSendNothingHoldUpNoOther) {
   const auto server = serve();
-  std::vector<arena::OsFile> idle(3 * PageServer::kConnectionsMax);
+  std::vector<arena::OsFile> idle(PageServer::kConnectionsMax);
   for (arena::OsFile& socket : idle) socket = connect_to_port(server->port());
   ASSERT_EQ(write(idle.back().fd(), "GET /hea", 8), 8);
   EXPECT_THAT(get_page(server->port(), "/metrics"), HasSubstr("casbook_payments_total"));

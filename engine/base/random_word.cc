@@ -24,6 +24,7 @@ uint64_t random_word_slow() {
                        static_cast<uint64_t>(now.tv_sec),
                        static_cast<uint64_t>(now.tv_nsec),
                        static_cast<uint64_t>(gettid())};
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel hands the address over as a number
   std::memcpy(&words[1], reinterpret_cast<const void*>(getauxval(AT_RANDOM)), 16);
   if (const int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC); fd >= 0) {
     (void)!read(fd, words, 3 * sizeof words[0]);

@@ -46,18 +46,18 @@ class StopSignal {
   static bool is_asked() {
     sigset_t pending;
     sigpending(&pending);
-    const std::lock_guard lock(mutex_);
-    return is_taken_ || sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+    const std::lock_guard lock(taken_mutex);
+    return is_stop_taken || sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
   }
 
  private:
   static void note_taken(bool is_taken) {
-    const std::lock_guard lock(mutex_);
-    is_taken_ = is_taken;
+    const std::lock_guard lock(taken_mutex);
+    is_stop_taken = is_taken;
   }
 
-  static inline std::mutex mutex_;
-  static inline bool is_taken_ = false;  // by wait(), so it is pending no more
+  static inline std::mutex taken_mutex;
+  static inline bool is_stop_taken = false;  // by wait(), so it is pending no more
   sigset_t signals_, before_;
 };
 

@@ -22,11 +22,12 @@ void run_with_helpers(size_t threads_max, const std::function<void()>& work) {
       std::min(static_cast<int>(threads_max), tbb::this_task_arena::max_concurrency());
   tbb::task_arena shared(count, static_cast<unsigned>(count));  // no slot for oneTBB's own threads
   shared.initialize();
+  const auto help = [&](Helper* helper) { shared.execute([helper] { helper->group.wait(); }); };
   std::deque<Helper> helpers;
   for (int i = 1; i < count; ++i) {
     Helper& helper = helpers.emplace_back();
     try {
-      helper.thread = std::jthread([&] { shared.execute([&] { helper.group.wait(); }); });
+      helper.thread = std::jthread(help, &helper);
     } catch (const std::system_error&) {
       break;
     }

@@ -104,7 +104,7 @@ TEST(HostRoom, APlainQueueSyncsAndTellsWhenThatFails) {
     const auto file = must(storage->create("file"));
     const auto unwritable = must(storage->open("file", journal::Storage::Access::read));
     const auto queue = must(storage->open_queue(4));
-    alignas(journal::kBlockBytes) static const std::byte kBlock[journal::kBlockBytes] = {};
+    alignas(journal::kBlockBytes) static constexpr std::byte kBlock[journal::kBlockBytes] = {};
     must(queue->write_and_sync(*file, 0, kBlock, 1, 2));
     must(queue->write_and_sync(*unwritable, 0, kBlock, 3, 4));
     for (journal::Completion done; done.token != 4;)

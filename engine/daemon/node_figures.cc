@@ -1,6 +1,6 @@
 #include "daemon/node_figures.h"
 
-#include "arena/duration_line.h"
+#include "arena/counters.h"
 #include "base/clock.h"
 
 namespace casbook::daemon {
@@ -42,26 +42,12 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
   }
   for (; line < arena::kNodesMax; ++line) to.nodes[line].id.store_relaxed(0);
   to.member_roles.store_relaxed(roles);
-  const auto& counts = node.transport().counts();
-  to.elections.store_relaxed(node.counts().elections);
-  to.step_downs.store_relaxed(node.counts().step_downs);
-  to.datagrams_sent.store_relaxed(counts.datagrams_sent);
-  to.datagrams_received.store_relaxed(counts.datagrams_received);
-  to.bytes_sent.store_relaxed(counts.bytes_sent);
-  to.bytes_received.store_relaxed(counts.bytes_received);
-  to.payload_sent.store_relaxed(counts.payload_sent);
-  to.repairs_asked.store_relaxed(counts.repairs_asked);
-  to.repairs_sent.store_relaxed(counts.repairs_sent);
-  to.repair_bytes.store_relaxed(counts.repair_bytes);
-  to.dropped_forged.store_relaxed(counts.dropped_forged);
-  to.dropped_replayed.store_relaxed(counts.dropped_replayed);
-  to.dropped_foreign.store_relaxed(counts.dropped_foreign);
-  to.dropped_malformed.store_relaxed(counts.dropped_malformed);
-  to.dropped_newer.store_relaxed(counts.dropped_newer);
-  to.refused_disks.store_relaxed(counts.refused_disks);
+#define CASBOOK_OF_NODE(name, ...) to.name.store_relaxed(node.counts().name);
+#define CASBOOK_OF_NETWORK(name, ...) to.name.store_relaxed(node.transport().counts().name);
+  CASBOOK_NODE_COUNTERS(CASBOOK_OF_NODE)
+  CASBOOK_NETWORK_COUNTERS(CASBOOK_OF_NETWORK)
   to.datagram_bytes.store_relaxed(node.transport().datagram_bytes());
   to.unicast_fallback.store_relaxed(node.transport().is_falling_back() ? 1 : 0);
-  to.digests.store_relaxed(node.counts().digests);
   to.digest_position.store_relaxed(node.counts().digest_position.value);
   const auto written = log.appender().counts();
   lines.journal->entries.store_relaxed(written.entries);

@@ -14,6 +14,7 @@
 #include <map>
 #include <span>
 
+#include "arena/counters.h"
 #include "transport/keys.h"
 #include "transport/message.h"
 #include "transport/network.h"
@@ -42,16 +43,12 @@ struct TransportOptions {
 };
 
 struct TransportCounts {
-  uint64_t datagrams_sent = 0, datagrams_received = 0, bytes_sent = 0, bytes_received = 0;
-  uint64_t payload_sent = 0;  // bytes of entries, each counted once however often it is sent
-  uint64_t repairs_asked = 0, repairs_sent = 0, repair_bytes = 0;
   // forged: the seal does not fit, or is of a key that is none of ours. replayed: taken before, or
   // of a run that does not answer (an echo of our own multicast too). foreign: of another cluster
   // or shape, of a node that is no peer, or for another one. newer: of a version that this program does not know.
   // malformed: no datagram, of an older version, or frames that contradict.
-  uint64_t dropped_forged = 0, dropped_replayed = 0, dropped_foreign = 0, dropped_malformed = 0;
-  uint64_t refused_disks = 0;  // answers of a node that comes with another disk than it had
-  uint64_t dropped_newer = 0;
+#define CASBOOK_COUNTER_FIELD(name, ...) uint64_t name = 0;
+  CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_FIELD)
   uint64_t dropped_late = 0;  // control frames that a later one has overtaken
 };
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "daemon/threads.h"
+#include "daemon/troubles.h"
 
 namespace casbook::daemon {
 
@@ -88,10 +89,9 @@ void Acceptor::accept_one() {
   };
   auto thread = try_start_thread({"connection", Haste::answers, serve});
   lock.unlock();
-  if (thread)
-    connection.thread = std::move(*thread);
-  else
-    serve();  // one at a time, then: an operator can still move the lead away from this host
+  if (thread) return connection.thread.swap(*thread);
+  serve();  // one at a time, then: an operator can still move the lead away from this host
+  clear_trouble("thread_refused", "connection");
 }
 
 void Acceptor::forget_ended() {

@@ -47,7 +47,8 @@ class StopSignal {
     sigset_t pending;
     sigpending(&pending);
     const std::lock_guard lock(taken_mutex);
-    return is_stop_taken || sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+    return is_stop_taken || sigismember(&pending, SIGTERM) == 1 ||
+           sigismember(&pending, SIGINT) == 1;
   }
 
  private:

@@ -8,9 +8,11 @@
 
 #include <casbook/result.h>
 
-#include "daemon/short_slices.h"
-
 namespace casbook::daemon {
+
+// answers: a caller waits for each thing it does. work: it lets those go first, and never takes the
+// processor from one that runs. background: payments and the journal come first.
+enum class Haste { answers, work, background };
 
 struct ThreadPlan {
   const char* name;  // static, up to 15 bytes: top and perf show it

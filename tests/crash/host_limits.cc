@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include "base/clock.h"
+#include "daemon/control_socket.h"
 #include "daemon/troubles.h"
 #include "support/forbidden_calls.h"
 #include "support/loop_disk.h"
@@ -145,6 +146,9 @@ TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
   EXPECT_TRUE(comes("io_uring_refused", "pwrite and fdatasync"));
   EXPECT_EQ(code_of(attach().request_checkpoint(10ms)), Code::wait_timeout);
   EXPECT_TRUE(comes("thread_refused", "checkpoint") && syncs());
+  const std::string control = must(daemon::control_path(place().shm, place().book));
+  EXPECT_EQ(code_of(daemon::ask_daemon(control, {{"command", "none"}}, 30'000)),
+            Code::bad_argument);
   ASSERT_TRUE(allow(RLIM_INFINITY));
   EXPECT_TRUE(await([&] { return attach().status().journal.checkpoint_ms != 0; }));
   EXPECT_TRUE(goes("thread_refused"));

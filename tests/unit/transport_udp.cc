@@ -105,28 +105,6 @@ TEST_F(Sockets, CarryMulticastToAll) {
   EXPECT_EQ(take(*c), Texts{"to all"});
 }
 
-TEST_F(Sockets, SayWhoADatagramIsFrom) {
-  const auto a = open(1), c = open(3);
-  auto narrow = options(2);
-  narrow.mtu = 576;
-  const auto b = UdpNetwork::open(narrow);
-  ASSERT_TRUE(b);
-  a->unicast(2, std::vector<std::byte>(1000));  // skipped
-  a->unicast(2, datagram("of a"));
-  a->flush();
-  c->multicast(datagram("of c"));
-  c->flush();
-  std::map<std::string, uint64_t> from;
-  for (UdpBatch batch = (*b)->make_batch(); from.size() < 2;) {
-    ASSERT_TRUE((*b)->receive(batch, kSecond));
-    for (uint32_t i = 0; i < batch.count(); ++i)
-      from[{reinterpret_cast<const char*>(batch[i].data()), batch[i].size()}] =
-          (*b)->node_at(batch.sender(i));
-  }
-  EXPECT_EQ(from, (std::map<std::string, uint64_t>{{"of a", 1}, {"of c", 3}}));
-  EXPECT_EQ((*b)->node_at(*parse_udp_address("other", "127.0.0.1:1")), 0u);
-}
-
 TEST_F(Sockets, CarryMoreThanOneCallTakesInOrder) {
   const auto a = open(1), b = open(2);
   for (int i = 0; i < 200; ++i) a->unicast(2, datagram(std::to_string(i)));

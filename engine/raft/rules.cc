@@ -165,8 +165,11 @@ Result<Update> Rules::submit(EntryPtr entry, int64_t now_ms) {
 // has not, and that a majority of that configuration may have yet, is not over before something of
 // this term is committed.
 Result<void> Rules::Impl::check_change(const LogEntry& entry) const {
-  if (const auto sound = decode_configuration(entry.body); !sound)
-    return bad_argument("change: " + sound.error().detail);
+  const auto next = decode_configuration(entry.body);
+  if (!next) return bad_argument("change: " + next.error().detail);
+  if (next->voters() < std::min(configuration().voters(), kVotersMin))
+    return bad_argument("change: it leaves " + std::to_string(next->voters()) +
+                        " voters; expected " + std::to_string(kVotersMin) + " at least");
   const bool is_begun = terms.of(commit) == term() || mutated(Mutant::consensus_change_early);
   if (!is_begun)
     return bad_argument("change of configuration: no entry of this term is committed yet");

@@ -27,7 +27,8 @@ TEST(ConsensusConfiguration, RefusesWhatCannotVote) {
     return checked ? "" : checked.error().detail;
   };
   EXPECT_EQ(detail({{1, "a"}, {2, "b"}}), "");
-  EXPECT_THAT(detail({{1, "a"}}), HasSubstr("1 voters of 1 members; expected 2 voters"));
+  EXPECT_EQ(detail({{1, "a"}}), "");
+  EXPECT_THAT(detail({{1, "a", ServerRole::standby}}), HasSubstr("0 voters of 1 members"));
   EXPECT_THAT(detail({{0, "a"}, {2, "b"}}), HasSubstr("ascending"));
   EXPECT_THAT(detail({{2, "a"}, {2, "b"}}), HasSubstr("ascending"));
   EXPECT_THAT(detail({{1, "a"}, {2, "a"}}), HasSubstr("twice"));

@@ -338,7 +338,8 @@ TEST_F(Believed, IsNobodyOfAnotherVersion) {
   Bytes other = sealed(mesh.key, header_of(1), message);
   other[4] = static_cast<std::byte>(kWireVersion + 1);
   mesh.inject(2, other);
-  mesh.inject(2, Bytes(other.begin(), other.begin() + 5));  // whatever its size may be
+  other[5] = std::byte{9};  // whatever its cipher may be
+  mesh.inject(2, other);
   EXPECT_EQ(counts().dropped_newer, 2u);
   EXPECT_EQ(counts().dropped_malformed, 0u);
   other[4] = static_cast<std::byte>(kWireVersion - 1);

@@ -250,7 +250,7 @@ TEST(Wire, KeepsEveryFrameOfThisVersion) {
   std::string all;
   for (const Frame& frame : one_of_each())
     if (frame.index() < 22) all += hex(encoded(frame));
-  EXPECT_EQ(base::hash_bytes(all.data(), all.size()), 0x0u) << all;
+  EXPECT_EQ(base::hash_bytes(all.data(), all.size()), 8735064256735520157u) << all;
 }
 
 TEST(Wire, SkipsTheKindsOfLaterReleases) {

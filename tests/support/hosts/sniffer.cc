@@ -31,7 +31,7 @@ class Sniffer {
     if (packet[9] != std::byte{IPPROTO_UDP} || packet.size() < kIpBytes + kUdpBytes) return;
     const auto datagram = packet.subspan(kIpBytes + kUdpBytes);
     const auto header = transport::decode_header(datagram);
-    if (!header) return;
+    if (!header || header->version != transport::kWireVersion) return;
     ++counts_.datagrams;
     if (packet.size() > counts_.largest) counts_.largest = packet.size();
     note(*header, datagram);

@@ -2,6 +2,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "daemon/daemon.h"
+#include "daemon/host_check.h"
 #include "daemon/stop_signal.h"
 
 namespace casbook::cli {
@@ -29,7 +30,20 @@ struct ServeArguments {
   daemon::Config config;
   std::string shm;
   uint64_t sessions = CreateOptions{}.sessions;
+  bool only_checks = false;
 };
+
+// Names every problem; the exit code is that of the first.
+ExitCode check_host(const daemon::Config& config, const Common& common) {
+  const std::vector<Error> problems = daemon::check_host(config);
+  if (problems.empty()) {
+    (void)print("nothing found: this host can serve " + config.book + "\n");
+    return ExitCode::done;
+  }
+  const ExitCode code = refuse(common, problems.front());
+  for (const Error& problem : std::span(problems).subspan(1)) (void)refuse(common, problem);
+  return code;
+}
 
 ExitCode serve(const ServeArguments& arguments, const Common& common) {
   // From here on a stop that is asked for is a stop, also while the book is not open yet.
@@ -48,6 +62,7 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     if (auto checked = daemon::check_config(config); !checked)
       return refuse(common, checked.error());
   }
+  if (arguments.only_checks) return check_host(config, common);
   if (auto served = daemon::serve(config); !served) return refuse(common, served.error());
   return ExitCode::done;
 }
@@ -61,6 +76,8 @@ void add_serve_command(Menu& menu) {
                          [arguments](const Common& common) { return serve(*arguments, common); });
   CLI::Option* file =
       command.add_option("CONFIG", arguments->file, "A configuration file")->type_name("");
+  command.add_flag("--check", arguments->only_checks,
+                   "Serve nothing: name what would keep this host from it");
   daemon::Config& config = arguments->config;
   CreateOptions& create = config.create;
   const auto add = [&](CLI::Option* option) { option->excludes(file); };

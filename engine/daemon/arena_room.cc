@@ -17,7 +17,13 @@ namespace {
 constexpr std::chrono::milliseconds kRoomLook{20};
 constexpr uint32_t kRoomLooksInSilence = 50;
 
-// Errs towards room: the allocation has the last word.
+std::string text_of_lack(const std::string& directory, uint64_t bytes) {
+  return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
+         " MiB";
+}
+
+}  // namespace
+
 bool has_room(const std::string& directory, uint64_t bytes) {
   struct statfs found {};
   if (statfs(directory.c_str(), &found) != 0) return true;
@@ -26,13 +32,6 @@ bool has_room(const std::string& directory, uint64_t bytes) {
   return found.f_type == HUGETLBFS_MAGIC ||
          arena::available_memory_bytes().value_or(bytes) >= bytes;
 }
-
-std::string text_of_lack(const std::string& directory, uint64_t bytes) {
-  return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
-         " MiB";
-}
-
-}  // namespace
 
 void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
   const uint64_t bytes = mapping.header().file_bytes;

@@ -7,6 +7,8 @@
 
 namespace casbook::daemon {
 
+// Errs towards room: the allocation has the last word.
+bool has_room(const std::string& directory, uint64_t bytes);
 // Raises the trouble `room_for_one_book` where a second file like this would not fit, or clears it.
 void report_room_for_second(const arena::Mapping& mapping, const std::string& directory);
 // Plans the least book that takes the sessions of `book`, with its name and rights.

@@ -13,7 +13,7 @@ if(NOT raft_FOUND)
   message(FATAL_ERROR
     "libraft 0.22.1 or later is needed. Run scripts/setup: it installs it, on Debian 12 from "
     "bookworm-backports. An earlier one, as in Debian 12 itself, breaks Raft's safety "
-    "(engine/replicate/README.md): a payment that was reported durable could be lost.\n"
+    "(engine/raft/README.md): a payment that was reported durable could be lost.\n"
     "The library alone needs none of this: -DCASBOOK_COMMAND=OFF.")
 endif()
 set(raft_with_asserts ${PROJECT_SOURCE_DIR}/build/libraft-asserts/libraft.a)

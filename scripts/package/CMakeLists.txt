@@ -69,7 +69,7 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_NAME casbook)
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_SHLIBDEPS ON)
-# 0.22.0 satisfies the symbols, and breaks Raft's safety (engine/replicate/README.md).
+# 0.22.0 satisfies the symbols, and breaks Raft's safety (engine/raft/README.md).
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_DEPENDS "libraft0 (>= 0.22.1)")
 set(CPACK_COMPONENT_CASBOOK_DESCRIPTION
 "Several processes on one host debit and credit the same accounts, all or

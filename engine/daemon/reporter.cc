@@ -2,6 +2,10 @@
 
 #include <cerrno>
 
+#include <prometheus/counter.h>
+#include <prometheus/registry.h>
+#include <prometheus/summary.h>
+#include <prometheus/text_serializer.h>
 #include <sys/eventfd.h>
 
 #include "api/core.h"
@@ -38,11 +42,40 @@ const char* why_not_ready(const api::Core& core) {
 
 }  // namespace
 
+// The endpoint's own metrics, under the names that release 0.1 has.
+class Reporter::Scrapes {
+ public:
+  // Appends them to a page of metrics, and counts that page.
+  std::string complete(std::string page, int64_t began_ns) {
+    page += prometheus::TextSerializer().Serialize(registry_.Collect());
+    count_.Increment();
+    bytes_.Increment(static_cast<double>(page.size()));
+    latency_.Observe(static_cast<double>(base::monotonic_ns() - began_ns) / 1000);
+    return page;
+  }
+
+ private:
+  prometheus::Counter& add_counter(const char* name, const char* help) {
+    return prometheus::BuildCounter().Name(name).Help(help).Register(registry_).Add({});
+  }
+
+  prometheus::Registry registry_;
+  prometheus::Counter& count_ = add_counter("exposer_scrapes_total", "Scrapes answered");
+  prometheus::Counter& bytes_ = add_counter("exposer_transferred_bytes_total", "Bytes of them");
+  prometheus::Summary& latency_ =
+      prometheus::BuildSummary()
+          .Name("exposer_request_latencies")
+          .Help("Microseconds to answer a scrape")
+          .Register(registry_)
+          .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
+};
+
 Reporter::Reporter(const Config& config)
     : directory_(config.create.directory),
       book_(config.book),
       address_(config.metrics.address),
       troubles_(directory_, book_),
+      scrapes_(std::make_unique<Scrapes>()),
       server_([this](std::string_view path) { return make_page(path); }),
       stop_(eventfd(0, EFD_CLOEXEC)) {}
 
@@ -98,6 +131,7 @@ void Reporter::watch_journal() {
 }
 
 Page Reporter::make_page(std::string_view path) const {
+  const int64_t began_ns = base::monotonic_ns();
   std::string troubles;
   for (const Trouble& trouble : standing_troubles())
     troubles += trouble.name + ": " + trouble.text + "\n";
@@ -105,7 +139,8 @@ Page Reporter::make_page(std::string_view path) const {
   if (path != "/metrics" && path != "/readyz")
     return {"404 Not Found", "expected /metrics, /healthz or /readyz\n"};
   const auto core = api::open_core(directory_, book_, arena::Access::read_only);
-  if (path == "/metrics") return {.text = format_metrics(book_, core ? *core : nullptr)};
+  if (path == "/metrics")
+    return {.text = scrapes_->complete(format_metrics(book_, core ? *core : nullptr), began_ns)};
   const char* why = core ? why_not_ready(**core) : code_text(core.error().code);
   if (!why && stalled_looks_ >= kStalledLooks) why = "the journal is stalled";
   if (!why) return {.text = "ready\n" + troubles};

@@ -26,6 +26,7 @@ class Reporter {
 
  private:
   explicit Reporter(const Config& config);
+  class Scrapes;
   void run();
   void listen();
   void watch_journal();
@@ -33,6 +34,7 @@ class Reporter {
 
   const std::string directory_, book_, address_;
   const PublishedTroubles troubles_;
+  const std::unique_ptr<Scrapes> scrapes_;
   PageServer server_;
   uint16_t port_ = 0;
   Position durable_seen_{};

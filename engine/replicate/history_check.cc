@@ -21,7 +21,8 @@ bool HistoryCheck::admit(uint64_t from, const AppendEntries& append) {
   const Leader leader = leader_of(from, append.term);
   if (append.term < node_.rules().term() || leader == trusted_) return true;
   if (leader == refused_) return false;
-  asked_ = leader, held_ = append;
+  if (asked_ != leader) first_asked_ns_ = node_.now_ns;
+  asked_ = leader, held_ = append, last_asked_ns_ = node_.now_ns;
   const uint64_t committed = std::max(
       {node_.runs.committed_index(), node_.rules().commit_index(), node_.standing.applied_index()});
   node_.send({from, HistoryQuestion{.term = append.term,
@@ -69,6 +70,12 @@ std::optional<AppendEntries> HistoryCheck::judge(uint64_t from, const HistoryAns
           .shared = is_shared ? node_.log.position_at(answer.shared.index) : Position{},
           .last = node_.log.position_at(node_.log.last_index())};
   return std::nullopt;
+}
+
+uint64_t HistoryCheck::deaf_leader() const {
+  const int64_t timeout_ns = node_.election_timeout_ns();
+  const bool is_overdue = last_asked_ns_ - first_asked_ns_ >= timeout_ns;
+  return is_overdue && node_.now_ns - last_asked_ns_ < timeout_ns ? asked_.id : 0;
 }
 
 void HistoryCheck::tick() {

@@ -24,6 +24,9 @@ class HistoryCheck {
   std::optional<AppendEntries> judge(uint64_t from, const HistoryAnswer& answer);
   // Returns whether a leader that this node refuses is still there.
   bool is_refusing() const { return own_.refused_leader && node_.is_there(own_.refused_leader); }
+  // Returns the leader whose answer is overdue, 0: none. It does not hear this node, whose sessions
+  // are sent there all the same.
+  uint64_t deaf_leader() const;
 
   // Tells the peers, again and again, what is wrong with this node's disk or leader.
   void tick();
@@ -46,7 +49,7 @@ class HistoryCheck {
   Leader asked_, trusted_, refused_;
   AppendEntries held_;
   DiskNotice own_;
-  int64_t next_notice_ns_ = 0;
+  int64_t first_asked_ns_ = 0, last_asked_ns_ = 0, next_notice_ns_ = 0;
   std::map<uint64_t, std::pair<DiskNotice, int64_t>> heard_;
 };
 

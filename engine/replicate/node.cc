@@ -385,6 +385,7 @@ MembershipView Node::membership_view() const {
 std::optional<Server> Node::leader() const {
   if (leadership_) return parts_.options.self;
   auto leader = rules().leader();
+  if (!leader && history_.deaf_leader() != 0) leader = Server{history_.deaf_leader(), {}};
   if (!leader) return leader;
   // The log may not have the leader yet, or not its new address.
   if (std::string address = transport().address_of(leader->id); !address.empty())

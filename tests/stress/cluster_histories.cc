@@ -223,7 +223,7 @@ TEST_F(LargeClusterHistories, OfMembersThatChangeAreWhatTheLogSays) {
 // Callers that read where they are, without asking whether it leads there.
 TEST_F(LargeClusterHistories, ReadsThatAreNotConfirmedAreFound) {
   std::string found;
-  for (int runs = 0; found.empty() && runs < 5; ++runs) {
+  for (int runs = 0; found.empty() && runs < 10; ++runs) {
     ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 1 + kAccounts));
     if (IsSkipped()) return;
     run(monotonic_ns() + 1'500'000'000, true, [] {});

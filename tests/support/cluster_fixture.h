@@ -30,6 +30,7 @@ class ClusterFaults : public testing::Test {
     ASSERT_TRUE(run_->begin()) << "nobody pays at the beginning\n" << run_->all_events();
     leader_ = run_->await_leader();
     ASSERT_NE(leader_, 0u);
+    known_term_ = term();
   }
   EtherSwitch& wire() { return run_->hosts().wire(); }
   uint32_t count() { return run_->hosts().count(); }
@@ -52,15 +53,17 @@ class ClusterFaults : public testing::Test {
   }
   // Another leads, after at most so many elections.
   void expect_another_leads(uint64_t terms_max) {
-    const uint64_t before = run_->look(leader_).leader_term;
+    const uint64_t before = std::max(term(), known_term_);
     const uint32_t former = leader_;
     leader_ = run_->await_leader(former);
     ASSERT_NE(leader_, 0u) << run_->all_events();
-    EXPECT_LE(term(), before + terms_max) << run_->all_events();
+    known_term_ = term();
+    EXPECT_LE(known_term_, before + terms_max) << run_->all_events();
   }
 
   std::optional<ClusterRun> run_;
   uint32_t leader_ = 0;
+  uint64_t known_term_ = 0;  // a deposed leader says none until it hears the next
 };
 
 }  // namespace casbook::test_support

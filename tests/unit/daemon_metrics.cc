@@ -40,7 +40,7 @@ class DaemonMetrics : public testing::Test {
     std::map<std::string, std::string> figures;
     std::istringstream text(get_page(server->port(), "/metrics"));
     for (std::string line; std::getline(text, line);) {
-      if (!line.starts_with("casbook_") && !line.starts_with("exposer_")) continue;
+      if (!line.starts_with("casbook_")) continue;
       if (line.ends_with('\r')) line.pop_back();
       const size_t blank = line.rfind(' ');
       figures[line.substr(0, blank)] = line.substr(blank + 1);
@@ -69,7 +69,12 @@ TEST_F(DaemonMetrics, CountsWhatHappenedInTheBook) {
             std::to_string(activity.position.lsn()));
   EXPECT_EQ(figures["casbook_term{book=\"book\"}"], "1");
   EXPECT_EQ(figures["casbook_ring_records{book=\"book\"}"], std::to_string(activity.records_held));
-  EXPECT_EQ(scrape()["exposer_scrapes_total"], "1");
+}
+
+TEST_F(DaemonMetrics, CountsItsOwnScrapes) {
+  const auto server = serve();
+  for (const char* line : {"\nexposer_scrapes_total 0\n", "\nexposer_scrapes_total 1\n"})
+    EXPECT_NE(get_page(server->port(), "/metrics").find(line), std::string::npos) << line;
 }
 
 TEST_F(DaemonMetrics, TellsHowFullTheWindowOfPaymentIdsIs) {

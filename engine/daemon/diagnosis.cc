@@ -1,5 +1,6 @@
 #include "daemon/diagnosis.h"
 
+#include <cstring>
 #include <sstream>
 
 namespace casbook::daemon {

@@ -48,8 +48,8 @@ struct HostedArena::Arena : ServedArena {
   using ServedArena::ServedArena;
 
   std::unique_ptr<replicate::Replica> replica;  // null: it has led, and waits to be replaced
-  uint64_t first_lsn = 0;  // the end of its log when this daemon took it
-  std::optional<raft::LogEntry> resize_order;  // behind its last record; under the node's mutex
+  uint64_t first_lsn = 0;                       // the end of its log when this daemon took it
+  std::optional<raft::LogEntry> resize_order;   // behind its last record; under the node's mutex
 
   Position without_resize_order(Position position) const {
     return resize_order ? std::min(position, Position{resize_order->last().value - 1}) : position;

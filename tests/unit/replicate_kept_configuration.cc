@@ -14,11 +14,11 @@ namespace casbook::test::replicate_kept_configuration_test {
 namespace {
 
 using namespace replicate;
+using journal::KeptConfiguration;
 using raft::Log;
+using testing::HasSubstr;
 using transport::ClusterKey;
 using transport::Network;
-using journal::KeptConfiguration;
-using testing::HasSubstr;
 
 constexpr uint64_t kJournal = 7, kCluster = 9;
 constexpr int64_t kMs = 1'000'000;

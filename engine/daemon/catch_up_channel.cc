@@ -123,6 +123,11 @@ Result<CatchUpChannel> CatchUpChannel::connect(const std::string& address,
   return CatchUpChannel(std::move(*opened), std::move(stream), options, name.server);
 }
 
+Result<void> CatchUpChannel::reach(const std::string& address, const ChannelOptions& options) {
+  const auto opened = open_connection(address, options);
+  return opened ? Result<void>() : opened.error();
+}
+
 Result<CatchUpChannel> CatchUpChannel::accept(OsFile socket, const transport::ClusterKeys& keys,
                                               const transport::StreamName& name,
                                               const ChannelOptions& options) {

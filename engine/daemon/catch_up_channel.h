@@ -30,6 +30,8 @@ class CatchUpChannel {
                                         const transport::ClusterKeys& keys,
                                         const transport::StreamName& name,
                                         const ChannelOptions& options);
+  // Connects and hangs up. Errors: io_error: no process listens there, or its host does not answer.
+  static Result<void> reach(const std::string& address, const ChannelOptions& options);
   // Of a connection that was accepted.
   static Result<CatchUpChannel> accept(arena::OsFile socket, const transport::ClusterKeys& keys,
                                        const transport::StreamName& name,

@@ -83,7 +83,8 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
       return raise("node_silent", peer.id, Severity::warn,
                    peer.name() +
                        " is not heard: start its daemon; if that runs, compare its address in "
-                       "cluster.nodes on both hosts, and let UDP and TCP pass on that port");
+                       "cluster.nodes on both hosts, and let UDP and TCP pass on that port; "
+                       "if a majority of the disks is lost for good, see casbook cluster recover");
     case Refusal::Reason::version:
       return explain_version(peer, refusal.number);
     case Refusal::Reason::group:

@@ -76,8 +76,17 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
   return {};
 }
 
+Result<void> expect_founder_on_backup(const ClusterConfig& cluster,
+                                      const journal::Storage& storage) {
+  if (!cluster.is_joining) return {};
+  return base::bad_argument(
+      "cluster.join: expected an empty journal.directory, " + storage.describe() +
+      " holds a restored book: empty it to join, or set join = false to found a new group");
+}
+
 Result<void> found_on_backup(journal::Storage& storage, const Config& config,
                              const journal::JournalState& state) {
+  if (auto founder = expect_founder_on_backup(config.cluster, storage); !founder) return founder;
   const auto wanted = plan_book(config);
   if (!wanted) return wanted.error();
   const auto source = find_source(storage, state.journal_id, *wanted);
@@ -118,9 +127,9 @@ Error mark_superseded(journal::Storage& storage) {
 }
 
 Result<void> expect_not_superseded(const journal::Storage& storage) {
-  if (storage.open(journal::kSupersededName, journal::Storage::Access::read))
-    return superseded(storage);
-  return {};
+  const auto mark = storage.open(journal::kSupersededName, journal::Storage::Access::read);
+  if (mark) return superseded(storage);
+  return mark.error().code == Code::book_missing ? Result<void>() : mark.error();
 }
 
 }  // namespace casbook::daemon

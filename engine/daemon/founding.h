@@ -26,6 +26,10 @@ struct Founding {
 // else. Errors: bad_argument (the members), book_full (terms), those of the storage.
 Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster,
                          const Founding& founding);
+// Refuses a restored journal on a host that is to join: two such hosts would be a majority of a
+// second group, and pay beside the first. Errors: bad_argument.
+Result<void> expect_founder_on_backup(const ClusterConfig& cluster,
+                                      const journal::Storage& storage);
 // Founds on a journal that `casbook restore` made. Hosts with the same backup and the same members
 // come to the same entry and digest.
 Result<void> found_on_backup(journal::Storage& storage, const Config& config,

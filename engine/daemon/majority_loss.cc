@@ -64,11 +64,15 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
 MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
                      const transport::ClusterKeys& keys) {
   if (server.id == own.state.node) return {server, own.end.term, own.end.index};
+  // A daemon that stands still, or hangs up because it is busy, is not gone: it may have more.
+  const ChannelOptions channel{.handshake_time = kMemberPatience};
+  if (auto reached = CatchUpChannel::reach(server.address, channel); !reached)
+    return {.server = server, .error = reached.error(), .is_gone = true};
   const auto offer = peek_at_copy(
       keys, {.address = server.address,
              .name = {.cluster = own.state.cluster, .client = own.state.node, .server = server.id},
              .request = {.shape = digest_of(own.shape), .storage_id = own.state.storage_id},
-             .channel = {.handshake_time = kMemberPatience}});
+             .channel = channel});
   if (!offer) return {.server = server, .error = offer.error()};
   return {server, offer->end_term, offer->end_index};
 }
@@ -77,7 +81,7 @@ std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk&
   uint32_t voters = 0;
   MemberLog most{.term = own.end.term, .index = own.end.index};
   for (const MemberLog& member : members) {
-    if (member.error && member.error->code != Code::io_error)
+    if (member.error && !member.is_gone)
       return "node " + std::to_string(member.server.id) + " runs, and does not show its log (" +
              member.error->detail + "): if the group goes on there, join it; else stop that daemon";
     voters += !member.error && member.server.is_voter();

@@ -10,6 +10,7 @@ struct MemberLog {
   raft::Server server;
   uint64_t term = 0, index = 0;
   std::optional<Error> error{};  // why it did not tell
+  bool is_gone = false;          // no process listens at its address
 };
 
 struct Survey {

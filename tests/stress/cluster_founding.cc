@@ -223,12 +223,26 @@ TEST_F(ClusterFounding, GivesARestoredGroupsCopyToAHostThatJoins) {
   expect_group_with(1);
 }
 
+TEST_F(ClusterFounding, FoundsNoSecondGroupOnAHostThatIsToJoin) {
+  serve_alone();
+  expect_done(1, {"backup", "b", "backup"});
+  daemons().lose_disk(2);
+  restore(2, path(1, "backup"));
+  EXPECT_THAT(on(2, {"serve", "--check", "casbook.toml"}).err, HasSubstr("cluster.join: expected"));
+  daemons().start(2);
+  ASSERT_TRUE(await([&] { return !daemons().is_running(2); }, 30));
+  EXPECT_THAT(daemons().events(2), HasSubstr("cluster.join: expected"));
+}
+
 TEST_F(ClusterFounding, GoesOnFromTheLastDiskAndEndsFormerMembers) {
   begin_and_settle();
   const uint64_t settled = run_->truth().token.load();
   daemons().kill(1);
   EXPECT_THAT(on(1, kRecover).err, HasSubstr("a majority of the voters is there"));
-  run_->lose_memory(2), run_->lose_memory(3);
+  run_->lose_memory(2);
+  daemons().signal(3, SIGSTOP);
+  ASSERT_THAT(on(1, kRecover).err, HasSubstr("node 3 runs, and does not show its log"));
+  run_->lose_memory(3);
   const auto survey = expect_done(1, kSurvey).object();
   EXPECT_GE(std::stoull(survey["position"].get<std::string>()), settled);
   EXPECT_THAT(survey["next"], HasSubstr("--yes"));

@@ -88,6 +88,7 @@ TEST_F(ClusterSetup, NamesAWrongAddressAndAHostThatIsNotThere) {
   daemons().start(1), daemons().start(3);
   expect_said(3, "node 1 at " + wrong + " says that its address is " + cluster_address(1));
   expect_said(1, "node 2 at " + cluster_address(2) + " is not heard");
+  expect_said(1, "casbook cluster recover");
   daemons().stop(3);
   edit(3, wrong, cluster_address(1));
   expect_mended();

@@ -1,5 +1,6 @@
 #include "daemon/arena_room.h"
 
+#include <cerrno>
 #include <thread>
 
 #include <linux/magic.h>
@@ -8,6 +9,8 @@
 #include "api/plan.h"
 #include "arena/available_memory.h"
 #include "arena/header.h"
+#include "arena/os_file.h"
+#include "daemon/stop_signal.h"
 #include "daemon/troubles.h"
 
 namespace casbook::daemon {
@@ -16,6 +19,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kRoomLook{20};
 constexpr uint32_t kRoomLooksInSilence = 50;
+constexpr std::chrono::milliseconds kDescriptorRetry{100};
 
 std::string text_of_lack(const std::string& directory, uint64_t bytes) {
   return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
@@ -68,6 +72,30 @@ bool await_room(const arena::CreateRequest& book, const std::function<bool()>& m
   }
   clear_troubles("no_room_for_book");
   return !must_stop();
+}
+
+// An Error carries no errno, but it ends with os_error()'s words for one.
+bool lacks_descriptor(const Error& error) {
+  const auto is_of = [&](int error_number) {
+    const std::string words = arena::os_error(error_number, "", "").detail;
+    return error.detail.ends_with(words.substr(words.find(':')));
+  };
+  return is_of(EMFILE) || is_of(ENFILE);
+}
+
+Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,
+                                  const std::function<bool()>& must_stop) {
+  Result<void> done = step();
+  // Progress: the operator's, who lifts the limit or stops the daemon.
+  while (!done && lacks_descriptor(done.error())) {
+    raise_trouble({.name = "no_descriptor_for_book",
+                   .text = "this host waits to build its book, and cannot lead until then: " +
+                           done.error().detail});
+    std::this_thread::sleep_for(kDescriptorRetry);
+    done = must_stop() || StopSignal::is_asked() ? Result<void>(Code::wait_cancelled) : step();
+  }
+  clear_troubles("no_descriptor_for_book");
+  return done;
 }
 
 }  // namespace casbook::daemon

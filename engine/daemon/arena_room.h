@@ -1,4 +1,4 @@
-// Memory for a second file of the book: a node that has led builds its arena anew.
+// Memory and descriptors for a second file of the book: a node that has led builds its arena anew.
 #pragma once
 
 #include <functional>
@@ -16,5 +16,13 @@ Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book);
 // Waits until the book would fit, with the trouble `no_room_for_book` where that takes long. False:
 // `must_stop` said so.
 bool await_room(const arena::CreateRequest& book, const std::function<bool()>& must_stop);
+
+// Returns whether a call failed because the process or the system had no free descriptor.
+bool lacks_descriptor(const Error& error);
+// Repeats `step` while it fails for want of a descriptor, with the trouble
+// `no_descriptor_for_book`. A step that fails has changed nothing. Errors: the step's others;
+// wait_cancelled: `must_stop` said so, or the daemon is told to stop.
+Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,
+                                  const std::function<bool()>& must_stop);
 
 }  // namespace casbook::daemon

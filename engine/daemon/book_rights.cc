@@ -6,6 +6,7 @@
 #include <pwd.h>
 
 #include "api/plan.h"
+#include "daemon/arena_room.h"
 #include "daemon/event_log.h"
 
 namespace casbook::daemon {
@@ -72,18 +73,20 @@ Result<void> try_rights(const Config& config) {
   return tried;
 }
 
-void settle_rights(arena::CreateRequest& recorded, const arena::CreateRequest& configured) {
+Result<void> settle_rights(arena::CreateRequest& recorded, const arena::CreateRequest& configured) {
   if (configured.owner) recorded.owner = configured.owner;
   if (configured.group) recorded.group = configured.group;
   if (configured.mode) recorded.mode = configured.mode;
-  const auto tried = arena::try_rights(recorded);
-  if (tried) return;
+  auto tried = arena::try_rights(recorded);
+  if (tried || lacks_descriptor(tried.error())) return tried;
   log_event(Severity::warn, "recorded_rights_not_given", {{"error", tried.error().message()}});
   // Who pays is in the group: it is kept where only the owner cannot be had.
   recorded.owner = configured.owner;
-  if (arena::try_rights(recorded)) return;
+  tried = arena::try_rights(recorded);
+  if (tried || lacks_descriptor(tried.error())) return tried;
   recorded.group = configured.group;
   recorded.mode = recorded.mode.value_or(arena::kModeDefault) | arena::kModeDefault;
+  return {};
 }
 
 void update_rights(const Config& config, const arena::Mapping& mapping) {

@@ -19,7 +19,8 @@ Result<void> try_rights(const Config& config);
 
 // Replaces what the journal recorded by what the configuration has, and by the defaults what this
 // process may not give: it was recorded by another user, or by a release that did not try before.
-void settle_rights(arena::CreateRequest& recorded, const arena::CreateRequest& configured);
+// Errors: io_error: there is no descriptor to try it with.
+Result<void> settle_rights(arena::CreateRequest& recorded, const arena::CreateRequest& configured);
 
 // Gives a book that is in memory what the configuration has. A file of another user stays as it is,
 // and that is told.

@@ -101,7 +101,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
     return Error{.code = Code::foreign_journal,
                  .detail = storage.describe() + " keeps the book " + request->name};
   source.request = *request;
-  settle_rights(source.request, wanted);
+  if (auto settled = settle_rights(source.request, wanted); !settled) return settled.error();
   return source;
 }
 

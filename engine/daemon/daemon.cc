@@ -3,6 +3,7 @@
 #include "daemon/book_rights.h"
 #include "daemon/cluster_node.h"
 #include "daemon/event_log.h"
+#include "daemon/host_check.h"
 #include "daemon/journal_place.h"
 #include "daemon/lone_host.h"
 #include "daemon/reporter.h"
@@ -40,6 +41,7 @@ Result<void> serve(const Config& at_start) {
   if (auto checked = check_config(config); !checked) return checked;
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
+  if (auto checked = check_address_space(config); !checked) return checked;
   const auto storage = open_journal_directory(config.journal);
   if (!storage) return storage.error();
   const auto lock = LockFile::hold((*storage)->describe());

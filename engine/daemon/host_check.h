@@ -10,4 +10,8 @@ namespace casbook::daemon {
 // Beside a daemon that runs, the ports are not tried.
 std::vector<Error> check_host(const Config& config);
 
+// Refuses a limit on address space (ulimit -v) that the daemon could reach while it serves, with
+// both sizes: a heap that cannot grow would end it. Errors: no_memory.
+Result<void> check_address_space(const Config& config);
+
 }  // namespace casbook::daemon

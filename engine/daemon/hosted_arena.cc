@@ -29,6 +29,21 @@ uint64_t hash_of(const ClusterConfig& cluster, uint64_t salt) {
   return hash == 0 ? 1 : hash;
 }
 
+// Steps are retried one by one, never a whole rebuild: sessions move into a file as soon as it has
+// the name, and leave it only when it is retired.
+template <class Step>
+auto run_patiently(const std::function<bool()>& must_stop, const Step& step) {
+  decltype(step()) result = Code::wait_cancelled;
+  const auto done = retry_for_descriptor(
+      [&] {
+        result = step();
+        return result ? Result<void>() : result.error();
+      },
+      must_stop);
+  if (!done) result = done.error();
+  return result;
+}
+
 }  // namespace
 
 uint64_t cluster_number(const ClusterConfig& cluster) { return hash_of(cluster, 0); }
@@ -71,7 +86,7 @@ std::shared_ptr<ServedArena> HostedArena::served() const { return current(); }
 // --- having one ---
 
 Result<std::shared_ptr<HostedArena::Arena>> HostedArena::open_arena() {
-  auto locked = lock_arena(config_);
+  auto locked = run_patiently([this] { return must_stop(); }, [&] { return lock_arena(config_); });
   if (!locked) return locked.error();
   auto arena = std::make_shared<Arena>(config_, std::move(*locked));
   const uint64_t id = log::journal_of(arena->store()).id;
@@ -164,7 +179,9 @@ Result<void> HostedArena::rebuild(Position committed) {
   if (!request) return request.error();
   auto lsn = lsn_to_build(committed);
   if (!lsn) return lsn.error();
-  const auto source = find_source(storage_, state_.journal_id, *request, *lsn);
+  const auto source =
+      run_patiently([this] { return must_stop(); },
+                    [&] { return find_source(storage_, state_.journal_id, *request, *lsn); });
   if (!source) return source.error();
   auto rebuilt = replace(*source, ReplicaRole::following);
   if (!rebuilt && rebuilt.error().code == Code::no_memory && current())
@@ -184,12 +201,13 @@ Result<void> HostedArena::rebuild(Position committed) {
 
 Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, ReplicaRole role) {
   const auto old = current();
-  return build_follower(storage_, source,
-                        {.promised_term = state_.reserved_term,
-                         .cluster = cluster_number(config_.cluster),
-                         .node = config_.cluster.node,
-                         .replaced = old ? &old->store() : nullptr,
-                         .role = role});
+  const FollowerArenaOptions options{.promised_term = state_.reserved_term,
+                                     .cluster = cluster_number(config_.cluster),
+                                     .node = config_.cluster.node,
+                                     .replaced = old ? &old->store() : nullptr,
+                                     .role = role};
+  return run_patiently([this] { return must_stop(); },
+                       [&] { return build_follower(storage_, source, options); });
 }
 
 // Sessions leave a file only for another. The stand-in is sealed, so the next daemon replaces it
@@ -263,7 +281,7 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
               {{"book", config_.book},
                {"position", entry.last().value},
                {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
-  else
+  else if (resized.error().code != Code::wait_cancelled)
     log_event(Severity::error, "book_not_resized",
               {{"error", resized.error().message()},
                {"hint", "the group has resized: mend the cause, and start this daemon again"}});
@@ -272,10 +290,12 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
 
 Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry& entry) {
   arena.end_checkpoints();
-  auto written = checkpoint_resized_book(
-      config_, arena.store(), entry, storage_,
-      {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
-  if (!written) return written;
+  const auto write = [&] {
+    return checkpoint_resized_book(
+        config_, arena.store(), entry, storage_,
+        {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
+  };
+  if (auto written = run_patiently([this] { return must_stop(); }, write); !written) return written;
   base::fault_point(base::FaultPoint::resize_after_checkpoint);
   was_resized_ = true;
   if (auto rebuilt = rebuild(entry.last()); !rebuilt) return rebuilt;

@@ -2,13 +2,16 @@
 // file systems on loop devices. Each test skips itself where the machine lacks the means.
 #include <filesystem>
 #include <fstream>
+#include <future>
 
 #include <gmock/gmock.h>
 #include <sys/resource.h>
 
 #include "base/clock.h"
 #include "daemon/control_socket.h"
+#include "daemon/hosted_arena.h"
 #include "daemon/troubles.h"
+#include "support/faulty_storage.h"
 #include "support/forbidden_calls.h"
 #include "support/loop_disk.h"
 #include "support/served_book.h"
@@ -242,6 +245,101 @@ TEST_F(HostLimits, ACheckpointThatFailsIsATroubleUntilOneIsTaken) {
   fs::remove(place().journal + "/checkpoint.new");
   EXPECT_TRUE(attach().request_checkpoint(30s));
   EXPECT_EQ(trouble("checkpoint_failed"), "");
+}
+
+// A node's arena in this process. Its journal is in memory, so only the arena needs descriptors.
+class NodeWithoutDescriptors : public testing::Test {
+ protected:
+  void SetUp() override {
+#ifdef __SANITIZE_ADDRESS__
+    GTEST_SKIP() << "the sanitizer's check of types needs a pipe";
+#endif
+    config_.create.directory = shm_.path();
+    must(host_.rebuild({}));
+  }
+  void TearDown() override {
+    base::probes.fault = nullptr;
+    set_limit(0, RLIMIT_NOFILE, RLIM_INFINITY);
+  }
+  std::future<Code> begin_rebuild() {
+    auto rebuilt = std::async(std::launch::async, [this] { return code_of(host_.rebuild({})); });
+    await([&] {
+      return !daemon::standing_troubles().empty() ||
+             rebuilt.wait_for(0s) == std::future_status::ready;
+    });
+    EXPECT_THAT(
+        daemon::standing_troubles(),
+        testing::ElementsAre(testing::Field(&daemon::Trouble::text, HasSubstr("raise ulimit -n"))));
+    return rebuilt;
+  }
+  void expect_waited_out() {
+    auto rebuilt = begin_rebuild();
+    set_limit(0, RLIMIT_NOFILE, RLIM_INFINITY);
+    EXPECT_EQ(rebuilt.get(), kDone);
+    EXPECT_TRUE(daemon::standing_troubles().empty());
+    EXPECT_TRUE(host_.served()->mapping().name().holds());
+  }
+
+  ScratchDirectory shm_;
+  test::FaultyStorage disk_{1};
+  daemon::Config config_{.book = "b", .create = small_options()};
+  daemon::HostedArena host_{config_, disk_, {.journal_id = 1, .reserved_term = 1}};
+};
+
+TEST_F(NodeWithoutDescriptors, WaitsToCreateItsFileAndToOpenIt) {
+  set_limit(0, RLIMIT_NOFILE, 0);
+  expect_waited_out();
+  base::probes.fault = [](base::FaultPoint point) {
+    if (point == base::FaultPoint::replace_before_rename) set_limit(0, RLIMIT_NOFILE, 0);
+  };
+  expect_waited_out();
+}
+
+TEST_F(NodeWithoutDescriptors, KeepsTheRightsThatTheJournalRecorded) {
+  if (geteuid() != 0) GTEST_SKIP() << "only root gives a book to any group";
+  journal::BookShape shape = host_.served()->shape();
+  shape.group = 4711;
+  must(journal::Appender::open(disk_, 1, shape, {}, {.segment_bytes = journal::kSegmentBytesMin}));
+  set_limit(0, RLIMIT_NOFILE, 0);
+  expect_waited_out();
+  EXPECT_EQ(host_.served()->shape().group, shape.group);
+}
+
+TEST_F(NodeWithoutDescriptors, EndsItsWaitWhenItIsStopped) {
+  set_limit(0, RLIMIT_NOFILE, 0);
+  auto rebuilt = begin_rebuild();
+  host_.stop();
+  EXPECT_EQ(rebuilt.get(), Code::wait_cancelled);
+}
+
+// --- address space ---
+
+TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithASizeThatServes) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "the sanitizer reserves terabytes";
+#endif
+  // The command itself, for it has another allocator than this program.
+  const auto start_with = [&](rlim_t mebibytes) -> DaemonProcess& {
+    place().write_config();
+    const std::string program = place().program, file = place().config_file();
+    return start([=] {
+      set_limit(0, RLIMIT_AS, mebibytes << 20);
+      _exit(execl(program.c_str(), program.c_str(), "serve", file.c_str(), nullptr));
+    });
+  };
+  ASSERT_FALSE(start_with(180).await_serving());
+  const Ended refused = daemon_->wait();
+  EXPECT_EQ(refused.exit_code, 3);
+  ASSERT_THAT(refused.err, HasSubstr("MiB of address space, 180 MiB are allowed: raise ulimit -v"));
+  EXPECT_FALSE(fs::exists(place().journal));
+  const rlim_t needed = std::stoul(refused.err.substr(refused.err.find("needs ") + 6));
+  for (const char* how : {"created", "recovered"}) {
+    served_.lose_arena();
+    start_with(needed);
+    ASSERT_TRUE(is_paid_through() && attach().request_checkpoint(30s)) << how;
+    EXPECT_EQ(daemon_->stop().exit_code, 0) << how;
+    place().limits = {"--payments", "10000000"};  // the book keeps its own
+  }
 }
 
 // --- time ---

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstdlib>
 #include <random>
 
 #include "api/spare_room.h"
@@ -59,6 +60,18 @@ uint64_t lease_slots(uint64_t leases) { return leases * 5 / 2 + 8; }
 // An average record: a payment with id, two accounts and a guard takes 400 to 450 bytes.
 constexpr uint64_t kRecordBytesPlanned = 512;
 
+uint64_t draw_hash_seed() {
+#ifdef CASBOOK_INSTRUMENTED
+  // A test may ask for the same seeds in each run; those of one thread still differ.
+  if (const char* first = std::getenv("CASBOOK_HASH_SEED")) {
+    thread_local std::mt19937_64 seeds(std::strtoull(first, nullptr, 10));
+    return seeds();
+  }
+#endif
+  std::random_device entropy;
+  return uint64_t{entropy()} << 32 | entropy();
+}
+
 arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64_t> hash_seed) {
   arena::Geometry geometry{};
   geometry.accounts = options.accounts;
@@ -79,8 +92,7 @@ arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64
   geometry.payment_blocks = commit::payment_blocks_for(geometry);
   geometry.id_buckets = hash_seed ? 0 : 1;  // a group gives its seed
   geometry.window_ms = static_cast<uint64_t>(options.window.count());
-  std::random_device entropy;
-  geometry.hash_seed = hash_seed ? *hash_seed : uint64_t{entropy()} << 32 | entropy();
+  geometry.hash_seed = hash_seed ? *hash_seed : draw_hash_seed();
   return geometry;
 }
 

@@ -77,8 +77,8 @@ TEST_F(LostFile, IsReplacedWithAllThatWasToldWhileTheDaemonLives) {
   ASSERT_TRUE(served_.pay_through(daemon)) << daemon.events();
   Teller teller(served_);
   must(teller.pay()), ++teller.number;
-  const int64_t removed = monotonic_ns();
   served_.lose_arena();
+  const int64_t removed = monotonic_ns();
   EXPECT_LT(teller.pay_until_moved() - removed, 1'000'000'000) << "the gate is shut in a second";
   ASSERT_TRUE(await([&] {
     const auto book = Book::observe("b", served_.place().shm);
@@ -98,8 +98,8 @@ TEST_F(LostFile, NobodyIsToldAnythingInItFrom100MsOn) {
     teller.emplace(served_);
     daemon.kill();
   }
-  const int64_t removed = monotonic_ns();
   served_.lose_arena();
+  const int64_t removed = monotonic_ns();
   DaemonProcess next(served_.place());
   EXPECT_LT(teller->pay_until_moved() - removed, kLookNs);
   ASSERT_TRUE(next.await_serving()) << next.events();

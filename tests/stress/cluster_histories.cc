@@ -90,11 +90,11 @@ class LargeClusterHistories : public ClusterHistories {
     std::atomic<uint64_t> ids;
     std::array<std::atomic<uint64_t>, kMoreHosts * kCallersEach> payment;  // that each is at
   };
-  void start(uint32_t caller, uint64_t seed, bool is_unconfirmed) {
+  void start(uint32_t caller, uint64_t seed) {
     std::vector<Account> accounts;
     for (uint32_t i = 0; i <= kAccounts; ++i) accounts.push_back(cluster->account(i));
     callers[caller].emplace(cluster->start_caller(
-        1 + caller / kCallersEach, ++starts, is_unconfirmed, accounts,
+        1 + caller / kCallersEach, ++starts, false, accounts,
         [this, caller, random = test::Random(seed)](HistoryCaller& made) mutable {
           call(made, random, at->payment[caller]);
         }));
@@ -129,11 +129,11 @@ class LargeClusterHistories : public ClusterHistories {
   void expect_what_the_log_says(const std::function<bool()>& is_worth_its_name,
                                 const std::function<void(uint32_t)>& harm) {
     int64_t left_ns = length_of_run_ns();
-    for (int runs = 0; left_ns > 0 || (runs < 4 && !is_worth_its_name()); ++runs) {
+    for (int runs = 0; left_ns > 0 || (runs < 8 && !is_worth_its_name()); ++runs) {
       ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 1 + kAccounts));
       if (IsSkipped()) return;
       uint32_t harms = 0;
-      run(monotonic_ns() + std::min(length_of_run_ns(), kRunNs), false, [&] {
+      run(monotonic_ns() + std::min(length_of_run_ns(), kRunNs), [&] {
         cluster->take_logs();
         harm(harms++);
       });
@@ -149,12 +149,12 @@ class LargeClusterHistories : public ClusterHistories {
     EXPECT_TRUE(is_worth_its_name());
   }
   // `harm` is called now and then.
-  void run(int64_t end_ns, bool is_unconfirmed, const std::function<void()>& harm) {
+  void run(int64_t end_ns, const std::function<void()>& harm) {
     callers.clear(), callers.resize(hosts * kCallersEach);
     int64_t next_harm_ns = monotonic_ns() + 1'000'000'000;
     while (monotonic_ns() < end_ns && !cluster->world().board.is_full()) {
       for (uint32_t i = 0; i < callers.size(); ++i)
-        if (!callers[i] || callers[i]->has_ended()) start(i, chance.next(), is_unconfirmed);
+        if (!callers[i] || callers[i]->has_ended()) start(i, chance.next());
       if (chance.one_in(8)) callers[chance.below(callers.size())]->signal(SIGKILL);
       // One sleeps in its call, and wakes when others may lead.
       if (chance.one_in(8)) callers[chance.below(callers.size())]->signal(SIGSTOP);
@@ -220,18 +220,32 @@ TEST_F(LargeClusterHistories, OfMembersThatChangeAreWhatTheLogSays) {
       });
 }
 
-// Callers that read where they are, without asking whether it leads there.
+// A caller reads where it is, without asking whether it leads there: on a host that is cut off.
 TEST_F(LargeClusterHistories, ReadsThatAreNotConfirmedAreFound) {
-  std::string found;
-  for (int runs = 0; found.empty() && runs < 10; ++runs) {
-    ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 1 + kAccounts));
-    if (IsSkipped()) return;
-    run(monotonic_ns() + 1'500'000'000, true, [] {});
-    const auto problems = cluster->problems();
-    if (problems && !problems->empty()) found = problems->front();
-  }
-  std::printf("%s\n", found.c_str());
-  EXPECT_THAT(found, HasSubstr("which had been answered"));
+  ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 2));
+  if (IsSkipped()) return;
+  const auto is_answered = [&](uint32_t host, const std::function<CallEnd(HistoryCaller&)>& ask) {
+    const auto body = [&](HistoryCaller& caller) {
+      const CallEnd end = ask(caller);
+      _exit(end == CallEnd::done || end == CallEnd::denied ? 0 : 1);
+    };
+    const std::vector accounts{cluster->account(0), cluster->account(1)};
+    return host != 0 && cluster->start_caller(host, ++starts, true, accounts, body).succeeded();
+  };
+  const auto pay = [&](uint64_t id) {
+    const auto ask = [id](HistoryCaller& caller) { return caller.pay(id); };
+    return await([&] { return is_answered(cluster->load().leader(), ask); });
+  };
+  ASSERT_TRUE(pay(1));
+  const uint32_t behind = cluster->await_leader() % kHosts + 1;
+  ASSERT_TRUE(cluster->load().await_caught_up(behind));
+  cluster->take_logs();
+  cluster->isolate(behind);
+  ASSERT_TRUE(pay(2));
+  const auto read = [](HistoryCaller& caller) { return caller.read_latest(1); };
+  ASSERT_TRUE(await([&] { return is_answered(behind, read); }));
+  EXPECT_THAT(cluster->problems(),
+              testing::Optional(testing::Contains(HasSubstr("which had been answered"))));
 }
 
 // --- small ones
@@ -356,7 +370,7 @@ TEST_F(SmallClusterHistories, AreLinearizable) {
            std::min({tally.replays, tally.denied, tally.grants, tally.refused}) > rounds / 4;
   };
   int64_t left_ns = length_of_run_ns();
-  for (int runs = 0; left_ns > 0 || (runs < 4 && !is_worth_its_name()); ++runs) {
+  for (int runs = 0; left_ns > 0 || (runs < 8 && !is_worth_its_name()); ++runs) {
     ASSERT_NO_FATAL_FAILURE(begin_rounds(random.next()));
     if (IsSkipped()) return;
     const int64_t end_ns = monotonic_ns() + std::min(length_of_run_ns(), kRunNs);

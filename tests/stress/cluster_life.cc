@@ -63,6 +63,8 @@ class ClusterLife : public testing::Test {
   }
   void end() {
     ASSERT_TRUE(load.await_progress()) << load.all_events();
+    for (uint32_t host = 0; host < load.count(); ++host)
+      await([&] { return (*sniffed)[host].datagrams > 100; });
     load.stop_payers();
     load.expect_sound({.is_quorum_kept = true});
     for (uint32_t host = 1; host <= load.count(); ++host) {
@@ -85,7 +87,7 @@ class ClusterLife : public testing::Test {
 };
 
 TEST_F(ClusterLife, AllHostsRestartedOneByOneLoseNothingAndElectOnceEach) {
-  ASSERT_NO_FATAL_FAILURE(begin());
+  ASSERT_NO_FATAL_FAILURE(begin(patient_plan()));
   ASSERT_NO_FATAL_FAILURE(begin_paying());
   for (uint64_t round = 0; round < rounds(); ++round) {
     const uint64_t before = term();
@@ -105,7 +107,7 @@ TEST_F(ClusterLife, AllHostsRestartedOneByOneLoseNothingAndElectOnceEach) {
 }
 
 TEST_F(ClusterLife, AFollowerRestartedWhileNobodyPaysChangesNoLeader) {
-  ASSERT_NO_FATAL_FAILURE(begin());
+  ASSERT_NO_FATAL_FAILURE(begin(patient_plan()));
   const uint32_t leader = load.leader();
   const uint64_t before = term();
   for (uint32_t host = 1; host <= load.count(); ++host) {
@@ -163,7 +165,7 @@ class ClusterKeyChange : public ClusterLife {
 };
 
 TEST_F(ClusterKeyChange, GoesOnWhilePaymentsDo) {
-  ASSERT_NO_FATAL_FAILURE(begin());
+  ASSERT_NO_FATAL_FAILURE(begin(patient_plan()));
   ASSERT_NO_FATAL_FAILURE(begin_paying());
   const uint64_t before = term();
   gaps->begin_anew();
@@ -236,6 +238,14 @@ class ClusterVersions : public ClusterLife {
                         "not sent");
                 }).succeeded());
   }
+  // A node greets again and again; a reason that was noted just before wins over the first times.
+  bool greet_until_told(uint32_t to, uint8_t version, const std::string& event) {
+    return await([&] {
+      say(3, to, version, 5);
+      sleep_us(100'000);
+      return told(to, event) == 1;
+    });
+  }
   std::string newest(uint32_t host, const std::string& prefix) {
     std::string name;
     for (const auto& entry : fs::directory_iterator(load.hosts().disk(host) + "/journal"))
@@ -275,13 +285,12 @@ TEST_F(ClusterVersions, ANodeOfAnotherReleaseIsCountedAndToldOnce) {
   ASSERT_TRUE(load.await_leader());
   ASSERT_NO_FATAL_FAILURE(say(3, 1, 9, 50));
   ASSERT_TRUE(await([&] { return load.look(1).dropped_newer == 50; })) << load.all_events();
-  ASSERT_TRUE(await([&] { return told(1, "newer_node") == 1; })) << load.all_events();
+  ASSERT_TRUE(greet_until_told(1, 9, "newer_node")) << load.all_events();
   const std::string line = "event=newer_node node=3 address=" + cluster_address(3) +
                            " version=9 own_version=" + std::to_string(transport::kWireVersion) +
                            " upgrade=\"this node\"";
   EXPECT_NE(load.daemons().events(1).find(line), std::string::npos) << load.all_events();
-  ASSERT_NO_FATAL_FAILURE(say(3, 2, 1, 50));
-  ASSERT_TRUE(await([&] { return told(2, "older_node") == 1; })) << load.all_events();
+  ASSERT_TRUE(greet_until_told(2, 1, "older_node")) << load.all_events();
   EXPECT_NE(load.daemons().events(2).find(" version=1 "), std::string::npos);
   EXPECT_NE(load.daemons().events(2).find(" upgrade=\"that node\""), std::string::npos);
   EXPECT_EQ(load.look(2).dropped_newer, 0u);

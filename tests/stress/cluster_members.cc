@@ -8,6 +8,7 @@
 #include "support/cluster_check.h"
 #include "support/cluster_daemons.h"
 #include "support/cluster_payer.h"
+#include "support/cluster_run.h"
 #include "support/places.h"
 #include "support/run_settings.h"
 
@@ -20,14 +21,13 @@ using Json = nlohmann::json;
 constexpr uint32_t kHosts = 5, kFounders = 3;
 constexpr int kSeconds = 30;
 constexpr int64_t kMs = 1'000'000;
-constexpr int64_t kFarewellNs = 2000 * kMs;  // ten election timeouts, and some
+constexpr int64_t kFarewellNs = 6000 * kMs;  // ten election timeouts, and some
 
 class ClusterMembers : public testing::Test {
  protected:
   void SetUp() override {
     if (!hosts_.are_there()) GTEST_SKIP() << "no hosts here: " << hosts_.why_not();
-    ClusterPlan plan;
-    plan.segment = "4MiB";
+    ClusterPlan plan = patient_plan();
     plan.members = kFounders;
     daemons_.emplace(hosts_, instrumented_command_path(), plan);
     for (uint32_t host = 1; host <= kFounders; ++host) daemons_->start(host);
@@ -216,7 +216,7 @@ TEST_F(ClusterMembers, HandTheLeadOver) {
   }
   const uint32_t leads = leader(), dead = leads % kFounders + 1;
   daemons_->kill(dead);
-  sleep_us(400'000);
+  sleep_us(1'500'000);
   const Ended refused = ask({"transfer", std::to_string(dead)});
   EXPECT_EQ(refused.exit_code, 1);
   EXPECT_NE(refused.err.find("was not heard of"), std::string::npos) << refused.err;

@@ -66,18 +66,16 @@ TEST_F(ClusterWire, WhatDoesNotBelongThereIsCountedAndChangesNothing) {
     send_again(captured, to, [](Datagram& spoiled) { spoiled[kSeqAt + 5] ^= 1; });
     send_again(captured, to, [](Datagram& spoiled) { spoiled.resize(20); });
   }));
-  EXPECT_TRUE(await(
-      [&] {
-        const HostLook seen = run_->look(to);
-        return seen.dropped_replayed >= before.dropped_replayed + kCaptured &&
-               seen.dropped_foreign >= before.dropped_foreign + kCaptured &&
-               seen.dropped_forged >= before.dropped_forged + kCaptured &&
-               seen.dropped_malformed >= before.dropped_malformed + kCaptured;
-      },
-      5))
-      << "replayed " << run_->look(to).dropped_replayed << ", foreign "
-      << run_->look(to).dropped_foreign << ", forged " << run_->look(to).dropped_forged
-      << ", malformed " << run_->look(to).dropped_malformed;
+  EXPECT_TRUE(await([&] {
+    const HostLook seen = run_->look(to);
+    return seen.dropped_replayed >= before.dropped_replayed + kCaptured &&
+           seen.dropped_foreign >= before.dropped_foreign + kCaptured &&
+           seen.dropped_forged >= before.dropped_forged + kCaptured &&
+           seen.dropped_malformed >= before.dropped_malformed + kCaptured;
+  })) << "replayed "
+      << run_->look(to).dropped_replayed << ", foreign " << run_->look(to).dropped_foreign
+      << ", forged " << run_->look(to).dropped_forged << ", malformed "
+      << run_->look(to).dropped_malformed;
   expect_quiet(500'000);
   run_->end({.is_quorum_kept = true});
 }
@@ -92,6 +90,7 @@ TEST_F(ClusterWire, LossesAreMadeGood) {
     do EXPECT_TRUE(run_->await_progress()) << share << "\n" << run_->all_events();
     while (monotonic_ns() < end_ns);
   }
+  await([&] { return run_->hosts().wire_counts().lost > 200; });
   wire().heal();
   ASSERT_TRUE(run_->await_progress());
   uint64_t repaired = 0;
@@ -110,6 +109,7 @@ TEST_F(ClusterWire, DoublesOutOfOrderChangeNothing) {
   const int64_t end_ns = monotonic_ns() + seconds(2, 60) * 1000;
   do EXPECT_TRUE(run_->await_progress()) << run_->all_events();
   while (monotonic_ns() < end_ns);
+  await([&] { return run_->hosts().wire_counts().reordered > 1000; });
   const LinkCounts wire = run_->hosts().wire_counts();
   EXPECT_GT(wire.duplicated, 1000u);
   EXPECT_GT(wire.reordered, 1000u);

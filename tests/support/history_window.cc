@@ -35,6 +35,8 @@ class Window {
         break;
       case CallKind::release:
         made.kind = Kind::release, made.token = call.token, made.count = call.count;
+        // A re-entry behind the last release is a new grant, and has only its own TTL.
+        if (!made.is_refused && call.count == 0) until_ns_.erase(call.token);
         break;
       case CallKind::renew:
       case CallKind::reenter:

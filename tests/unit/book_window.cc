@@ -231,11 +231,11 @@ TEST_F(Window, APlanOlderThanTheWindowIsNotExecutedBesideAnother) {
 
 TEST_F(Window, AFullBucketSendsIdsOnAndRemembersThat) {
   const uint64_t home = 5;
+  // OVER gets the book's date as of the session's last look, which its first payment takes.
+  const int64_t begun = now() - tick_ms(book_.book);
   fill_bucket(home);
   EXPECT_EQ(below_.over(home), 0u);
   const PaymentId past = number_at(home);
-  constexpr int64_t kTickMsMax = 10;  // a payment's date is of the coarse clock
-  const int64_t begun = now() - kTickMsMax;
   ASSERT_EQ(pay(past), kDone);
   EXPECT_EQ(below_.find(past), below_.bucket(past, 1));
   EXPECT_GE(below_.over(home), static_cast<uint64_t>(begun));

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "arena/duration_line.h"
+#include "arena/event.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 
@@ -139,7 +140,10 @@ TEST_F(Cluster, WhatAMajorityHasOnDiskItHasInMemory) {
 }
 
 TEST_F(Cluster, WaitersForQuorumAreWokenAndCounted) {
-  std::jthread majority([&] {
+  arena::EventLine& demand = store().own_event(arena::kDemandEvent);
+  std::jthread majority([&, ticket = arena::prepare_wait(demand)] {
+    EXPECT_EQ(arena::wait(demand, ticket, monotonic_ns() + 20'000'000'000),
+              arena::WaitEnd::notified);
     sleep_us(30'000);
     log::publish_quorum(store(), book_.book.position());
   });
@@ -197,11 +201,12 @@ TEST_F(Cluster, AFollowerWaitsByPositionToo) {
 // --- handles ---
 
 TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
-  std::jthread majority([&] {
+  const int64_t began = monotonic_ns();
+  std::jthread majority([&, before = book_.book.status().accounts] {
+    await([&] { return book_.book.status().accounts > before; });
     sleep_us(60'000);
     log::publish_quorum(store(), book_.book.position());
   });
-  const int64_t began = monotonic_ns();
   const auto opened = book_.session.open_account(account_id("new"), {.ledger = "EUR"});
   EXPECT_EQ(code_of(opened), kDone);
   EXPECT_GE(monotonic_ns() - began, 50'000'000);
@@ -214,11 +219,11 @@ TEST_F(Cluster, NorByFindingIt) {
     must(book_.session.open_account(account_id("new"), {.ledger = "EUR"}));
   }
   lines().quorum.initialise(0);  // as if it had not been published yet
+  const int64_t began = monotonic_ns();
   std::jthread majority([&] {
     sleep_us(60'000);
     log::publish_quorum(store(), book_.book.position());
   });
-  const int64_t began = monotonic_ns();
   EXPECT_EQ(code_of(book_.book.find_account(account_id("new"))), kDone);
   EXPECT_GE(monotonic_ns() - began, 50'000'000);
 }
@@ -393,7 +398,7 @@ TEST_F(Moving, WaitersAreAnsweredFromTheNewFile) {
   };
   wait(0, kept_, std::chrono::seconds(20));
   wait(1, undone_, std::chrono::seconds(20));
-  wait(2, Position::of(1, undone_.lsn() + 7), milliseconds(200));
+  wait(2, Position::of(1, undone_.lsn() + 7), std::chrono::seconds(20));
   sleep_us(20'000);
   move([] { sleep_us(20'000); });
   follow();

@@ -237,8 +237,9 @@ TEST_F(CommandServe, AJournalIsVerifiedDumpedAndCutWhereItIsDamaged) {
   char name[64];
   std::snprintf(name, sizeof name, "/segment-%020lu", entry.at("segment").get<uint64_t>());
   std::fstream file(journal() + name, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekp(entry.at("offset").get<int64_t>() + 100);
-  file.put('\x55');
+  const int64_t at = entry.at("offset").get<int64_t>() + 100;
+  const int byte = file.seekg(at).get();
+  file.seekp(at).put(static_cast<char>(byte ^ 0x55));
   file.close();
   const Ended damaged = run({"journal", "verify", journal()});
   EXPECT_EQ(damaged.exit_code, 3);

@@ -1,4 +1,5 @@
 // The control socket: one line each way, whoever asks and however.
+#include <atomic>
 #include <fstream>
 
 #include <gmock/gmock.h>
@@ -8,6 +9,7 @@
 #include <sys/un.h>
 
 #include "daemon/control_socket.h"
+#include "support/child_process.h"
 #include "support/scratch_directory.h"
 
 namespace casbook::daemon::daemon_control_test {
@@ -27,7 +29,8 @@ class Control : public testing::Test {
       std::this_thread::sleep_for(std::chrono::milliseconds(2'300));
       return Result<Json>(request);
     });
-    commands.add("wait", [](const Json&, const ControlCommands::MustStop& must_stop) {
+    commands.add("wait", [this](const Json&, const ControlCommands::MustStop& must_stop) {
+      is_waiting_ = true;
       while (!must_stop()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
       return Result<Json>(Code::outcome_unknown);
     });
@@ -57,6 +60,7 @@ class Control : public testing::Test {
 
   test_support::ScratchDirectory directory_;
   const std::string path_;
+  std::atomic<bool> is_waiting_{false};
   ControlCommands commands_;
   std::unique_ptr<ControlSocket> socket_;
 };
@@ -128,7 +132,7 @@ TEST_F(Control, EndsThoughSomebodyWaits) {
   open();
   Result<Json> answer = Code::io_error;
   std::thread waiter([&] { answer = ask_daemon(path_, {{"command", "wait"}}, 20'000); });
-  std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  EXPECT_TRUE(test_support::await([this] { return is_waiting_.load(); }));
   socket_.reset();
   waiter.join();
   EXPECT_EQ(answer.error().code, Code::outcome_unknown);

@@ -285,13 +285,21 @@ class KeptSegments : public Hosted {
     before_ = segments().size();
   }
   std::vector<journal::Segment> segments() const {
-    return must(journal::list_segments(disk_, kTestJournalId));
+    // A listing fails where a segment is removed under it.
+    Result<std::vector<journal::Segment>> listed = Code::book_missing;
+    await(
+        [&] { return static_cast<bool>(listed = journal::list_segments(disk_, kTestJournalId)); });
+    return must(std::move(listed));
   }
   // That the log begins with.
   uint64_t base() const { return segments().front().header.first_index - 1; }
   void look(uint64_t log_base) {
     host_->served()->keep_segments(++looks_, log_base);
     sleep_us(20'000);
+  }
+  // A look does nothing while the one before is at work, so a daemon repeats it.
+  bool comes_to_base(uint64_t log_base) {
+    return await([&] { return look(log_base), base() == log_base; });
   }
   void take_checkpoint() {
     const HostedArena::Lines lines = host_->lines();
@@ -330,12 +338,10 @@ TEST_F(KeptSegments, AreNotThoseThatTheLogForgot) {
   EXPECT_TRUE(await([this] { return host_->served()->superfluous_index() > kBarriers; }));
   EXPECT_EQ(segments().size(), before_) << "the log begins with them";
   const uint64_t superfluous = host_->served()->superfluous_index();
-  look(kBarriers);
-  EXPECT_TRUE(await([this] { return base() == kBarriers; }));
+  EXPECT_TRUE(comes_to_base(kBarriers));
   look(superfluous - 1);
   EXPECT_LT(base(), superfluous);
-  look(superfluous);
-  EXPECT_TRUE(await([&] { return base() == superfluous; }));
+  EXPECT_TRUE(comes_to_base(superfluous));
 }
 
 // A daemon that goes on with the arena that is there knows nothing of the log at first.
@@ -345,8 +351,7 @@ TEST_F(KeptSegments, AreAllWhileTheLogIsNotKnown) {
   ASSERT_TRUE(must(host().attach()));
   EXPECT_EQ(segments().size(), before_);
   EXPECT_GT(host_->served()->superfluous_index(), kBarriers);
-  look(kBarriers);
-  EXPECT_TRUE(await([this] { return base() == kBarriers; }));
+  EXPECT_TRUE(comes_to_base(kBarriers));
 }
 
 // The rules of checkpoints come later than the arena that is gone on with.

@@ -177,6 +177,21 @@ TEST(Linearizability, CountsEntries) {
             "")
       << "it was a grant";
 }
+TEST(Linearizability, TakesAnUnansweredReentryBehindAReleaseForAGrantWithItsOwnTtl) {
+  constexpr CallEnd kAnswered = CallEnd::done;
+  std::vector<HistoryCall> calls{
+      {.kind = CallKind::acquire, .end = kAnswered, .position = 5, .ttl_ns = 10'000},
+      {.kind = CallKind::release, .end = kAnswered, .position = 6, .token = 5},
+      {.kind = CallKind::reenter, .token = 5, .ttl_ns = 15},
+      {.kind = CallKind::acquire, .end = CallEnd::refused},
+      {.kind = CallKind::acquire, .end = kAnswered, .position = 8, .ttl_ns = 10'000}};
+  int64_t now_ns = 0;
+  for (HistoryCall& call : calls) call.called_ns = now_ns += 10, call.returned_ns = now_ns + 1;
+  EXPECT_EQ(check_linearizable(linear_calls(calls, 0, {})), "");
+  calls[2].ttl_ns = 10'000;
+  EXPECT_NE(check_linearizable(linear_calls(calls, 0, {})), "");
+}
+
 TEST(Linearizability, OfCallsThatHadNoAnswer) {
   LinearCall grant = lease(Kind::acquire, 1, kNever, 0);
   grant.grant = 1;

@@ -129,26 +129,28 @@ TEST_F(JournalCheckpoint, OfABookInWhichNothingWasCommitted) {
 // Every checkpoint that is written while another thread pays as fast as it can.
 TEST_F(JournalCheckpoint, IsExactWhilePaymentsGoOn) {
   Session session = must(live_.book.book.open_session());
-  base::AtomicU64 is_over{};
+  base::AtomicU64 is_over{}, redone{};
   std::thread payer([&] {
-    for (int i = 0; i < 20'000; ++i) live_.pay_once(session, payment_id(5'000'000 + i), i);
+    for (int i = 0; i < 20'000; ++i) {
+      live_.pay_once(session, payment_id(5'000'000 + i), i);
+      // On a busy machine all of them may fit between two scans.
+      if (i >= 10'000 && redone.load_relaxed() == 0) sleep_us(500);
+    }
     is_over.store_release(1);
   });
-  std::vector<std::pair<std::string, uint64_t>> taken;
+  std::vector<std::string> taken;
   std::vector<std::unique_ptr<FaultyStorage>> disks;
   while (!is_over.load_acquire() || taken.empty()) {
     disks.push_back(std::make_unique<FaultyStorage>(1));
     const CheckpointInfo info = must(write(*disks.back()));
-    taken.emplace_back(info.name, info.records);
+    taken.push_back(info.name);
+    redone.add_relaxed(info.records);
     sleep_us(2000);
   }
   payer.join();
-  uint64_t redone = 0;
-  for (size_t i = 0; i < taken.size(); ++i) {
-    EXPECT_EQ(difference_after_loading(*disks[i], taken[i].first, live_.store, twin_), "");
-    redone += taken[i].second;
-  }
-  EXPECT_GT(redone, 0u) << "somebody paid during a scan";
+  for (size_t i = 0; i < taken.size(); ++i)
+    EXPECT_EQ(difference_after_loading(*disks[i], taken[i], live_.store, twin_), "");
+  EXPECT_GT(redone.load_relaxed(), 0u) << "somebody paid during a scan";
 }
 
 // Payments in the middle of the scan, at a place that was copied and one that was not.

@@ -262,6 +262,8 @@ struct Compared {
 };
 class DigestOfABusyBook : public DigestOfBooks {
  protected:
+  static constexpr int kPaymentsBeside = 100;  // in each round: the table takes those of all
+
   // `is_late`: the follower has applied more when it compares.
   Compared run(bool is_late) {
     Compared compared;
@@ -274,13 +276,13 @@ class DigestOfABusyBook : public DigestOfBooks {
       leader_.pay(3);  // behind the position
       std::atomic<bool> is_over{false};
       std::thread payer([&] {
-        for (int i = 0; i < 400 && !is_over; ++i) pay_one(i);
+        for (int i = 0; i < kPaymentsBeside && !is_over; ++i) pay_one(i);
       });
       const Digest digest = leaders_.make(leader_.store(), log_, planned);
       is_over = true;
       payer.join();
       apply(list_);
-      if (is_late) leader_.pay(5), apply(leader_.entries());
+      if (is_late) go_beyond(round);
       const auto answer = followers_.compare(follower_.store(), log_, digest).answer;
       compared.blocks += digest.blocks.size();
       compared.equal += static_cast<uint64_t>(__builtin_popcountll(answer.equal));
@@ -290,12 +292,21 @@ class DigestOfABusyBook : public DigestOfBooks {
   }
 
  private:
+  // The digest has left out the accounts that are paid, and new ids may lie behind its blocks: only
+  // the account that no payment touches is sure to be summed there, and changed here.
+  void go_beyond(int round) {
+    leader_.pay(5);
+    must(leader_.book.session.set_limits(idle_, {.min_available = -1 - round}));
+    apply(leader_.entries());
+  }
   void pay_one(int i) {
     must(leader_.book.session.pay(
         Payment(payment_id(9'000'000 + number_ * 1000 + static_cast<uint64_t>(i)))
             .debit(leader_.book.world, 1)
             .credit(leader_.accounts[static_cast<size_t>(i) % leader_.accounts.size()], 1)));
   }
+
+  const Account idle_ = leader_.book.open("idle");
 };
 
 TEST_F(DigestOfABusyBook, LeaveOutWhatChangesAndFindNothing) {

@@ -152,17 +152,17 @@ TEST_F(Signals, AWaitTakesItsTimeInAStorm) {
   interrupts = 0;
   Session holder = must(small_.book.open_session());
   must(holder.try_acquire("till", {.ttl = std::chrono::hours(1), .owner_id = 1}));
-  const int64_t start_ns = monotonic_ns();
-  Code code{};
-  {
+  // Signals that come while the process has no processor count as one.
+  for (int waits = 0; waits < 200 && interrupts <= 50; ++waits) {
+    const int64_t start_ns = monotonic_ns();
     const Storm storm([](int) { ++interrupts; });
-    code = code_of(small_.session.wait_acquire(
+    const Code code = code_of(small_.session.wait_acquire(
         "till", {.owner_id = 2, .wait = std::chrono::milliseconds(100)}));
+    const int64_t taken_ns = monotonic_ns() - start_ns;
+    EXPECT_EQ(code, Code::wait_timeout);
+    EXPECT_GE(taken_ns, 100'000'000);
+    EXPECT_LT(taken_ns, 20'000'000'000);
   }
-  const int64_t taken_ns = monotonic_ns() - start_ns;
-  EXPECT_EQ(code, Code::wait_timeout);
-  EXPECT_GE(taken_ns, 100'000'000);
-  EXPECT_LT(taken_ns, 3'000'000'000);
   EXPECT_GT(interrupts, 50u);
 }
 

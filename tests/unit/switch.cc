@@ -146,7 +146,7 @@ class Switch : public testing::Test {
   }
   // Until nothing comes any more.
   uint32_t received(uint32_t host, uint32_t wanted) {
-    await([&] { return mailbox_of(host).received >= wanted; }, 5);
+    await([&] { return mailbox_of(host).received >= wanted; });
     sleep_us(30'000);
     return mailbox_of(host).received;
   }
@@ -175,7 +175,8 @@ TEST_F(Switch, CarriesMulticastToAllOthers) {
 TEST_F(Switch, LosesAShareOfOneDirection) {
   wire().set(1, 2, {.lose = 0.3});
   send(1, Hosts::address(2), 4000);
-  const uint32_t came = received(2, 4000 - 1200);
+  await([&] { return mailbox_of(2).received + wire().counts(1, 2).lost >= 4000; });
+  const uint32_t came = received(2, 0);
   EXPECT_NEAR(came, 2800, 200);  // seven standard deviations
   EXPECT_NEAR(came + wire().counts(1, 2).lost, 4000, kReportsMax);
   send(2, Hosts::address(1), 300);
@@ -233,6 +234,7 @@ TEST_F(Switch, LetsFramesOvertakeOthers) {
 TEST_F(Switch, DeliversSomeTwice) {
   wire().set(1, 2, {.duplicate = 0.2});
   send(1, Hosts::address(2), 1000);
+  await([&] { return mailbox_of(2).copies[999] != 0; });
   const uint32_t came = received(2, 1000 + 120);
   EXPECT_NEAR(came, 1200, 80);  // six standard deviations
   EXPECT_NEAR(came, 1000 + wire().counts(1, 2).duplicated, kReportsMax);
@@ -264,7 +266,7 @@ std::string fate_of_seed(uint64_t seed) {
       socket.send(&sent, sizeof(sent), internet(Hosts::address(2)));
     }
   }).wait();
-  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; }, 5);
+  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; });
   mailbox->must_stop = 1;
   receiver.wait();
   std::string fate;

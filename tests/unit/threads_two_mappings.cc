@@ -22,6 +22,8 @@ using namespace std::chrono_literals;
 using test::Random;
 
 constexpr int64_t kRunNs = 700'000'000;
+constexpr int64_t kRunNsMax = 30'000'000'000;
+constexpr uint64_t kFirstId = 1'000'000'000, kIdsMin = 2000, kIdsMax = 250'000;
 constexpr int kPayers = 4;
 constexpr uint32_t kSlow = 5,
                    kWidest = 8;  // accounts of payments in the slow lane; in the fast one
@@ -32,7 +34,7 @@ class Threads : public testing::TestWithParam<bool> {
 
   static CreateOptions options() {
     CreateOptions options = small_options();
-    options.payments = 250'000;
+    options.payments = kIdsMax;
     options.accounts = 4096;
     options.sessions = 16;
     options.records = 2048;
@@ -51,12 +53,18 @@ class Threads : public testing::TestWithParam<bool> {
       }
     });
   }
+  // A slow machine gets more time, and a fast one does not fill the table.
+  bool is_over() const {
+    const uint64_t ids =
+        ids_.load(std::memory_order_relaxed) - kFirstId;  // no edge that hides a race
+    return ids >= kIdsMax || monotonic_ns() - begun_ns_ >= (ids < kIdsMin ? kRunNsMax : kRunNs);
+  }
   // `work` again and again in a thread of its own, until the time is over.
   void start(int thread, std::function<void(Session& session, Random& random)> work) {
     run_in_thread([this, thread, work = std::move(work)] {
       Session session = must(mapping(thread).open_session());
       Random random(static_cast<uint64_t>(thread) + 1);
-      while (monotonic_ns() < end_ns_) work(session, random);
+      while (!is_over()) work(session, random);
     });
   }
   void join() {
@@ -121,10 +129,10 @@ class Threads : public testing::TestWithParam<bool> {
     for (int i = 0; i < 8; ++i) pool.push_back(book_.open_with("pool " + std::to_string(i), 1000));
     return pool;
   }();
-  std::atomic<uint64_t> ids_{1'000'000'000}, executed_{0}, unexpected_{0};
+  std::atomic<uint64_t> ids_{kFirstId}, executed_{0}, unexpected_{0};
   std::atomic<uint64_t> of_width_[kWidest + 1] = {};
   std::vector<std::thread> threads_;
-  int64_t end_ns_ = monotonic_ns() + kRunNs;
+  const int64_t begun_ns_ = monotonic_ns();
 };
 
 TEST_P(Threads, ConserveMoneyWhileOthersRead) {
@@ -218,7 +226,7 @@ TEST_P(Threads, AreFollowedWithoutAGap) {
     }
     follower.release();
   };
-  while (monotonic_ns() < end_ns_) follow();
+  while (!is_over()) follow();
   join();
   follow();
   EXPECT_EQ(last, book_.book.position().lsn());
@@ -232,7 +240,7 @@ TEST_P(Threads, ReadTheLogOrAreToldThatTheyAreTooSlow) {
     start(i, [this](Session& session, Random& random) { pay_somebody(session, random); });
   LogReader reader = must(mapping(1).read_log());
   uint64_t last = 0, read = 0;
-  while (monotonic_ns() < end_ns_) {
+  while (!is_over() || (read <= 100 && monotonic_ns() - begun_ns_ < kRunNsMax)) {
     const auto next = reader.next();
     if (!next) {
       EXPECT_EQ(code_of(next), Code::overrun);

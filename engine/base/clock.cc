@@ -24,7 +24,7 @@ bool is_told_of_this_process() {
          link_of("/proc/self/ns/time_for_children", of_children);
 }
 
-[[maybe_unused]] const bool is_read = (read_namespace_offsets(), true);
+[[maybe_unused]] const bool kIsRead = (read_namespace_offsets(), true);
 
 }  // namespace
 

@@ -28,7 +28,7 @@ std::vector<const CLI::Option*> list_positionals(const CLI::App& command) {
 std::string full_name(const CLI::App& command) {
   std::string name = command.get_name();
   for (const CLI::App* app = command.get_parent(); app; app = app->get_parent())
-    name = app->get_name() + " " + name;
+    name.insert(0, app->get_name() + " ");
   return name;
 }
 

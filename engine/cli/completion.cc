@@ -156,8 +156,9 @@ std::string complete_in_fish(const CLI::App& root) {
                quote_for_fish(below->get_description()) + "\n";
     for (const CLI::Option* option : list_options(command))
       for (const std::string& name : option->get_lnames())
-        lines += at + " -l " + name + (option->get_expected_max() > 0 ? " -r" : "") + " -d " +
-                 quote_for_fish(option->get_description()) + "\n";
+        lines.append(at).append(" -l ") += name + (option->get_expected_max() > 0 ? " -r" : "") +
+                                           " -d " + quote_for_fish(option->get_description()) +
+                                           "\n";
     if (takes_book(command))
       lines += at +
                " -a '(for file in /dev/shm/casbook.*; string replace /dev/shm/casbook. \"\" $file; "

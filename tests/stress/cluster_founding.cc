@@ -99,6 +99,7 @@ struct Tally {
 };
 
 // With one session and the same handles from the first payment to the last.
+// NOLINTNEXTLINE(bugprone-exception-escape): a failure has to end the forked process
 void pay_into_till(Tally& tally) noexcept {
   Book book = must(Book::attach("b"));
   Session session = must(book.open_session());

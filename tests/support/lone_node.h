@@ -45,7 +45,7 @@ class LoneNode {
  public:
   static constexpr uint8_t kVoteResultVersion = 2;  // libraft's, as of 0.22
 
-  explicit LoneNode(raft::Recovered recovered, raft::ConsensusOptions options = {}) {
+  explicit LoneNode(const raft::Recovered& recovered, raft::ConsensusOptions options = {}) {
     consensus = must(raft::Rules::open(recovered, options, now));
   }
   explicit LoneNode(uint64_t id = 2, uint64_t nodes = 3) : LoneNode(fresh(id, nodes)) {}
@@ -55,8 +55,8 @@ class LoneNode {
   }
 
   // From node 1. The entries are of these terms, behind `prev`.
-  raft::Update append(uint64_t term, uint64_t prev, uint64_t prev_term, std::vector<uint64_t> terms,
-                      uint64_t commit = 1) {
+  raft::Update append(uint64_t term, uint64_t prev, uint64_t prev_term,
+                      const std::vector<uint64_t>& terms, uint64_t commit = 1) {
     raft::AppendEntries m{
         .term = term, .prev_index = prev, .prev_term = prev_term, .commit = commit};
     for (const uint64_t each : terms) m.entries.push_back(records(++prev, each));
@@ -80,7 +80,7 @@ class LoneNode {
             .is_pre_vote = is_pre_vote};
   }
   // Leader of the next term by the votes of these, its barrier on disk.
-  raft::Update lead(std::vector<uint64_t> by) {
+  raft::Update lead(const std::vector<uint64_t>& by) {
     while (all_of<raft::VoteRequest>(time_out()).empty()) {
     }
     for (const uint64_t voter : by) receive(voter, vote(true));

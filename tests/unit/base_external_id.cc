@@ -107,10 +107,8 @@ TEST(ExternalIdParse, KeepsATextByteForByte) {
 }
 
 TEST(ExternalIdParse, LeavesOutTheBlanksAroundAnId) {
-  for (const std::string text : {" 7300481", "7300481 ", "\t7300481\t",
-                                 "\xc2\xa0"
-                                 "7300481\xc2\xa0",
-                                 " \xc2\xa0\t 7300481   "}) {
+  for (const std::string text :
+       {" 7300481", "7300481 ", "\t7300481\t", "\u00a07300481\u00a0", " \xc2\xa0\t 7300481   "}) {
     EXPECT_EQ(parsed(text).kind(), Kind::number) << text;
     EXPECT_EQ(parsed(text), parsed("7300481")) << text;
     EXPECT_EQ(parsed(text).text(), "7300481");

@@ -24,7 +24,7 @@ CreateOptions of_a_thousand() {
 class DaemonWindowWatch : public testing::Test {
  protected:
   DaemonWindowWatch() { must(open_event_log("info")); }
-  ~DaemonWindowWatch() override { clear_trouble("payment_window_filling"); }
+  void TearDown() override { clear_trouble("payment_window_filling"); }
 
   void pay(int count) {
     for (int i = 0; i < count; ++i)

@@ -86,7 +86,7 @@ TEST_F(EarlyStop, ComesWhileTheConfigurationIsRead) {
   std::filesystem::remove(at.config_file());
   ASSERT_EQ(mkfifo(at.config_file().c_str(), 0600), 0);
   Started daemon(at.program, {"serve", at.config_file()});
-  EXPECT_TRUE(await([&] { return answers_stop(daemon.pid()); }));
+  EXPECT_TRUE(await([&] { return answers_stop(daemon.pid()); }, 5));
   signal_process(daemon.pid(), SIGTERM);
   signal_process(daemon.pid(), SIGINT);  // and who is impatient asks twice
   sleep_us(20'000);

@@ -148,7 +148,7 @@ TEST_F(Deaths, AMajorityThatIsGoneStopsAllAndComesBackWithAll) {
   if (IsSkipped()) return;
   const Told before = pay_until_done(1, 10);
   for (const uint32_t other : others(leader_)) run_->daemons().kill(other);
-  EXPECT_TRUE(await([&] { return run_->leader() == 0; })) << "it leads alone";
+  EXPECT_TRUE(await([&] { return run_->leader() == 0; }, 5)) << "it leads alone";
   const HostLook then = run_->look(leader_);
   const uint64_t reached = run_->truth().reached();
   sleep_us(seconds(1, 60));

@@ -66,16 +66,18 @@ TEST_F(ClusterWire, WhatDoesNotBelongThereIsCountedAndChangesNothing) {
     send_again(captured, to, [](Datagram& spoiled) { spoiled[kSeqAt + 5] ^= 1; });
     send_again(captured, to, [](Datagram& spoiled) { spoiled.resize(20); });
   }));
-  EXPECT_TRUE(await([&] {
-    const HostLook seen = run_->look(to);
-    return seen.dropped_replayed >= before.dropped_replayed + kCaptured &&
-           seen.dropped_foreign >= before.dropped_foreign + kCaptured &&
-           seen.dropped_forged >= before.dropped_forged + kCaptured &&
-           seen.dropped_malformed >= before.dropped_malformed + kCaptured;
-  })) << "replayed "
-      << run_->look(to).dropped_replayed << ", foreign " << run_->look(to).dropped_foreign
-      << ", forged " << run_->look(to).dropped_forged << ", malformed "
-      << run_->look(to).dropped_malformed;
+  EXPECT_TRUE(await(
+      [&] {
+        const HostLook seen = run_->look(to);
+        return seen.dropped_replayed >= before.dropped_replayed + kCaptured &&
+               seen.dropped_foreign >= before.dropped_foreign + kCaptured &&
+               seen.dropped_forged >= before.dropped_forged + kCaptured &&
+               seen.dropped_malformed >= before.dropped_malformed + kCaptured;
+      },
+      5))
+      << "replayed " << run_->look(to).dropped_replayed << ", foreign "
+      << run_->look(to).dropped_foreign << ", forged " << run_->look(to).dropped_forged
+      << ", malformed " << run_->look(to).dropped_malformed;
   expect_quiet(500'000);
   run_->end({.is_quorum_kept = true});
 }

@@ -275,7 +275,7 @@ TEST_F(CatchUpTest, SendsNoFasterThanItMay) {
   ASSERT_EQ(refusal(), Code{});
   const int64_t bounded_ns = base::monotonic_ns() - begun;
   EXPECT_GT(bounded_ns, 800'000'000);
-  EXPECT_LT(bounded_ns, 10'000'000'000 + unbounded_ns);
+  EXPECT_LT(bounded_ns, 2'000'000'000 + unbounded_ns);
 }
 
 TEST_F(CatchUpTest, EndsWhenItIsToldTo) {
@@ -286,7 +286,7 @@ TEST_F(CatchUpTest, EndsWhenItIsToldTo) {
   const int64_t begun = base::monotonic_ns();
   server_.reset();
   client.join();
-  EXPECT_LT(base::monotonic_ns() - begun, 10'000'000'000);
+  EXPECT_LT(base::monotonic_ns() - begun, 2'000'000'000);
 }
 
 // What stands behind the first byte of a hello is looked at, and nothing else happens.

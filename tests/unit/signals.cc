@@ -161,7 +161,7 @@ TEST_F(Signals, AWaitTakesItsTimeInAStorm) {
     const int64_t taken_ns = monotonic_ns() - start_ns;
     EXPECT_EQ(code, Code::wait_timeout);
     EXPECT_GE(taken_ns, 100'000'000);
-    EXPECT_LT(taken_ns, 20'000'000'000);
+    EXPECT_LT(taken_ns, 3'000'000'000);
   }
   EXPECT_GT(interrupts, 50u);
 }

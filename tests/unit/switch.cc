@@ -146,7 +146,7 @@ class Switch : public testing::Test {
   }
   // Until nothing comes any more.
   uint32_t received(uint32_t host, uint32_t wanted) {
-    await([&] { return mailbox_of(host).received >= wanted; });
+    await([&] { return mailbox_of(host).received >= wanted; }, 5);
     sleep_us(30'000);
     return mailbox_of(host).received;
   }
@@ -266,7 +266,7 @@ std::string fate_of_seed(uint64_t seed) {
       socket.send(&sent, sizeof(sent), internet(Hosts::address(2)));
     }
   }).wait();
-  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; });
+  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; }, 5);
   mailbox->must_stop = 1;
   receiver.wait();
   std::string fate;

@@ -89,13 +89,6 @@ Result<Book> Book::observe(std::string_view name, const std::string& directory) 
 
 namespace {
 
-// An answer that was read. book_moved: of a book that nobody finds any more.
-template <class T>
-Result<T> read_in(const api::Core& core, Result<T> answer) {
-  if (core.is_lost()) return Code::book_moved;
-  return api::judged(core, std::move(answer));
-}
-
 }  // namespace
 
 Result<Session> Book::open_session() {

@@ -3,6 +3,7 @@
 
 #include "api/book_impl.h"
 #include "book/check.h"
+#include "book/hold_reading.h"
 #include "commit/check.h"
 #include "commit/executor.h"
 #include "commit/retention.h"
@@ -32,6 +33,7 @@ CheckReport Book::check() const {
   if (findings.list().empty()) {
     book::check_accounts(core.store, core.tables, core.accounts, findings);
     book::check_payment_ids(core.store, core.tables, core.ids, findings);
+    book::check_holds(core.store, core.tables, findings);
     lease::check_leases(core.store, findings);
     if (const auto audited = audit())
       for (const std::string& problem : audited->problems) findings.add(problem);

@@ -27,6 +27,13 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::lease_acquire, commit::Kind::lease_acquire) &&
               is_same(RecordKind::lease_renew, commit::Kind::lease_renew) &&
               is_same(RecordKind::lease_release, commit::Kind::lease_release) &&
+              is_same(RecordKind::change_account, commit::Kind::change_account) &&
+              is_same(RecordKind::hold, commit::Kind::hold) &&
+              is_same(RecordKind::hold_void, commit::Kind::hold_void) &&
+              is_same(RecordKind::hold_expiry, commit::Kind::hold_expiry) &&
+              is_same(RecordKind::linked_payments, commit::Kind::linked_payments) &&
+              is_same(RecordKind::linked_refusal, commit::Kind::linked_refusal) &&
+              is_same(RecordKind::forget_refunds, commit::Kind::forget_refunds) &&
               is_same(RecordKind::seal, commit::Kind::seal) &&
               is_same(RecordKind::open, commit::Kind::open));
 
@@ -61,7 +68,8 @@ LogRecord translate(const Core& core, const log::Record& record) {
   out.position = record.position;
   out.kind = static_cast<RecordKind>(record.kind);
   out.time_ms = record.time_ms;
-  book::read_payment_record(core.tables, record, out.payment);
+  if (!book::read_payment_record(core.tables, record, out.payment))
+    out.linked = book::read_payments(core.tables, record);
   out.account = account_of(core, record);
   out.name = lease_name(record);
   const auto& leases = core.mapping->cells(arena::CellTable::leases);
@@ -107,6 +115,20 @@ const char* record_kind_name(RecordKind kind) {
     case RecordKind::lease_acquire: return "lease_acquire";
     case RecordKind::lease_renew: return "lease_renew";
     case RecordKind::lease_release: return "lease_release";
+    case RecordKind::change_account:
+      return "change_account";
+    case RecordKind::hold:
+      return "hold";
+    case RecordKind::hold_void:
+      return "hold_void";
+    case RecordKind::hold_expiry:
+      return "hold_expiry";
+    case RecordKind::linked_payments:
+      return "linked_payments";
+    case RecordKind::linked_refusal:
+      return "linked_refusal";
+    case RecordKind::forget_refunds:
+      return "forget_refunds";
     case RecordKind::seal: return "seal";
     case RecordKind::open: return "open";
   }

@@ -5,10 +5,10 @@
 #include <cstdlib>
 #include <random>
 
-#include "api/spare_room.h"
 #include "arena/attachment.h"
 #include "book/layout.h"
 #include "book/window_fill.h"
+#include "commit/later_room.h"
 #include "commit/store.h"
 #include "lease/layout.h"
 #include "log/block_space.h"
@@ -79,6 +79,7 @@ arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64
                                                      days_of(options.window) * book::kLongIdWeight
                                                : options.payments;
   geometry.leases = options.leases;
+  geometry.hold_thousands = static_cast<uint16_t>((options.holds + 999) / 1000);
   geometry.ledgers = options.ledgers;
   geometry.sessions = options.sessions;
   geometry.attachments = std::min<uint64_t>(options.sessions + 16, kAttachmentsMax);
@@ -98,11 +99,11 @@ arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64
 
 void plan_cells(arena::CreateRequest& request) {
   const arena::Geometry& g = request.geometry;
-  const uint64_t counts[arena::kCellTableCount] = {
+  const uint64_t counts[arena::kListedTableCount] = {
       1,          g.ledgers,          directory_buckets(g.accounts), g.accounts,
       g.accounts, payment_buckets(g), lease_slots(g.leases)};
   uint64_t unit = 0;
-  for (uint32_t t = 0; t < arena::kCellTableCount; ++t) {
+  for (uint32_t t = 0; t < arena::kListedTableCount; ++t) {
     const uint64_t step = commit::units_of(commit::table_words(g, t));
     unit = (unit + step - 1) / step * step;  // a cell never straddles a line it need not
     request.cell_tables[t] = {unit, counts[t]};
@@ -126,8 +127,7 @@ void plan_regions(arena::CreateRequest& request) {
   set(Region::block_states, (g.blocks + g.payment_blocks) * sizeof(base::AtomicU64));
   set(Region::blocks, (g.blocks + g.payment_blocks) * g.block_bytes);
   plan_cells(request);
-  for (uint32_t r = 0; r < arena::kRegionCount; ++r)
-    request.region_bytes[r] += spare_bytes(static_cast<Region>(r), g);
+  commit::add_later_room(request);
 }
 
 }  // namespace
@@ -141,6 +141,7 @@ Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptio
       {"payments_per_day", options.payments_per_day.value_or(1), 1,
        kPaymentsMax / book::kLongIdWeight / days_of(options.window)},
       {"leases", options.leases, 1, kLeasesMax},
+      {"holds", options.holds, 0, kHoldsMax},
       {"ledgers", options.ledgers, 1, kLedgersMax},
       {"sessions", options.sessions, 1, kSessionsMax},
       {"records", options.records, 64, kRecordsMax},

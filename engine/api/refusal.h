@@ -25,4 +25,11 @@ Result<T> judged(const Core& core, Result<T> answer) {
   return at_its_position(core, answer.error());
 }
 
+// An answer that was read. book_moved: of a book that nobody finds any more.
+template <class T>
+Result<T> read_in(const Core& core, Result<T> answer) {
+  if (core.is_lost()) return Code::book_moved;
+  return judged(core, std::move(answer));
+}
+
 }  // namespace casbook::api

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "api/refusal.h"
-#include "api/session_impl.h"
+#include "api/session_commit.h"
 #include "arena/duration_line.h"
 #include "base/assert.h"
 #include "base/clock.h"
@@ -26,18 +25,6 @@ Result<void> Session::Impl::arrive() {
   return {};
 }
 
-template <class Work>
-auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) {
-  if (is_forked()) return Code::forked;
-  if (auto arrived = arrive(); !arrived) return arrived.error();
-  if (auto leading = api::check_leading(*place->core); !leading)
-    return api::count_refusal(*place->core, leading.error());
-  auto answer = work(*place);
-  if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
-  if (!answer) api::count_refusal(*place->core, answer.error());
-  return api::judged(*place->core, std::move(answer));
-}
-
 Result<LedgerInfo> Session::open_ledger(std::string_view name, uint32_t scale) {
   return impl_->commit([&](Impl::Place& at) -> Result<LedgerInfo> {
     return api::once_covered(
@@ -53,8 +40,12 @@ Result<Account> Session::open_account(const AccountId& id, const AccountOptions&
 }
 
 Result<void> Session::set_limits(Account account, const AccountLimits& limits) {
+  return change_account(account, {.limits = limits});
+}
+
+Result<void> Session::change_account(Account account, const AccountChange& change) {
   return impl_->commit([&](Impl::Place& at) {
-    return at.core->accounts.set_limits(at.writer, account, limits, base::wall_clock_ms());
+    return at.core->accounts.change(at.writer, account, change, base::wall_clock_ms());
   });
 }
 
@@ -75,16 +66,11 @@ Result<void> Session::close_account(Account account) {
     answer = api::at_its_position(*place->core, answer.error());
 }
 
-// Composes book and lease: a guard is the lease's holder word, whose version is the token.
 void Session::Impl::pay_guarded(const Payment& payment, const book::Payer::Key& key,
                                 Result<Receipt>& answer) {
   book::Guard guards[kPaymentGuardsMax];
   const uint32_t count = std::min(payment.guard_count(), kPaymentGuardsMax);
-  for (uint32_t i = 0; i < count; ++i) {
-    const Lease& lease = payment.guards()[i];
-    const bool is_lease = place->leases.table().is_lease(lease.place);
-    guards[i] = {is_lease ? lease.place : UINT64_MAX, lease::kHolder, lease.token.value};
-  }
+  for (uint32_t i = 0; i < count; ++i) guards[i] = place->guard_of(payment.guards()[i]);
   place->payer.pay(payment, {guards, count}, key, answer);
 }
 
@@ -137,34 +123,7 @@ Result<Receipt> Session::pay(const Payment& payment) {
 
 Result<Receipt> Session::pay(const Payment& payment, Level level,
                              std::chrono::milliseconds timeout) {
-  if (impl_->is_forked()) return Code::forked;
-  if (auto arrived = impl_->arrive(); !arrived) return arrived.error();
-  // Nothing is done at a level that the book cannot give.
-  if (const auto given = api::check_level(*impl_->place->core, level); !given) {
-    if (impl_->place->core->has_moved_by_now())
-      if (auto arrived = impl_->arrive(); !arrived) return arrived.error();
-    return api::count_refusal(*impl_->place->core, given.error());
-  }
-  Result<Receipt> answer = pay(payment);
-  const uint64_t position = answer ? answer->position.value : answer.error().position;
-  if (position == 0) return answer;
-  const int64_t began = base::monotonic_ns();
-  auto reached = api::wait_held(*impl_->place->core, {position}, level, timeout);
-  const bool has_moved = !reached && reached.error().code == Code::book_moved;
-  // Its daemon may have journaled it before it died: the next file knows.
-  if (has_moved && impl_->place->core->is_lost())
-    return Error{.code = Code::outcome_unknown,
-                 .position = position,
-                 .detail = "the book has moved meanwhile: open it again, and send the same id"};
-  if (has_moved) {
-    const auto passed = std::chrono::nanoseconds(base::monotonic_ns() - began);
-    reached = impl_->book->wait(
-        {position}, level, timeout - std::chrono::duration_cast<std::chrono::milliseconds>(passed));
-  }
-  if (!reached)
-    return Error{
-        .code = reached.error().code, .position = position, .detail = reached.error().detail};
-  return answer;
+  return impl_->at_level({level, timeout}, &Receipt::position, [&] { return pay(payment); });
 }
 
 void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers) {

@@ -8,7 +8,7 @@
 
 #include "api/book_impl.h"
 #include "base/clock.h"
-#include "book/pay.h"
+#include "book/compound_payer.h"
 
 namespace casbook {
 
@@ -25,9 +25,16 @@ struct Session::Impl {
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
 
+    // Composes book and lease: a guard is the lease's holder word, whose version is the token.
+    book::Guard guard_of(const Lease& lease) const {
+      const bool is_lease = leases.table().is_lease(lease.place);
+      return {is_lease ? lease.place : UINT64_MAX, lease::kHolder, lease.token.value};
+    }
+
     std::shared_ptr<api::Core> core;
     log::LogWriter writer;
     book::Payer payer;
+    std::unique_ptr<book::CompoundPayer> compound;  // made at its first use
     lease::Leases leases;
   };
 
@@ -49,6 +56,12 @@ struct Session::Impl {
   // Runs what commits, or may, in the place where this session is by now.
   template <class Work>
   auto commit(Work work) -> decltype(work(std::declval<Place&>()));
+  // Runs `work`, and waits for the position that its answer or its refusal shows.
+  template <class Answer, class Work>
+  Result<Answer> at_level(Until until, Position Answer::*shown, Work work);
+  // Returns the first receipt; of a list `receipts` gets them all.
+  Result<Receipt> pay_compound(const book::Compound& request, Until until,
+                               std::span<Receipt> receipts = {});
 
   // How long payments take, of one in so many: a prime, so that no pattern of a caller keeps step.
   static constexpr uint32_t kSampledOneIn = 251;

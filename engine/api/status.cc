@@ -7,6 +7,7 @@
 #include "api/core.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
+#include "book/hold_reading.h"
 #include "book/window_fill.h"
 #include "log/follower.h"
 
@@ -107,6 +108,9 @@ BookStatus read_status(const Core& core) {
   add_limits(core, status);
   status.accounts = core.accounts.accounts_opened();
   status.ledgers = core.accounts.ledgers_opened();
+  const book::HoldCounts holds = book::count_holds(core.store, core.tables);
+  status.holds_open = holds.open, status.holds_used = holds.used;
+  status.holds_max = core.store.has_later_room() ? arena::holds_of(header.geometry) : 0;
   const auto fill = core.ids.fill();
   status.payment_entries = fill.entries_used;
   status.payment_entries_max = fill.entries_total;

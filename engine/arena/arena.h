@@ -28,7 +28,7 @@ struct CreateRequest {
   std::string name;
   Geometry geometry{};
   uint64_t region_bytes[kRegionCount]{};  // rounded up to pages by create()
-  CellTableExtent cell_tables[kCellTableCount]{};
+  CellTableExtent cell_tables[kListedTableCount]{};
   std::optional<uid_t> owner;
   std::optional<gid_t> group;
   std::optional<mode_t> mode;  // none: kModeDefault
@@ -61,8 +61,14 @@ class Mapping {
   T* region(Region region) const {
     return reinterpret_cast<T*>(base_ + header_.regions[static_cast<uint32_t>(region)].offset);
   }
-  const CellTableExtent& cells(CellTable table) const {
-    return header_.cell_tables[static_cast<uint32_t>(table)];
+  // A table that this file does not have is empty.
+  CellTableExtent cells(CellTable table) const {
+    const CellTableExtent extent = extent_of(header_, table);
+    const bool is_missing =
+        table >= CellTable::holds &&
+        (geometry().payment_blocks == 0 ||
+         header_.regions[static_cast<uint32_t>(Region::cells)].bytes < bytes_of_all_cells(header_));
+    return {extent.first_unit, is_missing ? 0 : extent.count};
   }
   Access access() const { return access_; }
   const std::string& path() const { return path_; }

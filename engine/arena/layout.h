@@ -48,9 +48,11 @@ enum class CellTable : uint32_t {
   profiles,   // 256 bytes each: id, limits, code, user data
   payments,   // 512 bytes each, 256 in format 7: buckets of payment ids
   leases,     // 512 bytes each
+  holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
+constexpr uint32_t kListedTableCount = static_cast<uint32_t>(CellTable::holds);
 
 struct RegionExtent {
   uint64_t offset, bytes;
@@ -67,13 +69,14 @@ struct Geometry {
   uint64_t hash_seed;  // of every bucket choice, so that chosen keys cannot share a chain
   uint64_t block_bytes;
   uint32_t payment_blocks;  // of payment records, behind the other blocks; 0 in format 7
-  uint32_t id_buckets;      // how payment ids stand: commit/id_bucket.h; 0 in format 7
+  uint16_t id_buckets;      // how payment ids stand: commit/id_bucket.h; 0 in format 7
+  uint16_t hold_thousands;  // 0: as many holds as go with the payments, see holds_of()
 };
 
 static_assert(sizeof(RegionExtent) == 16 && sizeof(CellTableExtent) == 16);
 static_assert(sizeof(Geometry) == 96 && offsetof(Geometry, records) == 48);
 static_assert(offsetof(Geometry, hash_seed) == 72 && offsetof(Geometry, block_bytes) == 80);
-static_assert(kRegionCount == 10 && kCellTableCount == 7);
+static_assert(kRegionCount == 10 && kListedTableCount == 7);
 
 // Written once, before the file gets its name. Who reads: everybody, at attach.
 struct FixedHeader {
@@ -86,7 +89,7 @@ struct FixedHeader {
   uint8_t book_name[kBookNameBytesMax];
   Geometry geometry;
   RegionExtent regions[kRegionCount];
-  CellTableExtent cell_tables[kCellTableCount];
+  CellTableExtent cell_tables[kListedTableCount];
   uint64_t checksum;  // XXH3 of all bytes above
 };
 static_assert(std::is_standard_layout_v<FixedHeader> && std::is_trivially_copyable_v<FixedHeader>);
@@ -95,6 +98,24 @@ static_assert(offsetof(FixedHeader, book_name) == 40 && offsetof(FixedHeader, ge
 static_assert(offsetof(FixedHeader, regions) == 200 && sizeof(FixedHeader) == 480);
 static_assert(offsetof(FixedHeader, format_version) == 8 && offsetof(FixedHeader, file_bytes) == 16);
 static_assert(offsetof(FixedHeader, cell_tables) == 360 && offsetof(FixedHeader, checksum) == 472);
+
+constexpr uint64_t holds_of(const Geometry& geometry) {
+  return geometry.hold_thousands != 0 ? uint64_t{1000} * geometry.hold_thousands
+                                      : geometry.payments / 40 + 64;
+}
+// Returns where a table lies by a header or a request for one. That of holds begins with a cell of
+// its own, and is four fifths full with all of them.
+template <class Header>
+constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
+  if (table != CellTable::holds) return header.cell_tables[static_cast<uint32_t>(table)];
+  const CellTableExtent& leases = header.cell_tables[static_cast<uint32_t>(CellTable::leases)];
+  return {leases.first_unit + 8 * leases.count, 1 + holds_of(header.geometry) * 5 / 4};
+}
+template <class Header>
+constexpr uint64_t bytes_of_all_cells(const Header& header) {
+  const CellTableExtent last = extent_of(header, CellTable::holds);
+  return (last.first_unit + 4 * last.count) * 64;
+}
 
 // What changes while the book lives, a cache line each. Writer: any session, by CAS.
 struct ControlLines {

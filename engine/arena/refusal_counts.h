@@ -17,7 +17,8 @@ constexpr Code kCountedRefusals[] = {
     Code::payment_from_future, Code::lease_missing,    Code::lease_superseded,
     Code::account_missing,     Code::ledger_mismatch,  Code::amount_overflow,
     Code::payment_window_full, Code::backpressure,     Code::book_full,
-    Code::level_unavailable,   Code::sessions_full};
+    Code::level_unavailable,   Code::sessions_full,    Code::hold_missing,
+    Code::hold_ended,          Code::hold_exceeded,    Code::refund_exceeded};
 constexpr uint64_t kRefusalsOffset = 512;
 static_assert(sizeof(FixedHeader) <= kRefusalsOffset &&
               kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kControlOffset);

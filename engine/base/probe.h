@@ -50,6 +50,7 @@ struct Tuning {
   uint64_t tail_lag_max = kTailLagMax;
   uint32_t spins_before_helping = kSpinsBeforeHelping;
   uint32_t begin_slow = 0;  // bit n: payments of n accounts begin in the slow lane
+  uint32_t narrow_entries_max = kEntriesMax;  // a commit of more is a wide one
 };
 inline Tuning tuning;
 
@@ -79,6 +80,7 @@ struct Tuning {
   uint64_t tail_lag_max = kTailLagMax;
   uint32_t spins_before_helping = kSpinsBeforeHelping;
   uint32_t begin_slow = 0;
+  uint32_t narrow_entries_max = kEntriesMax;
 };
 constexpr Tuning tuning;
 

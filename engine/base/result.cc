@@ -77,6 +77,8 @@ std::string Error::message() const {
   std::string out = row ? row->name : "unknown code " + std::to_string(static_cast<unsigned>(code));
   if (row) out.append(": ").append(row->text);
   std::string about = detail;
+  if (payment)
+    about.append(about.empty() ? "" : ", ").append("payments[" + std::to_string(*payment) + "]");
   if (posting)
     about.append(about.empty() ? "" : ", ").append("postings[" + std::to_string(*posting) + "]");
   if (!about.empty()) out.append(" (").append(about).append(")");

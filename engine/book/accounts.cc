@@ -16,6 +16,8 @@ using commit::WriteSet;
 
 namespace {
 
+constexpr uint64_t kFrozenMask = kDebitsFrozen | kCreditsFrozen;
+
 Error bad_argument(std::string detail) {
   return {Code::bad_argument, false, 0, 0, std::move(detail)};
 }
@@ -73,6 +75,11 @@ Result<void> check_limits(const AccountLimits& limits) {
 Error failure_of(const commit::Store& store, Outcome outcome) {
   const Code code = outcome == Outcome::sealed ? store.closed_code() : Code::backpressure;
   return {code, false, 0, 0, {}};
+}
+
+Error needs_upgrade(const char* what) {
+  return {.code = Code::format_older,
+          .detail = std::string(what) + " need format 8: casbook upgrade"};
 }
 
 Accounts::Accounts(const commit::Store& store, const Tables& tables)
@@ -248,6 +255,7 @@ Result<AccountInfo> Accounts::info(Account account) const {
   info.user_data = {profile.value[kUserData], profile.value[kUserData + 1]};
   info.opened_ms = static_cast<int64_t>(profile.value[kOpenedMs]);
   info.closed = traits & kClosed;
+  info.frozen = static_cast<Frozen>((traits & kFrozenMask) / kDebitsFrozen);
   info.position = {std::max(profile.version, flags.version)};
   return info;
 }
@@ -313,12 +321,16 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
   }
 }
 
-Result<void> Accounts::set_limits(log::LogWriter& writer, Account account,
-                                  const AccountLimits& limits, int64_t now_ms) const {
-  if (auto ok = check_limits(limits); !ok) return ok.error();
+Result<void> Accounts::change(log::LogWriter& writer, Account account, const AccountChange& change,
+                              int64_t now_ms) const {
+  if (auto ok = check_limits(change.limits.value_or(AccountLimits{})); !ok) return ok.error();
+  const Frozen frozen = change.frozen.value_or(Frozen::no);
+  if (frozen > Frozen::both) return bad_argument("frozen: expected no, debits, credits or both");
+  // Processes of release 0.1 may be attached to it, and would pay on.
+  if (frozen != Frozen::no && !store_.has_later_room()) return needs_upgrade("frozen accounts");
   if (account.index >= tables_.account_count()) return Code::account_missing;
   // Progress: a conflict means that a payment on this account committed.
-  for (;;) {
+  for (uint32_t tries = 0;; ++tries) {
     CellImage hot, profile;
     commit::read_cell(store_, writer.executor(), tables_.account(account.index), 3, hot);
     commit::read_cell(store_, writer.executor(), tables_.profile(account.index), kOpenedMs + 1,
@@ -327,20 +339,33 @@ Result<void> Accounts::set_limits(log::LogWriter& writer, Account account,
     if (!(traits & kOpened)) return Code::account_missing;
     if (traits & kClosed) return Code::account_closed;
     WriteSet set;
-    set.describe(Kind::set_limits, now_ms);
-    // The hot cell is written even where the flags stay: payments planned with the old limits
-    // must conflict.
-    set.set(tables_.account(account.index), kTraits, hot.version,
-            traits_of(static_cast<uint32_t>(traits & kLedgerMask), limits, false), traits);
-    set.set(tables_.profile(account.index), kMinAvailable, profile.version,
-            static_cast<uint64_t>(limits.min_available.value_or(0)),
-            profile.value[kMinAvailable]);
-    set.set(tables_.profile(account.index), kMaxAvailable, profile.version,
-            static_cast<uint64_t>(limits.max_available.value_or(0)),
-            profile.value[kMaxAvailable]);
+    set.describe(change.code || change.frozen ? Kind::change_account : Kind::set_limits, now_ms);
+    const auto put = [&](uint32_t word, uint64_t value) {
+      set.set(tables_.profile(account.index), word, profile.version, value, profile.value[word]);
+    };
+    uint64_t changed = traits;
+    if (const auto& limits = change.limits) {
+      changed = traits_of(static_cast<uint32_t>(traits & kLedgerMask), *limits, false) |
+                (traits & kFrozenMask);
+      put(kMinAvailable, static_cast<uint64_t>(limits->min_available.value_or(0)));
+      put(kMaxAvailable, static_cast<uint64_t>(limits->max_available.value_or(0)));
+    }
+    if (change.code)
+      put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{*change.code} << 32);
+    if (change.frozen)
+      changed = (changed & ~kFrozenMask) | static_cast<uint64_t>(frozen) * kDebitsFrozen;
+    // Written even where they stay: payments planned with the old limits must conflict. An account
+    // that is being emptied has to freeze too, so after some tries at any version of the cell, as
+    // long as the traits have the value that was read.
+    if (tries < 3)
+      set.set(tables_.account(account.index), kTraits, hot.version, changed, traits);
+    else
+      set.add(tables_.account(account.index), kTraits, static_cast<int64_t>(changed - traits),
+              static_cast<int64_t>(changed), static_cast<int64_t>(changed));
     const auto result = writer.commit(set);
     if (result.outcome == Outcome::committed) return {};
-    if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);
+    if (result.outcome != Outcome::conflict && result.outcome != Outcome::refused)
+      return failure_of(store_, result.outcome);
   }
 }
 

@@ -32,8 +32,8 @@ class Accounts {
   Result<Account> open(log::LogWriter& writer, const AccountId& id, const AccountOptions& options,
                        int64_t now_ms) const;
   // Judged by payments that commit later. What is available may lie outside the new limits.
-  Result<void> set_limits(log::LogWriter& writer, Account account, const AccountLimits& limits,
-                          int64_t now_ms) const;
+  Result<void> change(log::LogWriter& writer, Account account, const AccountChange& change,
+                      int64_t now_ms) const;
   // account_not_empty unless available and held are zero. Closing twice is no error.
   Result<void> close(log::LogWriter& writer, Account account, int64_t now_ms) const;
 
@@ -55,5 +55,7 @@ class Accounts {
 
 // How an uncommitted attempt ended, as the caller is told; conflict never gets here.
 Error failure_of(const commit::Store& store, commit::Outcome outcome);
+// Returns format_older for what a book of format 7 does not have.
+Error needs_upgrade(const char* what);
 
 }  // namespace casbook::book

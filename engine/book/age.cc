@@ -208,6 +208,20 @@ int64_t Age::peek(CellImage& book) const {
   return age_of(book) + passed.value_or(0);
 }
 
+int64_t Age::now_ms() const {
+  // Progress: another round means a tick. One that overtakes this would make the age too low.
+  for (;;) {
+    const commit::WordImage tick = commit::peek_word(store_, tables_.book(), kAge);
+    const int64_t age_ms = static_cast<int64_t>(tick.value) + passed_ms(tick.version);
+    if (commit::peek_word(store_, tables_.book(), kAge).version == tick.version) return age_ms;
+  }
+}
+
+int64_t Age::peek_ms() const {
+  CellImage book;
+  return peek(book);
+}
+
 int64_t Age::clock_ahead_ms(int64_t date_ms) const {
   CellImage book;
   const int64_t age_ms = peek(book);

@@ -54,6 +54,9 @@ class Age {
   // Begins a term: what passed since the last tick counts if both clocks were synchronised.
   void resume(log::LogWriter& writer, HostClock clock);
 
+  // Returns the age itself, as of now; the second writes nothing.
+  int64_t now_ms() const;
+  int64_t peek_ms() const;
   // Everything up to this position is older than the window, as of the last look.
   uint64_t horizon() const { return horizon_; }
   // The date that the book expects now, as of the last look: the wall clock may be off.

@@ -5,13 +5,13 @@
 
 #include "base/hash.h"
 #include "base/quote.h"
+#include "book/hold_reading.h"
+#include "book/payment_record.h"
 #include "book/reading.h"
 
 namespace casbook::book {
 
 namespace {
-
-constexpr size_t kProblemsMax = 100;
 
 class Chain {
  public:
@@ -66,6 +66,18 @@ class Chain {
   std::unordered_map<Unit, uint64_t> versions_;
 };
 
+// Whether a list has moved each account by the postings of all its payments.
+bool is_whole_list(const Tables& tables, const log::Record& record) {
+  std::map<Unit, uint64_t> rest;
+  for (const PaymentInfo& payment : read_payments(tables, record))
+    for (const Posting& posting : postings_of(payment))
+      rest[tables.account(posting.account.index)] += static_cast<uint64_t>(signed_amount(posting));
+  for (const log::Change& change : std::span(record.changes, record.change_count))
+    if (change.writes() && tables.account_of(change.unit()) != UINT64_MAX)
+      rest[change.unit()] -= change.new_value - change.old_value;
+  return std::all_of(rest.begin(), rest.end(), [](const auto& line) { return line.second == 0; });
+}
+
 // The chain of the records [from, to), as far as they are sound. False: one was overwritten.
 bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport& report) {
   Chain chain(report.problems);
@@ -79,6 +91,10 @@ bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport&
     }
     if (result != log::Fetch::got) return false;
     chain.follow(record);
+    if (record.kind == log::Kind::linked_payments && !is_whole_list(Tables(store), record) &&
+        report.problems.size() < kProblemsMax)
+      report.problems.push_back("record " + std::to_string(record.position.value) +
+                                ": its changes are not those of its payments");
     last = record.position;
     ++report.records;
   }
@@ -153,6 +169,9 @@ Result<AuditReport> audit(const commit::Store& store, const Tables& tables,
   if (!book) return book.error();
   report.accounts = book->accounts.size();
   report.position = book->position;
+  // Of a damaged record the chain tells, below.
+  const auto held = audit_holds(store, tables, accounts, *book, report);
+  if (!held && held.error().code != Code::damaged) return held.error();
   check_conservation(*book, accounts, report.problems);
   note_shared_ids(accounts.accounts_opened(), accounts, report.notes);
   if (!follow_newest(store, report)) return Code::overrun;

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "book/hold_table.h"
 #include "book/id_entry.h"
 #include "book/payment_ids.h"
 #include "commit/fresh_cells.h"
@@ -82,6 +83,7 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   if (auto carried = carry_directory(); !carried) return carried.error();
   set_time(time ? *time : read_time());
   if (auto carried = carry_ids(); !carried) return carried.error();
+  if (auto carried = carry_holds(from_, to_, horizon_); !carried) return carried.error();
   return CarryTime{date_ms_, horizon_};
 }
 

@@ -1,6 +1,6 @@
 // A book goes on in tables of another size, or of another format. What stands by its number keeps
 // it: ledgers and accounts. What stands where a hash says is entered anew: the directory, payment
-// ids. Every word keeps its version, so receipts and tokens say what they said.
+// ids, holds. Every word keeps its version, so receipts and tokens say what they said.
 //
 // Ids that are inside the window find room, or it fails; one that has left it is taken along
 // where its home has room. GONE (payment_ids.h) is of a bucket, and the ids of one come

@@ -86,7 +86,8 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
                                                           const Key& key) const {
   const Posting& one = payment.postings()[0];
   const Posting& other = payment.postings()[1];
-  return payment.posting_count() == 2 && one.amount > 0 && one.amount == other.amount &&
+  return payment.posting_count() == 2 && payment.reference().empty() && one.amount > 0 &&
+         one.amount == other.amount &&
          static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
          one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
          one.account.index < account_count_ && other.account.index < account_count_ &&
@@ -161,8 +162,10 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   base::acquire_fence();  // [lock]
   if (commit::is_reference(version) || cell.state.load_relaxed() != version)
     traits = read_account_slow(side, account.index);
+  const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
   // Apart: the ledger of a handle may be any number.
-  if ((traits & kLedgerMask) != account.ledger || (traits & (kOpened | kClosed)) != kOpened)
+  if ((traits & kLedgerMask) != account.ledger ||
+      (traits & (kOpened | kClosed | frozen)) != kOpened)
     return false;
   const auto before = static_cast<int64_t>(run_.words.before[i]);
   const auto amount = static_cast<int64_t>(run_.words.amount);

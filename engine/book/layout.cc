@@ -16,6 +16,7 @@ Tables::Tables(const commit::Store& store) {
   directory_buckets_ = mapping.cells(CellTable::directory).count;
   account_count_ = mapping.cells(CellTable::accounts).count;
   payment_buckets_ = mapping.cells(CellTable::payments).count;
+  holds_ = mapping.cells(CellTable::holds);
   id_bucket_ = commit::kIdBuckets[mapping.geometry().id_buckets];
   bucket_units_ = commit::units_of(id_bucket_.words);
 }

@@ -45,16 +45,19 @@ enum Trait : uint64_t {
   kHasMin = 1 << 18,
   kMinIsZero = 1 << 19,
   kHasMax = 1 << 20,
+  kDebitsFrozen = 1 << 21,  // these two are Frozen, times the first
+  kCreditsFrozen = 1 << 22,
 };
 
 // An account's profile (15 words): what a payment seldom needs.
 enum ProfileWord : uint32_t {
-  kIdInfo = 0,    // 1 | id kind << 8 | id bytes << 16 | code << 32
-  kIdWords = 1,   // 5 words
+  kIdInfo = 0,   // 1 | id kind << 8 | id bytes << 16 | code << 32
+  kIdWords = 1,  // 5 words
   kMinAvailable = 6,
   kMaxAvailable = 7,
   kUserData = 8,  // 2 words
   kOpenedMs = 10,
+  kHolds = 11,  // its newest open hold << 32 | its oldest: hold_table.h
 };
 
 // A bucket of payment ids: see commit/id_bucket.h and payment_ids.h.
@@ -85,7 +88,9 @@ class Tables {
   Unit account(uint64_t index) const { return accounts_ + index; }
   Unit profile(uint64_t index) const { return profiles_ + index * 4; }
   Unit payments(uint64_t bucket) const { return payments_ + bucket * bucket_units_; }
+  Unit hold(uint64_t index) const { return holds_.first_unit + index * 4; }
 
+  uint64_t hold_cells() const { return holds_.count; }
   uint64_t ledger_count() const { return ledger_count_; }
   uint64_t directory_buckets() const { return directory_buckets_; }
   uint64_t account_count() const { return account_count_; }
@@ -100,6 +105,7 @@ class Tables {
   Unit book_, ledgers_, directory_, accounts_, profiles_, payments_;
   uint64_t ledger_count_, directory_buckets_, account_count_, payment_buckets_, bucket_units_;
   commit::IdBucket id_bucket_;
+  arena::CellTableExtent holds_;
 };
 
 }  // namespace casbook::book

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "book/accounts.h"
+#include "book/reading.h"
 #include "book/window_fill.h"
 #include "log/log_reader.h"
 
@@ -26,16 +27,35 @@ constexpr int64_t kAmountMax = std::numeric_limits<int64_t>::max();
 
 Error refusal(Code code) { return {code, false, 0, 0, {}}; }
 
-Error refusal_for_posting(Error refused, const Payment& payment, uint32_t posting) {
-  refused.posting = posting;
-  refused.account = payment.postings()[posting].account;
-  return refused;
-}
-
 Error refusal_for_account(Error refused, const Payment& payment, uint32_t account) {
   uint32_t posting = 0;
   while (payment.postings()[posting].account.index != account) ++posting;
-  return refusal_for_posting(std::move(refused), payment, posting);
+  return at_posting(std::move(refused), payment, posting);
+}
+
+void pause_after(uint32_t tries) {
+  for (uint32_t i = 0; i < std::min(1u << std::min(tries, 6u), kBackoffPausesMax); ++i)
+    base::spin_pause();
+}
+
+// Statistics, written by this session alone.
+void count(base::AtomicU64& counter) { counter.store_relaxed(counter.load_relaxed() + 1); }
+
+Code check_guard(log::LogWriter& writer, const Guard& guard) {
+  const commit::Store& store = writer.store();
+  if (guard.unit >= store.units() || !store.is_cell(guard.unit, guard.word))
+    return Code::lease_missing;
+  const commit::WordImage holder =
+      commit::read_word(store, writer.executor(), guard.unit, guard.word);
+  if (holder.value == 0 || guard.word_version == 0) return Code::lease_missing;
+  return holder.version == guard.word_version ? Code{} : Code::lease_superseded;
+}
+
+}  // namespace
+
+bool is_recorded(Code code) {
+  return code == Code::account_closed || code == Code::account_frozen ||
+         code == Code::insufficient_available || code == Code::ceiling_exceeded;
 }
 
 [[gnu::cold]] Error window_full(const commit::Store& store) {
@@ -47,21 +67,6 @@ Error refusal_for_account(Error refused, const Payment& payment, uint32_t accoun
                 " with ids of more than 16 bytes";
   return full;
 }
-
-void pause_after(uint32_t tries) {
-  for (uint32_t i = 0; i < std::min(1u << std::min(tries, 6u), kBackoffPausesMax); ++i)
-    base::spin_pause();
-}
-
-// Statistics, written by this session alone.
-void count(base::AtomicU64& counter) { counter.store_relaxed(counter.load_relaxed() + 1); }
-
-bool is_recorded(Code code) {
-  return code == Code::account_closed || code == Code::insufficient_available ||
-         code == Code::ceiling_exceeded;
-}
-
-}  // namespace
 
 void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,
                      CommonPayer::Paid paid, Result<Receipt>& answer) {
@@ -76,7 +81,11 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
   if (!defect) defect = net(payment, posting);
   if (defect) {
     const Error refused{Code::bad_argument, false, 0, 0, defect};
-    answer = posting == UINT32_MAX ? refused : refusal_for_posting(refused, payment, posting);
+    answer = posting == UINT32_MAX ? refused : at_posting(refused, payment, posting);
+    return;
+  }
+  if (!payment.reference().empty() && !store_.has_later_room()) {
+    answer = needs_upgrade("references");
     return;
   }
   content_.take(payment);
@@ -91,10 +100,9 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
 }
 
 const char* Payer::first_defect(const Payment& payment) {
-  if (payment.id().value.kind() == ExternalId::Kind::none) return "payment id: expected one";
+  if (const char* defect = defect_beside_postings(payment)) return defect;
   if (payment.posting_count() < kPostingsMin || payment.posting_count() > kPostingsMax)
     return "postings: expected 2 to 8";
-  if (payment.guard_count() > kGuardsMax) return "guards: expected at most 4";
   return nullptr;
 }
 
@@ -173,13 +181,13 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   // Read before the id, though the id's answer comes first: its bucket is most often still on its
   // way from memory. What decides is compared again inside the commit.
   read_legs();
-  const Judgement judged = judge();
-  const Code guarded = check_guards(guards);
+  const Judgement judged = judge(payment);
+  const Code guarded = check_guards(writer_, guards);
   IdPlan plan = ids_.plan(writer_.executor(), key, now, set_);
   older_.plan(payment.id(), key, now, plan);
   if (plan.kind == IdPlan::Kind::raced) return Step::again;
   if (plan.kind == IdPlan::Kind::found) {
-    answer = replay(payment, plan.answer);
+    answer = answer_again(store_, tables_, {payment, content_.hash()}, plan.answer);
     return Step::answered;
   }
   const Code first = plan.kind == IdPlan::Kind::too_old          ? Code::payment_too_old
@@ -195,10 +203,15 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
                                                   : refusal(first);
     return Step::answered;
   }
+  if (judged.code == Code::insufficient_available && judged.cause->has_holds) {
+    const auto was_due = holds_.expire_first_due(judged.cause->account);
+    if (!was_due) answer = was_due.error();
+    if (!was_due || *was_due) return was_due ? Step::again : Step::answered;
+  }
   if (!slow)
     add_fast(judged.cause);
   else if (judged.cause)
-    add_denial(*judged.cause);
+    add_denial(judged);
   else
     add_slow();
   return finish(payment, guards, judged, now, answer);
@@ -206,31 +219,22 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
 
 // The token is the version of the holder's word: it changes with every grant and every release, not
 // with a renewal. Checked here for the answer, and again inside the commit for safety.
-Code Payer::check_guards(std::span<const Guard> guards) {
+Code check_guards(log::LogWriter& writer, std::span<const Guard> guards) {
   Code code{};
   for (const Guard& guard : guards) {
-    const Code found = check_guard(guard);
+    const Code found = check_guard(writer, guard);
     if (found != Code{} && (code == Code{} || found < code)) code = found;
   }
   return code;
 }
 
-Code Payer::check_guard(const Guard& guard) {
-  if (guard.unit >= store_.units() || !store_.is_cell(guard.unit, guard.word))
-    return Code::lease_missing;
-  const commit::WordImage holder =
-      commit::read_word(store_, writer_.executor(), guard.unit, guard.word);
-  if (holder.value == 0 || guard.word_version == 0) return Code::lease_missing;
-  return holder.version == guard.word_version ? Code{} : Code::lease_superseded;
-}
-
-void Payer::add_guards(std::span<const Guard> guards) {
+void add_guards(commit::WriteSet& set, std::span<const Guard> guards) {
   if (base::mutated(Mutant::guard_skipped)) return;
   for (const Guard& guard : guards) {
     bool is_repeated = false;  // the same lease twice is one guard
     for (const Guard& other : guards.first(&guard - guards.data()))
       is_repeated |= other.unit == guard.unit;
-    if (!is_repeated) set_.check(guard.unit, guard.word, guard.word_version);
+    if (!is_repeated) set.check(guard.unit, guard.word, guard.word_version);
   }
 }
 
@@ -245,6 +249,7 @@ void Payer::read_leg(Leg& leg) {
   leg.traits = hot.value[kTraits];
   leg.traits_version = hot.word_version[kTraits];
   leg.available = static_cast<int64_t>(hot.value[kAvailable]);
+  leg.has_holds = hot.value[kHeld] != 0;
   leg.min = kAmountMin, leg.max = kAmountMax;
   const bool needs_min = leg.delta < 0 && (leg.traits & kHasMin) && !(leg.traits & kMinIsZero);
   const bool needs_max = leg.delta > 0 && (leg.traits & kHasMax);
@@ -260,7 +265,7 @@ void Payer::read_leg(Leg& leg) {
   if (needs_max) leg.max = static_cast<int64_t>(profile.value[kMaxAvailable]);
 }
 
-Payer::Judgement Payer::judge() const {
+Payer::Judgement Payer::judge(const Payment& payment) const {
   Judgement first;
   const auto refuse = [&](Code code, const Leg& leg) {
     if (!first.cause || code < first.code) first = {code, &leg};
@@ -273,6 +278,7 @@ Payer::Judgement Payer::judge() const {
     }
     if ((leg.traits & kLedgerMask) != leg.ledger) refuse(Code::ledger_mismatch, leg);
     if (leg.traits & kClosed) refuse(Code::account_closed, leg);
+    if (is_frozen_for(payment, leg.account, leg.traits)) refuse(Code::account_frozen, leg);
     int64_t after;
     if (leg.overflow || __builtin_add_overflow(leg.available, leg.delta, &after)) {
       refuse(Code::amount_overflow, leg);
@@ -319,10 +325,11 @@ void Payer::add_slow() {
   }
 }
 
-void Payer::add_denial(const Leg& cause) {
+void Payer::add_denial(const Judgement& judged) {
+  const Leg& cause = *judged.cause;
   const Unit unit = tables_.account(cause.account);
   set_.check(unit, kTraits, cause.traits_version);
-  if (cause.traits & kClosed) return;  // the flags are the reason
+  if (judged.code <= Code::account_frozen) return;  // the flags are the reason
   set_.deny(unit, kAvailable, cause.delta, cause.min, cause.max);
   if (cause.has_profile_limit) set_.guard(tables_.profile(cause.account), cause.profile_version);
 }
@@ -331,7 +338,7 @@ Payer::Step Payer::finish(const Payment& payment, std::span<const Guard> guards,
                           const Judgement& judged, int64_t now_ms, Result<Receipt>& answer) {
   const auto refused = static_cast<uint8_t>(judged.code);
   ids_.insert(set_, refused, content_.hash(), now_ms);
-  add_guards(guards);
+  add_guards(set_, guards);
   older_.insert(set_, refused, content_.hash(), now_ms);
   set_.describe(refused ? commit::Kind::refusal : commit::Kind::payment, now_ms);
   note_payment(set_, payment, content_, refused);
@@ -387,24 +394,28 @@ void Payer::fill_receipt(const Payment& payment, int64_t now_ms, const commit::C
   }
 }
 
-Result<Receipt> Payer::replay(const Payment& payment, const IdAnswer& recorded) const {
+Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
+                             const SentPayment& sent, const IdAnswer& recorded) {
   log::Record record;
   PaymentInfo info;
   const bool held =
-      log::fetch(store_, Position{recorded.position}.lsn(), record) == log::Fetch::got &&
-      read_payment_record(tables_, record, info);
-  if (recorded.content != content_.hash()) {
+      log::fetch(store, Position{recorded.position}.lsn(), record) == log::Fetch::got &&
+      find_payment(tables, record, sent.payment.id(), info);
+  if (recorded.content != sent.content) {
     Error conflict = refusal(Code::payment_conflict);
-    conflict.detail = held ? "differs in: " + first_difference(payment, info) : "";
+    conflict.detail = held ? "differs in: " + first_difference(sent, info) : "";
     conflict.position = recorded.position;
     conflict.time_ms = recorded.time_ms;
     return conflict;
   }
   if (recorded.code != 0) {
-    const Error refused{
+    Error refused{
         static_cast<Code>(recorded.code), true, recorded.position, recorded.time_ms, {}, true};
-    const auto posting = held ? refused_posting(tables_, record, info) : std::nullopt;
-    return posting ? refusal_for_posting(refused, payment, *posting) : refused;
+    if (!held || refused.code == Code::linked_refused) return refused;
+    add_ledgers(store, tables, info);
+    refused.posting = refused_posting(tables, record, info);
+    if (refused.posting) refused.account = info.postings[*refused.posting].account;
+    return refused;
   }
   Receipt receipt;
   receipt.position = {recorded.position};

@@ -2,8 +2,8 @@
 //
 // Order of precedence, fixed and tested: bad argument; book closed; the answer under the id, or
 // payment_conflict; payment_too_old, payment_from_future; lease_missing, lease_superseded;
-// account_missing, ledger_mismatch, account_closed; amount_overflow; insufficient_available,
-// ceiling_exceeded. Then the failures: payment_window_full, backpressure.
+// account_missing, ledger_mismatch, account_closed, account_frozen; amount_overflow;
+// insufficient_available, ceiling_exceeded. Then the failures: payment_window_full, backpressure.
 //
 // The payment that nearly all are has a short way, common_payment.h: whatever is not as it should
 // be there comes here, and so does everything else.
@@ -16,12 +16,23 @@
 #include <casbook/payment.h>
 
 #include "book/common_payment.h"
+#include "book/holds.h"
 #include "book/older_payments.h"
 #include "book/payment_ids.h"
 #include "book/payment_record.h"
 #include "log/log_writer.h"
 
 namespace casbook::book {
+
+// Whether a refusal with this code is kept under the payment id.
+bool is_recorded(Code code);
+Error window_full(const commit::Store& store);
+// Returns the first refusal in order of precedence, of whichever guard; Code{}: all hold.
+Code check_guards(log::LogWriter& writer, std::span<const Guard> guards);
+void add_guards(commit::WriteSet& set, std::span<const Guard> guards);
+// Returns the first answer to a payment whose id is known, or payment_conflict.
+Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
+                             const SentPayment& sent, const IdAnswer& recorded);
 
 class Payer {
  public:
@@ -31,7 +42,8 @@ class Payer {
         tables_(tables),
         ids_(store_, tables),
         older_(writer, tables),
-        common_(writer, tables, ids_) {}
+        common_(writer, tables, ids_),
+        holds_(writer, tables, ids_.age()) {}
 
   using Key = PaymentIds::Key;
 
@@ -48,6 +60,7 @@ class Payer {
   }
 
   const PaymentIds& ids() const { return ids_; }
+  Holds& holds() { return holds_; }
 
  private:
   // One account of the payment, its postings netted.
@@ -59,7 +72,7 @@ class Payer {
     int64_t available = 0;         // before
     int64_t min = 0, max = 0;      // bounds of what is available after
     uint64_t profile_version = 0;  // where a limit stands in the profile
-    bool has_profile_limit = false;
+    bool has_profile_limit = false, has_holds = false;
   };
   enum class Step { answered, again };
   // Code{}: nothing is refused. `cause`: the leg that it is refused for.
@@ -75,21 +88,16 @@ class Payer {
   const char* net(const Payment& payment, uint32_t& posting);
   Step attempt(const Payment& payment, std::span<const Guard> guards, const Key& key, bool slow,
                Result<Receipt>& answer);
-  // The first refusal in order of precedence, of whichever guard.
-  Code check_guards(std::span<const Guard> guards);
-  Code check_guard(const Guard& guard);
-  void add_guards(std::span<const Guard> guards);
   bool net_distinct(const Payment& payment);
   void read_legs();
   void read_leg(Leg& leg);
   // The first refusal in order of precedence.
-  Judgement judge() const;
+  Judgement judge(const Payment& payment) const;
   void add_fast(const Leg* refused);
   void add_slow();
-  void add_denial(const Leg& cause);
+  void add_denial(const Judgement& judged);
   Step finish(const Payment& payment, std::span<const Guard> guards, const Judgement& judged,
               int64_t now_ms, Result<Receipt>& answer);
-  Result<Receipt> replay(const Payment& payment, const IdAnswer& recorded) const;
   void correct_slow(const commit::CommitResult& result, int64_t* after) const;
   void fill_receipt(const Payment& payment, int64_t now_ms, const commit::CommitResult& result,
                     Receipt& receipt) const;
@@ -100,6 +108,7 @@ class Payer {
   PaymentIds ids_;
   OlderPayments older_;
   CommonPayer common_;
+  Holds holds_;
   PaymentContent content_;
   commit::WriteSet set_;
   Leg legs_[kPostingsMax];

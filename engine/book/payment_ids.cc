@@ -168,6 +168,7 @@ IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t
   const auto read_bucket = [&](uint32_t k, uint32_t words) {
     units[k] = bucket(key, k);
     commit::read_cell(store_, executor, units[k], words, heads[k]);
+    if (earlier_) commit::overlay(*earlier_, units[k], heads[k]);
     full_image[k] = words == all_words;
   };
   // 1. Every bucket that may hold the id.

@@ -65,6 +65,14 @@ class PaymentIds {
     return plan_common(key, now_ms) ? IdPlan{IdPlan::Kind::fresh, {}}
                                     : plan_slow(executor, key, now_ms, set);
   }
+  // The same in buckets as `earlier` will leave them: for several ids in one commit.
+  IdPlan plan_behind(const commit::WriteSet& earlier, commit::Executor& executor, const Key& key,
+                     int64_t now_ms, commit::WriteSet& set) {
+    earlier_ = &earlier;
+    const IdPlan planned = plan_slow(executor, key, now_ms, set);
+    earlier_ = nullptr;
+    return planned;
+  }
   // Adds the entry itself: the answer `code` and the content hash.
   void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) const;
 
@@ -109,6 +117,7 @@ class PaymentIds {
   uint32_t last_entry_ = 0;
   Age age_;
 
+  const commit::WriteSet* earlier_ = nullptr;  // within plan_behind()
   // The buckets of the id that is planned, as read.
   commit::CellImage heads_[kIdChainMax];
   // Where the planned entry goes.

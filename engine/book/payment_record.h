@@ -1,24 +1,33 @@
 // What a payment's record says beside its changes, and how it is read back.
 //
-// Notes: 0  id kind | id bytes << 8 | postings << 16 | answer << 24 | code << 32
+// Notes: 0  id kind | id bytes << 8 | postings << 16 | PaymentKind << 20 | has a reference << 23 |
+//           answer << 24 | code << 32
 //        1  id words: 2, or 5 for an id of more than 16 bytes
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
+//        .. of a capture and a refund the related id: kind | bytes << 8, and its words
+//        .. the reference, with 1 to 8 zeros that fill its last word
+//
+// The notes of a list are the number of its payments, and then those of each.
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include <casbook/payment.h>
 
 #include "book/layout.h"
+#include "book/postings.h"
 #include "commit/write_set.h"
 #include "log/record.h"
 
 namespace casbook::book {
 
-// What makes a payment the same payment: postings in order, code, user data.
+// What makes a payment the same payment: postings in order, code, user data, reference.
 class PaymentContent {
  public:
   void take(const Payment& payment);  // hashes it too
+  // Adds what is no plain payment to the hash. `term`: the TTL of a hold, the amount of a refund.
+  void relate(PaymentKind kind, const PaymentId& related, int64_t term);
 
   uint64_t hash() const { return hash_; }  // XXH3
   std::span<const uint64_t> words() const { return {words_, count_}; }
@@ -30,17 +39,34 @@ class PaymentContent {
 };
 
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
-                  uint8_t answer);
+                  uint8_t answer, PaymentKind kind = PaymentKind::payment,
+                  const PaymentId& related = {});
+// Returns how many words that takes for a plain payment.
+uint32_t count_note_words(const Payment& payment);
 
-// Fills everything that the record knows. False: not a payment's record.
+// Fills everything that the record knows. False: not the record of one payment or hold.
 bool read_payment_record(const Tables& tables, const log::Record& record, PaymentInfo& info);
+// The same for the payment of that id, of a list too.
+bool find_payment(const Tables& tables, const log::Record& record, const PaymentId& id,
+                  PaymentInfo& info);
+// Returns all that any record has, in order.
+std::vector<PaymentInfo> read_payments(const Tables& tables, const log::Record& record);
+// Returns null where the record does not write that word.
+const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word);
 
 // The posting whose account a recorded refusal was for: the record names that account more often
 // than any other. None: it does not tell (one of an older release).
 std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record& record,
                                         const PaymentInfo& info);
 
+// A payment as it was sent, with the hash of its PaymentContent.
+struct SentPayment {
+  const Payment& payment;
+  uint64_t content;
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};
+};
 // The first field in which two payments differ: "posting 2: amount", "code", "user data".
-std::string first_difference(const Payment& payment, const PaymentInfo& recorded);
+std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded);
 
 }  // namespace casbook::book

@@ -99,6 +99,14 @@ Result<BookSnapshot> read_book(const commit::Store& store, const Tables& tables,
   return book;
 }
 
+void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& payment) {
+  for (Posting& posting : std::span(payment.postings).first(payment.posting_count))
+    if (posting.account.index < tables.account_count())
+      posting.account.ledger = static_cast<uint32_t>(
+          commit::peek_word(store, tables.account(posting.account.index), kTraits).value &
+          kLedgerMask);
+}
+
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
                             const PaymentId& id) {
   const auto answer = ids.find(id);
@@ -107,12 +115,9 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
   log::Record record;
   const bool held =
       log::fetch(store, Position{answer->position}.lsn(), record) == log::Fetch::got &&
-      record.position.value == answer->position && read_payment_record(tables, record, info);
+      record.position.value == answer->position && find_payment(tables, record, id, info);
   if (held) {
-    for (uint32_t i = 0; i < info.posting_count; ++i)
-      info.postings[i].account.ledger = static_cast<uint32_t>(
-          commit::peek_word(store, tables.account(info.postings[i].account.index), kTraits).value &
-          kLedgerMask);
+    add_ledgers(store, tables, info);
     return info;
   }
   info = {};
@@ -122,6 +127,24 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
   info.position = {answer->position};
   info.time_ms = answer->time_ms;
   return info;
+}
+
+void append_history(const Tables& tables, const log::Record& record, Account account,
+                    std::vector<HistoryLine>& lines) {
+  const Unit unit = tables.account(account.index);
+  const log::Change* const available = find_change(record, unit, kAvailable);
+  if (!available) return;
+  const log::Change* const held = find_change(record, unit, kHeld);
+  uint64_t before = available->old_value;
+  for (const PaymentInfo& payment : read_payments(tables, record)) {
+    uint32_t i = 0;
+    while (i < payment.posting_count && payment.postings[i].account.index != account.index) ++i;
+    if (i == payment.posting_count) continue;
+    const auto after = static_cast<uint64_t>(payment.available[i]);
+    lines.push_back({payment, static_cast<Amount>(after - before), payment.available[i],
+                     held ? static_cast<Amount>(held->new_value - held->old_value) : 0});
+    before = after;
+  }
 }
 
 Result<std::vector<HistoryLine>> read_history(const commit::Store& store, const Tables& tables,
@@ -140,21 +163,7 @@ Result<std::vector<HistoryLine>> read_history(const commit::Store& store, const 
       continue;
     }
     ++lsn;
-    HistoryLine line;
-    if (!read_payment_record(tables, record, line.payment) || !line.payment.executed) continue;
-    bool touches = false;
-    uint64_t change = 0;
-    for (uint32_t i = 0; i < line.payment.posting_count; ++i) {
-      const Posting& posting = line.payment.postings[i];
-      if (posting.account.index != account.index) continue;
-      touches = true;
-      const auto amount =
-          static_cast<uint64_t>(posting.amount);  // gross sums may wrap, net ones not
-      change += posting.side == Side::credit ? amount : -amount;
-      line.available_after = line.payment.available[i];
-    }
-    line.change = static_cast<Amount>(change);
-    if (touches) lines.push_back(line);
+    append_history(tables, record, account, lines);
   }
   return lines;
 }

@@ -13,6 +13,8 @@
 
 namespace casbook::book {
 
+constexpr size_t kProblemsMax = 100;  // that an audit lists
+
 // One cell: nanoseconds. `position` is that of the account's last change.
 Result<Balance> read_balance(const commit::Store& store, const Tables& tables, Account account);
 
@@ -24,11 +26,17 @@ Result<std::vector<Balance>> read_balances(const commit::Store& store, const Tab
 Result<BookSnapshot> read_book(const commit::Store& store, const Tables& tables,
                                const Accounts& accounts, Position at);
 
+// Completes the handles in postings that were read from a record.
+void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& payment);
+
 // payment_missing: not in the window.
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables,
                             const PaymentIds& ids, const PaymentId& id);
 
-// The payments of an account that the ring holds, oldest first, at most `count_max`, from `from` on.
+// Adds a line for each payment of the record that has moved the account.
+void append_history(const Tables& tables, const log::Record& record, Account account,
+                    std::vector<HistoryLine>& lines);
+// Those of the ring, oldest first, from `from` on: at most `count_max`, and the rest of a list.
 Result<std::vector<HistoryLine>> read_history(const commit::Store& store, const Tables& tables,
                                               Account account, Position from, uint32_t count_max);
 

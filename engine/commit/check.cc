@@ -11,7 +11,7 @@ namespace casbook::commit {
 namespace {
 
 constexpr const char* kTableNames[arena::kCellTableCount] = {
-    "book", "ledger", "directory", "account", "profile", "payments", "lease"};
+    "book", "ledger", "directory", "account", "profile", "payments", "lease", "hold"};
 
 // A position that some commit up to now can have.
 bool is_past(const Store& store, uint64_t version) {
@@ -56,14 +56,15 @@ std::string look_at_entry(const Store& store, const Entry& entry) {
   return "";
 }
 
-std::string look_at_descriptor(const Store& store, const Descriptor& descriptor) {
+std::string look_at_descriptor(const Store& store, Descriptor& descriptor) {
   const uint64_t status = descriptor.status.lo.load_acquire();  // [publish]
   if (status_sequence(status) == 0 || status_state(status) == State::initial) return "";
   const uint64_t head = descriptor.head.load_relaxed();
-  if ((head & 0xff) > kEntriesMax) return std::to_string(head & 0xff) + " entries";
-  if ((head >> 8 & 0xff) > kNoteWordsMax) return std::to_string(head >> 8 & 0xff) + " notes";
-  for (uint32_t i = 0; i < (head & 0xff); ++i)
-    if (const std::string wrong = look_at_entry(store, descriptor.entries[i]); !wrong.empty())
+  const BodyPlace body = store.body_of(descriptor, head);
+  if (head_entries(head) != body.count) return std::to_string(head_entries(head)) + " entries";
+  if (head_notes(head) != body.note_count) return std::to_string(head_notes(head)) + " notes";
+  for (uint32_t i = 0; i < body.count; ++i)
+    if (const std::string wrong = look_at_entry(store, body.entries[i]); !wrong.empty())
       return "entry " + std::to_string(i) + ": " + wrong;
   if (status_state(status) == State::committed &&
       !is_past(store, descriptor.status.hi.load_relaxed()))

@@ -21,9 +21,11 @@ Committer::Committer(const Store& store, uint32_t session)
   next_lsn_ = executor_.hint();
 }
 
-Committer::Pending Committer::pending_record() {
+Committer::Pending Committer::pending_record(const WriteSet& set) {
   const uint64_t next = store_.session(session_).next.load_relaxed();  // ours alone
-  const auto index = static_cast<uint32_t>(next % kDescriptorsPerSession);
+  const auto index = set.is_wide() && !base::mutated(Mutant::wide_any_descriptor)
+                         ? kWideDescriptor
+                         : static_cast<uint32_t>(next % kDescriptorsPerSession);
   if (free_ >> index & 1) return {false, index, 0};
   const Descriptor& descriptor = store_.descriptor(session_, index);
   // Our own, undecided: a signal handler or longjmp left commit() half way. Finish it first.
@@ -48,7 +50,7 @@ void Committer::commit(const WriteSet& set, CommitResult& result) {
   } else if (!(gate & 1 && store_.is_leading()) && !is_applier_) {
     result.outcome = Outcome::sealed;
   } else {
-    const Pending pending = pending_record();
+    const Pending pending = pending_record(set);
     if (pending.is_pending || !retention_.admits(std::max(next_lsn_, executor_.hint()))) {
       result.outcome = Outcome::backpressure;
     } else {
@@ -100,10 +102,12 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
   descriptor.time_ms.store_relaxed(set.time_ms());
   const auto entries = set.entries();
   const auto count = static_cast<uint32_t>(entries.size());
-  base::store_words_relaxed(&descriptor.entries[0].where, set.entry_words().data(), 4 * count);
-  if (set.has_agreed_entries()) reset_agreed(descriptor, entries, (sequence & kSequenceMask) << 1);
+  const BodyPlace place = store_.body_of(descriptor, set.head());
+  CASBOOK_ASSERT(place.count == count && place.note_count == set.notes().size());
+  base::store_words_relaxed(&place.entries[0].where, set.entry_words().data(), 4 * count);
+  if (set.has_agreed_entries()) reset_agreed(place, entries, (sequence & kSequenceMask) << 1);
   const auto notes = set.notes();
-  base::store_words_relaxed(descriptor.note, notes.data(), static_cast<uint32_t>(notes.size()));
+  base::store_words_relaxed(place.note, notes.data(), static_cast<uint32_t>(notes.size()));
   // [publish] Release: from here on helpers may run it.
   descriptor.status.lo.store_release(make_status(sequence, State::undecided));
   store_.session(session_).next.store_relaxed(store_.session(session_).next.load_relaxed() + 1);
@@ -114,7 +118,7 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
   body.reference = make_reference(session_, index, sequence);
   body.epoch = epoch;
   body.status = &descriptor.status;
-  body.descriptor = &descriptor;
+  body.agreed = place.agreed;
   body.count = count;
   body.event_1 = set.event_1();
   body.judged_count = set.judged_count();
@@ -124,11 +128,11 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
 
 // By CAS and never by plain stores: a stopped executor of an older instance may strike this word
 // with its own CAS at any moment. Bounded by the number of such executors.
-void Committer::reset_agreed(Descriptor& descriptor, std::span<const EntryValue> entries,
+void Committer::reset_agreed(const BodyPlace& body, std::span<const EntryValue> entries,
                              uint64_t tag) {
   for (size_t i = 0; i < entries.size(); ++i) {
     if (!is_agreed(entries[i].mode())) continue;
-    base::AtomicPair& agreed = descriptor.agreed[i];
+    base::AtomicPair& agreed = body.agreed[i];
     for (;;) {
       const base::Pair seen{agreed.lo.load_relaxed(), agreed.hi.load_relaxed()};
       // [agree] From here on only this instance's executors can succeed.
@@ -138,7 +142,8 @@ void Committer::reset_agreed(Descriptor& descriptor, std::span<const EntryValue>
 }
 
 uint64_t Committer::agreed_value(uint32_t descriptor, uint32_t entry) const {
-  return store_.descriptor(session_, descriptor).agreed[entry].lo.load_relaxed();
+  Descriptor& own = store_.descriptor(session_, descriptor);
+  return store_.body_of(own, own.head.load_relaxed()).agreed[entry].lo.load_relaxed();
 }
 
 // Statistics, written by this session alone; readers may see them late.

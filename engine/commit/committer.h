@@ -41,14 +41,14 @@ class Committer {
 
   // The value an add or deny entry found, agreed by all executors; valid until the next commit.
   uint64_t agreed_value(uint32_t descriptor, uint32_t entry) const;
-  // Whether the descriptor that the next commit will use may be overwritten; if not, its record
+  // Whether the descriptor that the commit of `set` will use may be overwritten; if not, its record
   // must be copied first.
   struct Pending {
     bool is_pending = false;
     uint32_t descriptor = 0;
     uint64_t lsn = 0;
   };
-  Pending pending_record();
+  Pending pending_record(const WriteSet& set);
   // The record of the last commit, which used `descriptor`, is copied.
   void mark_recorded(uint32_t descriptor) { free_ |= 1u << descriptor; }
 
@@ -70,7 +70,7 @@ class Committer {
 
  private:
   Body publish(uint32_t index, const WriteSet& set, uint64_t epoch);
-  void reset_agreed(Descriptor& descriptor, std::span<const EntryValue> entries, uint64_t tag);
+  void reset_agreed(const BodyPlace& body, std::span<const EntryValue> entries, uint64_t tag);
   void count(Outcome outcome);
 
   const Store& store_;

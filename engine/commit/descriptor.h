@@ -76,12 +76,20 @@ enum class Kind : uint8_t {
   lease_acquire = 8,
   lease_renew = 9,
   lease_release = 10,
+  change_account = 20,
+  hold = 21,
+  hold_void = 22,
+  hold_expiry = 23,
+  linked_payments = 24,
+  linked_refusal = 25,
+  forget_refunds = 26,
   seal = 64,
   open = 65,
 };
 
 //   +0     status     16   owner, helpers by CAS
-//   +16    head        8   entries | note words << 8 | kind << 16 | (event + 1) << 32
+//   +16    head        8   entries | note words << 8 | kind << 16 | (event + 1) << 32;
+//                          wide << 24 | entries / 256 << 25 | note words / 256 << 28
 //   +24    epoch       8   the gate's epoch at publication: the term of the commit
 //   +32    time_ms     8   date
 //   +40    reserved   24
@@ -101,9 +109,34 @@ static_assert(offsetof(Descriptor, note) == 2368 && sizeof(Descriptor) == 2624);
 static_assert(std::is_standard_layout_v<Descriptor> &&
               std::is_trivially_destructible_v<Descriptor>);
 
+// The body of a wide commit. It belongs to descriptor kWideDescriptor of its session, which every
+// wide commit uses, so it is published and recycled with that one and by the same rules.
+struct alignas(64) WideBody {
+  Entry entries[kWideEntriesMax];
+  base::AtomicPair agreed[kWideEntriesMax];
+  base::AtomicU64 note[kWideNoteWordsMax];
+};
+static_assert(sizeof(WideBody) == 32192);
+constexpr uint32_t kWideDescriptor = 0;
+constexpr uint64_t kWideHead = uint64_t{1} << 24;
+
+// A body in the descriptor or in a WideBody.
+struct BodyPlace {
+  Entry* entries;
+  base::AtomicPair* agreed;
+  base::AtomicU64* note;
+  uint32_t count, note_count;
+};
+
 constexpr uint64_t make_head(uint32_t entries, uint32_t note_words, Kind kind, uint32_t event_1) {
-  return entries | uint64_t{note_words} << 8 | static_cast<uint64_t>(kind) << 16 |
-         uint64_t{event_1} << 32;
+  return (entries & 0xff) | (note_words & 0xff) << 8 | static_cast<uint64_t>(kind) << 16 |
+         entries >> 8 << 25 | note_words >> 8 << 28 | uint64_t{event_1} << 32;
+}
+constexpr uint32_t head_entries(uint64_t head) {
+  return static_cast<uint32_t>((head & 0xff) | (head >> 25 & 7) << 8);
+}
+constexpr uint32_t head_notes(uint64_t head) {
+  return static_cast<uint32_t>((head >> 8 & 0xff) | (head >> 28 & 15) << 8);
 }
 
 }  // namespace casbook::commit

@@ -14,7 +14,7 @@ using base::Mutant;
 
 struct Executor::BodyCopy {
   Body body;
-  EntryValue entries[kEntriesMax];
+  EntryValue entries[kWideEntriesMax];
 };
 
 Decision Executor::run(const Body& body) {
@@ -203,7 +203,7 @@ bool Executor::judge(const Body& body, uint32_t& failed_entry) {
     // [judge] As above.
     base::acquire_fence();
     if (!is_undecided(body)) return true;
-    base::AtomicPair& agreed = body.descriptor->agreed[i];
+    base::AtomicPair& agreed = body.agreed[i];
     const uint64_t tag = reference_sequence(body.reference) << 1;
     if (base::mutated(Mutant::agreed_untagged)) {
       agreed.lo.store_relaxed(value);
@@ -417,16 +417,16 @@ bool Executor::copy_body(uint64_t reference, BodyCopy& copy) {
 
 bool Executor::copy_descriptor(BodyCopy& copy) const {
   Body& body = copy.body;
-  body.descriptor = store_.find_descriptor(body.reference);
-  const Descriptor& descriptor = *body.descriptor;
+  Descriptor& descriptor = *store_.find_descriptor(body.reference);
   const uint64_t head = descriptor.head.load_relaxed();
   body.epoch = descriptor.epoch.load_relaxed();
-  body.count = std::min<uint32_t>(head & 0xff, kEntriesMax);
+  const BodyPlace place = store_.body_of(descriptor, head);
+  body.count = place.count, body.agreed = place.agreed;
   body.event_1 = static_cast<uint32_t>(head >> 32);
   body.judged_count = 0;
   bool in_bounds = true;
   for (uint32_t i = 0; i < body.count; ++i) {
-    const Entry& entry = descriptor.entries[i];
+    const Entry& entry = place.entries[i];
     copy.entries[i] = {entry.where.load_relaxed(), entry.a.load_relaxed(), entry.b.load_relaxed(),
                        entry.c.load_relaxed()};
     body.judged_count += !is_strict(copy.entries[i].mode());

@@ -25,7 +25,7 @@ struct Body {
   uint64_t reference = 0, epoch = 0;
   base::AtomicPair* status = nullptr;
   uint64_t undecided = 0;            // the status word while it is undecided, with all its bits
-  Descriptor* descriptor = nullptr;  // null: a payment record
+  base::AtomicPair* agreed = nullptr;  // one for each entry; null: a payment record
   uint32_t count = 0, judged_count = 0, event_1 = 0;
   const EntryValue* entries = nullptr;
 };
@@ -87,7 +87,7 @@ class Executor {
   struct BodyCopy;
   // Per entry that is the first of its cell: the version that the cell had when this executor
   // locked it; 0: another executor did, or the cell was never written.
-  using Held = uint64_t[kEntriesMax];
+  using Held = uint64_t[kWideEntriesMax];
   enum class Step { decided, blocked };
   struct Blocker {
     uint64_t reference = 0;

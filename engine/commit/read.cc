@@ -69,13 +69,14 @@ Verdict judge_lock(const Store& store, uint64_t reference, uint64_t from, uint64
 uint32_t load_entries(const Store& store, uint64_t reference, EntryValue* entries) {
   if (is_payment(reference))
     return entries_of(store, load_words(*store.find_payment(reference)), entries);
-  const Descriptor& descriptor = *store.find_descriptor(reference);
-  const uint32_t count = std::min<uint32_t>(descriptor.head.load_relaxed() & 0xff, kEntriesMax);
+  Descriptor& descriptor = *store.find_descriptor(reference);
+  const BodyPlace body = store.body_of(descriptor, descriptor.head.load_relaxed());
+  const uint32_t count = body.count;
   for (uint32_t i = 0; i < count; ++i) {
-    const Entry& entry = descriptor.entries[i];
+    const Entry& entry = body.entries[i];
     entries[i] = {entry.where.load_relaxed(), entry.a.load_relaxed(), entry.b.load_relaxed(), 0};
     if (entries[i].mode() == Mode::add)
-      entries[i].b = descriptor.agreed[i].lo.load_relaxed() + entries[i].a;
+      entries[i].b = body.agreed[i].lo.load_relaxed() + entries[i].a;
   }
   return count;
 }
@@ -83,7 +84,7 @@ uint32_t load_entries(const Store& store, uint64_t reference, EntryValue* entrie
 // Puts what the committed instance writes into the image. False: it was recycled meanwhile.
 bool overlay_body(const Store& store, uint64_t reference, Unit unit, uint64_t position,
                   CellImage& image) {
-  EntryValue entries[kEntriesMax];
+  EntryValue entries[kWideEntriesMax];
   const uint32_t count = load_entries(store, reference, entries);
   bool writes = false;
   for (const EntryValue& entry : std::span(entries, count)) {
@@ -124,6 +125,14 @@ void read_cell(const Store& store, Executor& executor, Unit unit, uint32_t words
     if (cell.state.load_relaxed() != state) continue;
     image.version = state;
     return;
+  }
+}
+
+void overlay(const WriteSet& set, Unit unit, CellImage& image) {
+  for (const EntryValue& entry : set.entries_of(unit)) {
+    if (entry.mode() != Mode::set || entry.word() >= image.count) continue;
+    image.value[entry.word()] = entry.b;
+    image.word_version[entry.word()] = UINT64_MAX;
   }
 }
 

@@ -10,6 +10,7 @@
 #include <algorithm>
 
 #include "commit/executor.h"
+#include "commit/write_set.h"
 
 namespace casbook::commit {
 
@@ -23,8 +24,10 @@ struct CellImage {
 // The first `words` words (at most the cell's). Cost: 2 loads and two per word.
 void read_cell(const Store& store, Executor& executor, Unit unit, uint32_t words, CellImage& image);
 void peek_cell(const Store& store, Unit unit, uint32_t words, CellImage& image);
+// Puts what `set` is going to write into the image of a cell, as words newer than any commit.
+void overlay(const WriteSet& set, Unit unit, CellImage& image);
 
-// The same for a number known to the compiler: the common case inline, in registers.
+// As read_cell() for a number known to the compiler: the common case inline, in registers.
 template <uint32_t kWords>
 struct CellWords {
   uint64_t version;

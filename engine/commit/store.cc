@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "commit/later_room.h"
 
 namespace casbook::commit {
 
@@ -38,6 +39,11 @@ Store::Store(const arena::Mapping& mapping)
                  .leases = table(CellTable::leases).count,
                  .id_bucket = kIdBuckets[geometry.id_buckets],
                  .bucket_units = units_of(kIdBuckets[geometry.id_buckets].words)};
+  if (has_payment_records() &&
+      mapping.header().regions[static_cast<uint32_t>(Region::descriptors)].bytes >=
+          sessions_ * kDescriptorBytesPerSession)
+    wide_bodies_ =
+        reinterpret_cast<WideBody*>(descriptors_ + size_t{sessions_} * kDescriptorsPerSession);
 }
 
 PaymentRecord* Store::find_payment(uint64_t reference) const {
@@ -95,7 +101,7 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
              sizeof(base::AtomicU64)) ||
       !holds(Region::blocks, geometry.blocks + geometry.payment_blocks, geometry.block_bytes))
     return "blocks: more than their regions hold";
-  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1};
+  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1, 0};
   const uint64_t units =
       mapping.header().regions[static_cast<uint32_t>(Region::cells)].bytes / kUnitBytes;
   uint64_t end = 0;
@@ -110,6 +116,8 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
   }
   if (mapping.cells(CellTable::accounts).count != mapping.cells(CellTable::profiles).count)
     return "accounts: not as many as profiles";
+  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::holds).count == 0)
+    return "a table of cells is larger than its region";
   return nullptr;
 }
 

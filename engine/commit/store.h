@@ -2,6 +2,8 @@
 // What is read from the arena is input: indices go through the checked accessors.
 #pragma once
 
+#include <algorithm>
+
 #include "arena/arena.h"
 #include "arena/attachment.h"
 #include "arena/event.h"
@@ -51,6 +53,19 @@ class Store {
   Descriptor* find_descriptor(uint64_t reference) const {
     const uint64_t slot = reference_slot(reference);
     return slot < uint64_t{sessions_} * kDescriptorsPerSession ? descriptors_ + slot : nullptr;
+  }
+  // Whether there is all that later_room.h lists; not so in format 7.
+  bool has_later_room() const { return wide_bodies_ != nullptr; }
+  // Returns where the body of a descriptor with this head stands: in bounds, whatever the head.
+  BodyPlace body_of(Descriptor& descriptor, uint64_t head) const {
+    if (head & kWideHead && has_later_room()) [[unlikely]] {
+      WideBody& wide = wide_bodies_[(&descriptor - descriptors_) / kDescriptorsPerSession];
+      const uint32_t count = std::min(head_entries(head), kWideEntriesMax);
+      return {wide.entries, wide.agreed, wide.note, count,
+              std::min({head_notes(head), kWideNoteWordsMax, kWideWordsMax - 4 * count})};
+    }
+    return {descriptor.entries, descriptor.agreed, descriptor.note,
+            std::min(head_entries(head), kEntriesMax), std::min(head_notes(head), kNoteWordsMax)};
   }
   // Payments have records of their own; not so in format 7.
   bool has_payment_records() const { return payment_lines_ != 0; }
@@ -136,6 +151,7 @@ class Store {
   arena::SessionSlot* session_slots_;
   arena::EventLine* events_;
   Descriptor* descriptors_;
+  WideBody* wide_bodies_ = nullptr;
   std::byte* cells_;
   uint64_t units_;
   std::byte* payments_;

@@ -3,7 +3,7 @@
 namespace casbook::commit {
 
 void WriteSet::put_slow(const EntryValue& entry) {
-  CASBOOK_ASSERT(count_ < kEntriesMax);
+  CASBOOK_ASSERT(count_ < kWideEntriesMax);
   uint32_t at = count_++;
   if (base::mutated(base::Mutant::unsorted_locks)) {
     entries_[at] = entry;
@@ -13,6 +13,34 @@ void WriteSet::put_slow(const EntryValue& entry) {
   entries_[at] = entry;
   if (at > 0) check_neighbours(at);
   if (at + 1 < count_) check_neighbours(at + 1);
+}
+
+std::span<const EntryValue> WriteSet::entries_of(Unit unit) const {
+  const EntryValue* const end = entries_ + count_;
+  const EntryValue* const first =
+      std::partition_point(entries_, end, [&](const EntryValue& e) { return e.unit() < unit; });
+  return {first, std::find_if(first, end, [&](const EntryValue& e) { return e.unit() != unit; })};
+}
+
+void WriteSet::amend(Unit unit, uint32_t word, uint64_t cell_version, uint64_t value,
+                     uint64_t old_value) {
+  for (const EntryValue& entry : entries_of(unit)) {
+    if (entry.where != make_where(unit, word, Mode::set)) continue;
+    doomed_ |= entry.a != cell_version;
+    entries_[&entry - entries_].b = value;
+    return;
+  }
+  set(unit, word, cell_version, value, old_value);
+}
+
+void WriteSet::merge(const WriteSet& later) {
+  for (const EntryValue& entry : later.entries()) {
+    if (entry.mode() == Mode::set)
+      amend(entry.unit(), entry.word(), entry.a, entry.b, entry.c);
+    else
+      put(entry.where, entry.a, entry.b, entry.c);
+  }
+  doomed_ |= later.doomed_;
 }
 
 bool WriteSet::try_add(const WriteSet& other) {

@@ -29,7 +29,7 @@ class WriteSet {
   void set_run(Unit unit, uint32_t word, uint64_t cell_version, const uint64_t (&values)[kCount],
                const uint64_t (&old_values)[kCount]) {
     const uint64_t where = make_where(unit, word, Mode::set);
-    if (count_ == 0 || count_ + kCount > kEntriesMax ||
+    if (count_ == 0 || count_ + kCount > kWideEntriesMax ||
         !follows(entries_[count_ - 1], where, cell_version)) [[unlikely]] {
       for (uint32_t i = 0; i < kCount; ++i)
         set(unit, word + i, cell_version, values[i], old_values[i]);
@@ -43,6 +43,8 @@ class WriteSet {
     }
     count_ += kCount, modes_ |= bit(Mode::set);
   }
+  // As set(), of a word that the set may write already: that one gets the new value.
+  void amend(Unit unit, uint32_t word, uint64_t cell_version, uint64_t value, uint64_t old_value);
   void guard(Unit unit, uint64_t cell_version) {
     put(make_where(unit, kNoWord, Mode::guard), cell_version, 0, 0);
   }
@@ -59,29 +61,44 @@ class WriteSet {
         static_cast<uint64_t>(min), static_cast<uint64_t>(max));
   }
 
-  // Adds the entries of another set. False, and nothing is added: no room, or a cell that is in
+  // Adds the strict entries of a set that was planned on top of this one: see overlay() in read.h.
+  void merge(const WriteSet& later);
+  // Adds the entries of another set. False, and nothing is added: it would be wide, or a cell is in
   // both.
   bool try_add(const WriteSet& other);
 
   void describe(Kind kind, int64_t time_ms) { kind_ = kind, time_ms_ = time_ms; }
   void note(uint64_t word) { note({&word, 1}); }
   void note(std::span<const uint64_t> words) {
-    CASBOOK_ASSERT(note_count_ + words.size() <= kNoteWordsMax);
+    CASBOOK_ASSERT(note_count_ + words.size() <= kWideNoteWordsMax);
     std::copy(words.begin(), words.end(), note_ + note_count_);
     note_count_ += static_cast<uint32_t>(words.size());
   }
   // Who waits on this event is woken when the commit is decided.
   void wake(uint32_t event) { event_1_ = event + 1; }
 
+  // Whether so many more entries and note words fit into a wide commit.
+  bool has_room(size_t entries, size_t note_words) const {
+    entries += count_, note_words += note_count_;
+    return entries <= kWideEntriesMax && note_words <= kWideNoteWordsMax &&
+           4 * entries + note_words <= kWideWordsMax;
+  }
+  // A wide one is committed only where Store::has_later_room().
+  bool is_wide() const {
+    return count_ > base::tuning.narrow_entries_max || note_count_ > kNoteWordsMax;
+  }
   bool is_doomed() const { return doomed_; }
   // Of any version, so judged under the locks; with an old value that the executors agree on.
   uint32_t judged_count() const { return judged_; }
   bool has_agreed_entries() const { return modes_ & (bit(Mode::add) | bit(Mode::deny)); }
   std::span<const EntryValue> entries() const { return {entries_, count_}; }
-  // The same as a run of words, four for each.
+  std::span<const EntryValue> entries_of(Unit unit) const;
+  // All entries as a run of words, four for each.
   std::span<const uint64_t> entry_words() const { return {&entries_[0].where, 4u * count_}; }
   std::span<const uint64_t> notes() const { return {note_, note_count_}; }
-  uint64_t head() const { return make_head(count_, note_count_, kind_, event_1_); }
+  uint64_t head() const {
+    return make_head(count_, note_count_, kind_, event_1_) | (is_wide() ? kWideHead : 0);
+  }
   Kind kind() const { return kind_; }
   uint64_t time_ms() const { return static_cast<uint64_t>(time_ms_); }
   uint32_t event_1() const { return event_1_; }
@@ -95,7 +112,7 @@ class WriteSet {
     modes_ |= 1u << (where & 7);
     judged_ += (where & 7) > static_cast<uint64_t>(Mode::guard);
     const uint32_t count = count_;
-    if (count >= kEntriesMax || (count > 0 && !follows(entries_[count - 1], where, a)))
+    if (count >= kWideEntriesMax || (count > 0 && !follows(entries_[count - 1], where, a)))
       return put_slow({where, a, b, c});
     EntryValue& entry = entries_[count];
     entry.where = where, entry.a = a, entry.b = b, entry.c = c;
@@ -116,8 +133,8 @@ class WriteSet {
   Kind kind_ = Kind::none;
   bool doomed_ = false;
   int64_t time_ms_ = 0;
-  EntryValue entries_[kEntriesMax];
-  uint64_t note_[kNoteWordsMax];
+  EntryValue entries_[kWideEntriesMax];
+  uint64_t note_[kWideNoteWordsMax];
 };
 
 }  // namespace casbook::commit

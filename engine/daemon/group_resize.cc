@@ -25,6 +25,7 @@ constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFie
     {"payments", &NewLimits::payments},
     {"payments_per_day", &NewLimits::payments_per_day},
     {"leases", &NewLimits::leases},
+    {"holds", &NewLimits::holds},
     {"ledgers", &NewLimits::ledgers},
     {"sessions", &NewLimits::sessions},
     {"records", &NewLimits::records}};
@@ -55,7 +56,8 @@ NewLimits limits_in(const journal::ResizeOrder& order) {
                    .payments = order.payments,
                    .leases = order.leases,
                    .ledgers = order.ledgers,
-                   .window = std::chrono::milliseconds(order.window_ms)};
+                   .window = std::chrono::milliseconds(order.window_ms),
+                   .holds = order.holds};
   if (order.sessions != 0) limits.sessions = order.sessions;
   if (order.records != 0) limits.records = order.records;
   return limits;
@@ -111,7 +113,8 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
                              .ledgers = geometry.ledgers,
                              .window_ms = geometry.window_ms,
                              .sessions = limits.sessions.value_or(0),
-                             .records = limits.records.value_or(0)};
+                             .records = limits.records.value_or(0),
+                             .holds = uint64_t{1000} * geometry.hold_thousands};
   const auto tried = arena::create_unnamed(*request, [&](arena::Mapping& next) -> Result<void> {
     const auto time = fill_next_file(old, next, log::last_position(old));
     if (!time) return time.error();

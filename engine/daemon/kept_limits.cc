@@ -21,6 +21,11 @@ void tell_kept_limits(const Config& config, const arena::Geometry& kept) {
   compare("arena.leases", &arena::Geometry::leases);
   compare("arena.ledgers", &arena::Geometry::ledgers);
   compare("arena.window", &arena::Geometry::window_ms);
+  if (config.create.holds != 0 && wanted->geometry.hold_thousands != kept.hold_thousands)
+    log_event(Severity::warn, "limit_kept",
+              {{"key", "arena.holds"},
+               {"configured", config.create.holds},
+               {"kept", arena::holds_of(kept)}});
 }
 
 }  // namespace casbook::daemon

@@ -36,6 +36,7 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
   options.payments = limits.payments.value_or(now.payments);
   options.payments_per_day = limits.payments_per_day;
   options.leases = limits.leases.value_or(now.leases);
+  options.holds = limits.holds.value_or(uint64_t{1000} * now.hold_thousands);
   options.ledgers = limits.ledgers.value_or(now.ledgers);
   options.sessions =
       static_cast<uint32_t>(std::min<uint64_t>(limits.sessions.value_or(now.sessions), UINT32_MAX));

@@ -41,6 +41,7 @@ struct NewLimits {
   std::optional<uint64_t> accounts{}, payments{}, payments_per_day{}, leases{}, ledgers{};
   std::optional<uint64_t> sessions{}, records{};
   std::optional<std::chrono::milliseconds> window{};
+  std::optional<uint64_t> holds{};
   bool operator==(const NewLimits&) const = default;
 };
 

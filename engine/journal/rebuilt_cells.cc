@@ -7,11 +7,11 @@ using arena::CellTable;
 CellMap::CellMap(const arena::FixedHeader& header) {
   constexpr CellTable kByUse[] = {CellTable::payments,  CellTable::accounts, CellTable::profiles,
                                   CellTable::directory, CellTable::leases,   CellTable::ledgers,
-                                  CellTable::book};
+                                  CellTable::holds,     CellTable::book};
   static_assert(std::size(kByUse) == arena::kCellTableCount);
   for (size_t i = 0; i < std::size(kByUse); ++i) {
     const auto table = static_cast<uint32_t>(kByUse[i]);
-    const arena::CellTableExtent& extent = header.cell_tables[table];
+    const arena::CellTableExtent extent = arena::extent_of(header, kByUse[i]);
     const uint32_t words = commit::table_words(header.geometry, table);
     const uint64_t step = commit::units_of(words);
     tables_[i] = {extent.first_unit, extent.count * step, step - 1, words};

@@ -11,7 +11,7 @@ using commit::Unit;
 
 constexpr uint32_t kChangeWords = sizeof(log::Change) / sizeof(uint64_t);
 
-uint32_t change_count(const uint64_t* words) { return words[1] >> 40 & 0xff; }
+uint32_t change_count(const uint64_t* words) { return log::count_changes(words[1]); }
 
 log::Change change_at(const uint64_t* words, uint32_t index) {
   const uint64_t* const change = words + log::kRecordHeadWords + kChangeWords * index;

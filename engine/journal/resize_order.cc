@@ -14,12 +14,10 @@ constexpr commit::Unit kUnitOfNoBook = (uint64_t{1} << 40) - 1;
 }  // namespace
 
 std::vector<std::byte> encode_resize_order(const ResizeOrder& order, Position position) {
-  log::Record record{.position = position,
-                     .time_ms = order.date_ms,
-                     .kind = kResizeKind,
-                     .change_count = 1,
-                     .note_count = kOrderNotes};
-  record.changes[0].where = commit::make_where(kUnitOfNoBook, 0, commit::Mode::set);
+  log::Record record;
+  record.position = position, record.time_ms = order.date_ms, record.kind = kResizeKind;
+  record.change_count = 1, record.note_count = kOrderNotes;
+  record.changes[0] = {commit::make_where(kUnitOfNoBook, 0, commit::Mode::set), 0, 0, 0};
   std::memcpy(record.notes, &order, sizeof order);
   log::EncodedRecord encoded;
   log::encode(log::image_of(record), encoded);

@@ -22,8 +22,9 @@ struct ResizeOrder {
   int64_t date_ms;             // this and the next: book::CarryTime
   uint64_t horizon;
   uint64_t layout_digest;  // digest_cell_layout() of the result
+  uint64_t holds;          // 0: as many as go with the payments
 };
-static_assert(sizeof(ResizeOrder) == 80 && std::has_unique_object_representations_v<ResizeOrder>);
+static_assert(sizeof(ResizeOrder) == 88 && std::has_unique_object_representations_v<ResizeOrder>);
 
 // Returns the body of its entry.
 std::vector<std::byte> encode_resize_order(const ResizeOrder& order, Position position);

@@ -6,6 +6,7 @@
 
 #include "arena/header.h"
 #include "base/hash.h"
+#include "commit/later_room.h"
 #include "commit/payment_record.h"
 
 namespace casbook::journal {
@@ -15,7 +16,8 @@ namespace {
 // How its payments are held in memory is no part of a book: a journal says the same in whichever
 // format the arena is, and older releases read it.
 arena::FixedHeader as_journaled(arena::FixedHeader header) {
-  if (header.geometry.id_buckets == 0) header.format_version = arena::kFormatVersionOldest;
+  if (header.geometry.id_buckets == 0 && header.geometry.hold_thousands == 0)
+    header.format_version = arena::kFormatVersionOldest;
   header.geometry.payment_blocks = 0;
   header.checksum = arena::checksum_of(header);
   return header;
@@ -46,7 +48,7 @@ Result<BookShape> shape_of(const arena::CreateRequest& request) {
 uint64_t digest_cell_layout(const arena::FixedHeader& header) {
   struct {
     arena::Geometry geometry;
-    arena::CellTableExtent tables[arena::kCellTableCount];
+    arena::CellTableExtent tables[arena::kListedTableCount];
     uint8_t name[kBookNameBytesMax];
   } same{};
   same.geometry = header.geometry;
@@ -76,8 +78,9 @@ Result<arena::CreateRequest> request_of(const BookShape& shape, const std::strin
       blocks * sizeof(base::AtomicU64);
   request.region_bytes[static_cast<uint32_t>(arena::Region::blocks)] =
       blocks * geometry.block_bytes;
-  for (uint32_t t = 0; t < arena::kCellTableCount; ++t)
+  for (uint32_t t = 0; t < arena::kListedTableCount; ++t)
     request.cell_tables[t] = header.cell_tables[t];
+  commit::add_later_room(request);
   request.owner = shape.owner;
   request.group = shape.group;
   request.mode = shape.mode;

@@ -37,13 +37,13 @@ Try fetch_copy(const commit::Store& store, uint64_t lsn, uint64_t where, Encoded
 // From the descriptor that the log slot names. `moved`: recycled, so a copy exists by now.
 Try fetch_descriptor(const commit::Store& store, uint64_t lsn, uint64_t reference,
                      EncodedRecord& encoded) {
-  const commit::Descriptor* descriptor = store.find_descriptor(reference);
+  commit::Descriptor* const descriptor = store.find_descriptor(reference);
   if (!descriptor) return Try::damaged;
   const uint64_t sequence = commit::reference_sequence(reference);
   // [publish] Acquire: the body, and the agreed values that precede every claim.
   if (!commit::is_instance(descriptor->status.lo.load_acquire(), sequence)) return Try::moved;
   Record record;
-  read_descriptor(*descriptor, lsn, record);
+  read_descriptor(store, *descriptor, lsn, record);
   // [recycle] Fence: the body before the second look.
   base::acquire_fence();
   if (!commit::is_instance(descriptor->status.lo.load_relaxed(), sequence)) return Try::moved;

@@ -10,9 +10,19 @@ using base::Mutant;
 using commit::CommitResult;
 using commit::Outcome;
 
+void count_payments(const commit::WriteSet& set, arena::SessionSlot& slot) {
+  const Kind kind = set.kind();
+  const bool is_list = kind == Kind::linked_payments || kind == Kind::linked_refusal;
+  if (!is_list && kind != Kind::payment && kind != Kind::refusal) return;
+  base::AtomicU64& counter =
+      kind == Kind::payment || kind == Kind::linked_payments ? slot.payments : slot.denials;
+  const uint64_t count = is_list && !set.notes().empty() ? set.notes()[0] : 1;
+  counter.store_relaxed(counter.load_relaxed() + count);  // ours alone
+}
+
 CommitResult LogWriter::commit(const commit::WriteSet& set) {
   CommitResult result{.outcome = Outcome::backpressure};
-  const auto pending = committer_.pending_record();
+  const auto pending = committer_.pending_record(set);
   // Both loops are bounded by the progress of the followers that they make room from.
   while (pending.is_pending && !copy_record(pending.descriptor, pending.lsn))
     if (!drop_laggards(store_)) return result;
@@ -62,7 +72,7 @@ bool LogWriter::record(const commit::WriteSet& set, const CommitResult& result) 
   const uint64_t lsn = Position{result.position}.lsn();
   if (!set.has_agreed_entries())
     return publish_record(image_of(set, set.entry_words(), result.position), lsn);
-  Change changes[kEntriesMax];
+  Change changes[kWideEntriesMax];
   for (uint32_t i = 0; i < entries.size(); ++i)
     changes[i] = resolve(entries[i],
                          commit::is_agreed(entries[i].mode()) ? agreed_value(result, i) : 0);
@@ -71,7 +81,7 @@ bool LogWriter::record(const commit::WriteSet& set, const CommitResult& result) 
 
 bool LogWriter::copy_record(uint32_t descriptor, uint64_t lsn) {
   Record record;
-  read_descriptor(store_.descriptor(committer_.session(), descriptor), lsn, record);
+  read_descriptor(store_, store_.descriptor(committer_.session(), descriptor), lsn, record);
   return publish_record(image_of(record), lsn);
 }
 

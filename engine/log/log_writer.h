@@ -11,6 +11,9 @@
 
 namespace casbook::log {
 
+// Adds the payments or refusals of a committed set to the statistics of the session that made it.
+void count_payments(const commit::WriteSet& set, arena::SessionSlot& slot);
+
 class LogWriter {
  public:
   LogWriter(const commit::Store& store, uint32_t session)

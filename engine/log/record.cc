@@ -13,9 +13,10 @@ static_assert(kRecordHeadWords == 4, "the lanes begin anew behind the head");
 // Fills the head of an image whose other words are known.
 void seal(RecordImage& image, Kind kind, uint64_t position, uint64_t time_ms) {
   image.head[0] = 0;
-  image.head[1] = uint64_t{image.words()} * 8 | static_cast<uint64_t>(kind) << 32 |
-                  uint64_t{image.changes.size() / 4} << 40 | uint64_t{image.notes.size()} << 48 |
-                  uint64_t{kRecordFormat} << 56;
+  const uint64_t changes = image.changes.size() / 4, notes = image.notes.size();
+  image.head[1] = uint64_t{image.words()} * 8 | changes >> 8 << 16 | notes >> 8 << 24 |
+                  static_cast<uint64_t>(kind) << 32 | (changes & 0xff) << 40 |
+                  (notes & 0xff) << 48 | uint64_t{kRecordFormat} << 56;
   image.head[2] = position;
   image.head[3] = time_ms;
   base::Checksum sum;
@@ -80,10 +81,11 @@ RecordImage image_of(const commit::WriteSet& set, std::span<const uint64_t> chan
 }
 
 uint32_t encoded_words(uint64_t head) {
-  const uint64_t changes = (head >> 40) & 0xff, notes = (head >> 48) & 0xff;
-  const uint64_t words = (head & 0xffffffff) / 8;
-  const bool sane = head >> 56 == kRecordFormat && changes <= kEntriesMax &&
-                    notes <= kNoteWordsMax && words == kRecordHeadWords + 4 * changes + notes;
+  const uint64_t changes = count_changes(head), notes = count_notes(head);
+  const uint64_t words = (head & 0xffff) / 8;
+  const bool sane = head >> 56 == kRecordFormat && changes <= kWideEntriesMax &&
+                    notes <= kWideNoteWordsMax && words <= kRecordWordsMax &&
+                    words == kRecordHeadWords + 4 * changes + notes;
   return sane ? static_cast<uint32_t>(words) : 0;
 }
 
@@ -94,8 +96,8 @@ bool is_record(std::span<const uint64_t> words) {
 
 void unpack(std::span<const uint64_t> words, Record& record) {
   record.kind = static_cast<Kind>((words[1] >> 32) & 0xff);
-  record.change_count = (words[1] >> 40) & 0xff;
-  record.note_count = (words[1] >> 48) & 0xff;
+  record.change_count = count_changes(words[1]);
+  record.note_count = count_notes(words[1]);
   record.position = {words[2]};
   record.time_ms = static_cast<int64_t>(words[3]);
   uint32_t n = kRecordHeadWords;
@@ -118,21 +120,21 @@ void encode(const RecordImage& image, EncodedRecord& record) {
   record.count = image.words();
 }
 
-void read_descriptor(const commit::Descriptor& descriptor, uint64_t lsn, Record& record) {
+void read_descriptor(const commit::Store& store, commit::Descriptor& descriptor, uint64_t lsn,
+                     Record& record) {
   const uint64_t head = descriptor.head.load_relaxed();
   record.position = Position::of(descriptor.epoch.load_relaxed(), lsn);
   record.time_ms = static_cast<int64_t>(descriptor.time_ms.load_relaxed());
   record.kind = static_cast<Kind>((head >> 16) & 0xff);
-  record.change_count = std::min<uint32_t>(head & 0xff, kEntriesMax);
-  record.note_count = std::min<uint32_t>((head >> 8) & 0xff, kNoteWordsMax);
+  const commit::BodyPlace body = store.body_of(descriptor, head);
+  record.change_count = body.count, record.note_count = body.note_count;
   for (uint32_t i = 0; i < record.change_count; ++i) {
-    const commit::Entry& entry = descriptor.entries[i];
+    const commit::Entry& entry = body.entries[i];
     const commit::EntryValue value{entry.where.load_relaxed(), entry.a.load_relaxed(),
                                    entry.b.load_relaxed(), entry.c.load_relaxed()};
-    record.changes[i] = resolve(value, descriptor.agreed[i].lo.load_relaxed());
+    record.changes[i] = resolve(value, body.agreed[i].lo.load_relaxed());
   }
-  for (uint32_t i = 0; i < record.note_count; ++i)
-    record.notes[i] = descriptor.note[i].load_relaxed();
+  for (uint32_t i = 0; i < record.note_count; ++i) record.notes[i] = body.note[i].load_relaxed();
 }
 
 // In place: the journal and the followers pay this for every payment.

@@ -5,8 +5,10 @@
 //   0  checksum: four CRC-32C folded to one word              3  date, ms
 //   1  bytes:32 | kind:8 | changes:8 | notes:8 | format:8      4  changes, 4 words each
 //   2  position                                                .. notes
+// Of a wide commit, bytes 2 and 3 of word 1 have changes / 256 and notes / 256.
 #pragma once
 
+#include <algorithm>
 #include <span>
 
 #include <casbook/types.h>
@@ -27,7 +29,7 @@ using commit::Unit;
 //   check  prior = version the word had
 //   deny   prior = delta, new_value = the bound it would have crossed, old_value
 struct Change {
-  uint64_t where = 0, prior = 0, new_value = 0, old_value = 0;
+  uint64_t where, prior, new_value, old_value;
 
   Unit unit() const { return where >> 8; }
   uint32_t word() const { return (where >> 3) & 31; }
@@ -36,20 +38,39 @@ struct Change {
 };
 static_assert(sizeof(Change) == 4 * sizeof(uint64_t));
 
+// Of its room only what is in use is ever filled or copied.
 struct Record {
+  Record() {}  // NOLINT(modernize-use-equals-default): `Record{}` would fill it all
+  Record(const Record& other) { *this = other; }
+  Record& operator=(const Record& other) {
+    if (this == &other) return *this;
+    position = other.position, time_ms = other.time_ms, kind = other.kind;
+    change_count = other.change_count, note_count = other.note_count;
+    std::copy_n(other.changes, change_count, changes);
+    std::copy_n(other.notes, note_count, notes);
+    return *this;
+  }
+
   Position position;
   int64_t time_ms = 0;
   Kind kind = Kind::none;
   uint32_t change_count = 0, note_count = 0;
-  Change changes[kEntriesMax];
-  uint64_t notes[kNoteWordsMax];
+  Change changes[kWideEntriesMax];
+  uint64_t notes[kWideNoteWordsMax];
 };
 
 constexpr uint8_t kRecordFormat = 3;  // bump when a word changes its meaning
 constexpr uint32_t kRecordHeadWords = 4;
-constexpr uint32_t kRecordWordsMax = kRecordHeadWords + 4 * kEntriesMax + kNoteWordsMax;
-static_assert(kRecordWordsMax * 8 <= kBlockBytesDefault / 4,
-              "a block holds several of the largest");
+constexpr uint32_t kRecordWordsMax = kRecordHeadWords + kWideWordsMax;
+static_assert(64 + kRecordWordsMax * 8 <= kBlockBytesDefault, "a block holds the largest");
+
+// What word 1 says.
+constexpr uint32_t count_changes(uint64_t head) {
+  return static_cast<uint32_t>((head >> 40 & 0xff) | (head >> 8 & 0xff00));
+}
+constexpr uint32_t count_notes(uint64_t head) {
+  return static_cast<uint32_t>((head >> 48 & 0xff) | (head >> 16 & 0xff00));
+}
 
 // A record about to be written: its head, and where the rest of its words stand.
 struct RecordImage {
@@ -87,7 +108,8 @@ void encode(const RecordImage& image, EncodedRecord& record);
 
 // The record of the instance in `descriptor`, claimed at `lsn`. Not validated: the caller checks
 // that the instance was not recycled meanwhile.
-void read_descriptor(const commit::Descriptor& descriptor, uint64_t lsn, Record& record);
+void read_descriptor(const commit::Store& store, commit::Descriptor& descriptor, uint64_t lsn,
+                     Record& record);
 
 // Encodes the record that a payment record stands for, from its words. False: they are damaged.
 bool encode_payment(const commit::Store& store, commit::PaymentWords& words, uint64_t lsn,

@@ -15,8 +15,8 @@ constexpr int64_t kNoMin = std::numeric_limits<int64_t>::min();
 constexpr int64_t kNoMax = std::numeric_limits<int64_t>::max();
 constexpr uint32_t kChangeWords = sizeof(Change) / sizeof(uint64_t);
 
-uint32_t changes_of(const uint64_t* words) { return words[1] >> 40 & 0xff; }
-uint32_t notes_of(const uint64_t* words) { return words[1] >> 48 & 0xff; }
+uint32_t changes_of(const uint64_t* words) { return log::count_changes(words[1]); }
+uint32_t notes_of(const uint64_t* words) { return log::count_notes(words[1]); }
 
 Change change_at(const uint64_t* words, uint32_t index) {
   const uint64_t* const change = words + log::kRecordHeadWords + kChangeWords * index;
@@ -102,7 +102,7 @@ std::string plan_record(const commit::Store& store, std::span<const uint64_t> wo
                         commit::WriteSet& set) {
   set.clear();
   const uint32_t count = changes_of(words.data());
-  Change before;
+  Change before{};
   for (uint32_t i = 0; i < count; ++i) {
     const Change change = change_at(words.data(), i);
     if (const char* fault = fault_of(store, i ? &before : nullptr, change))
@@ -113,11 +113,14 @@ std::string plan_record(const commit::Store& store, std::span<const uint64_t> wo
   }
   set.describe(static_cast<commit::Kind>(words[1] >> 32 & 0xff), static_cast<int64_t>(words[3]));
   set.note(words.last(notes_of(words.data())));
+  if (set.is_wide() && !store.has_later_room()) return "wider than this arena's format allows";
   return {};
 }
 
 void prefetch_record(const commit::Store& store, std::span<const uint64_t> words) {
-  if (words.size() < log::kRecordHeadWords || log::encoded_words(words[1]) > words.size()) return;
+  if (words.size() < log::kRecordHeadWords || log::encoded_words(words[1]) == 0 ||
+      log::encoded_words(words[1]) > words.size())
+    return;
   constexpr uint32_t kWordsInFirstLine = 3;
   commit::Unit last = UINT64_MAX;
   for (uint32_t i = 0; i < changes_of(words.data()); ++i) {

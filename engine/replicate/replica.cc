@@ -181,10 +181,7 @@ Result<void> Replica::commit_next(std::span<const uint64_t> words, Position posi
 // For people.
 void Replica::count() {
   arena::SessionSlot& slot = store_.session(writer_.session());
-  base::AtomicU64* counter = set_.kind() == commit::Kind::payment   ? &slot.payments
-                             : set_.kind() == commit::Kind::refusal ? &slot.denials
-                                                                    : nullptr;
-  if (counter) counter->store_relaxed(counter->load_relaxed() + 1);
+  log::count_payments(set_, slot);
 }
 
 Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max) const {

@@ -25,6 +25,16 @@ struct AccountLimits {
   bool operator==(const AccountLimits&) const = default;
 };
 
+// Which postings an account refuses. Its open holds can still be captured and voided, and expire.
+enum class Frozen : uint8_t { no = 0, debits = 1, credits = 2, both = 3 };
+
+// What Session::change_account() changes; what is absent stays.
+struct AccountChange {
+  std::optional<AccountLimits> limits{};
+  std::optional<uint32_t> code{};
+  std::optional<Frozen> frozen{};
+};
+
 struct AccountOptions {
   std::string ledger{};  // name of an open ledger
   AccountLimits limits{};
@@ -43,6 +53,7 @@ struct AccountInfo {
   int64_t opened_ms = 0;
   bool closed = false;
   Position position{};  // as of which all this holds
+  Frozen frozen = Frozen::no;
 };
 
 // What an account holds, and the position as of which it does.

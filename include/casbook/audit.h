@@ -23,8 +23,9 @@ struct BookSnapshot {
 
 struct HistoryLine {
   PaymentInfo payment;
-  Amount change = 0;           // of this account, netted
+  Amount change = 0;           // of what is available in this account, netted
   Amount available_after = 0;  // of this account
+  Amount held_change = 0;      // by a hold and its end; `change` and this is what it gained
 };
 
 struct AuditReport {
@@ -36,6 +37,7 @@ struct AuditReport {
   // No problems, but good to know, at most 100: accounts that an earlier release opened under two
   // forms of one id. They stay two, each found by the text that it was opened with.
   std::vector<std::string> notes;
+  uint64_t holds = 0;  // open ones, whose sums were compared with what accounts have held
 };
 
 struct CheckReport {

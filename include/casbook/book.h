@@ -15,6 +15,7 @@
 #include <casbook/audit.h>
 #include <casbook/cluster.h>
 #include <casbook/export.h>
+#include <casbook/hold.h>
 #include <casbook/journal.h>
 #include <casbook/lease.h>
 #include <casbook/log.h>
@@ -42,6 +43,9 @@ struct CreateOptions {
   // In place of `payments`: so many a day are taken, whatever their ids. Of a book that is always
   // as full as that, fewer than one payment in a million is refused. Nearly 1 KB each.
   std::optional<uint64_t> payments_per_day{};
+  // Holds that are open or ended within the window, and refunded payments: 320 bytes each, rounded
+  // up to thousands. 0: one for 40 payments.
+  uint64_t holds = 0;
 };
 
 struct SessionStatus {
@@ -84,6 +88,7 @@ struct BookStatus {
   // that has passed in it. Nothing is evicted by that clock; more than two minutes should be looked
   // at.
   std::chrono::milliseconds clock_ahead{};
+  uint64_t holds_open = 0, holds_used = 0, holds_max = 0;  // used: as CreateOptions::holds counts
 };
 
 // Counters since the book was created, over all sessions, and what holds right now. The difference
@@ -163,6 +168,13 @@ class CASBOOK_EXPORT Book {
                                            uint32_t count_max = 1000) const;
   // What became of a payment id. payment_missing: not in the window.
   Result<PaymentInfo> lookup(const PaymentId& id) const;
+  // A hold that is open, or ended within the window. Errors: hold_missing.
+  Result<HoldInfo> hold(const PaymentId& id) const;
+  // The open holds of an account, or of all, oldest first; each as of its own moment.
+  Result<std::vector<HoldInfo>> holds(std::optional<Account> account = {}) const;
+  // What was given back of an executed payment, per posting; of several on one account the first
+  // has it all. Errors: payment_too_old: see Session::forget_refunds().
+  Result<std::array<Amount, kPaymentPostingsMax>> refunded(const PaymentInfo& payment) const;
   // Conservation at one position, and the chain of the records in the ring: of the newest, where
   // writers overwrite the oldest before they are read. Errors: overrun: try again.
   Result<AuditReport> audit() const;

@@ -14,6 +14,7 @@
 #include <casbook/audit.h>
 #include <casbook/book.h>
 #include <casbook/cluster.h>
+#include <casbook/hold.h>
 #include <casbook/journal.h>
 #include <casbook/lease.h>
 #include <casbook/log.h>

@@ -25,6 +25,13 @@ enum class RecordKind : uint8_t {
   lease_acquire = 8,
   lease_renew = 9,
   lease_release = 10,
+  change_account = 20,
+  hold = 21,
+  hold_void = 22,
+  hold_expiry = 23,
+  linked_payments = 24,
+  linked_refusal = 25,
+  forget_refunds = 26,
   seal = 64,
   open = 65,
 };
@@ -43,11 +50,12 @@ struct LogRecord {
   Position position;
   RecordKind kind = RecordKind::other;
   int64_t time_ms = 0;
-  PaymentInfo payment;               // of kinds payment and refusal
-  Account account;                   // of kinds open_account, set_limits, close_account
+  PaymentInfo payment;               // of payment (captures and refunds too), refusal, hold*
+  Account account;                   // of kinds *_account and set_limits
   std::string name;                  // of lease_acquire: the lease
   std::vector<Lease> guards;         // of a payment: lease and token it was guarded by
   std::vector<WordChange> changes;
+  std::vector<PaymentInfo> linked{};  // of linked_payments and linked_refusal, in order
 };
 
 // Reads records in order, from a position on, up to what has reached the level that it was opened

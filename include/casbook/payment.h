@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string_view>
 
 #include <casbook/lease.h>
 #include <casbook/types.h>
@@ -21,10 +22,12 @@ struct Posting {
 
 constexpr uint32_t kPaymentPostingsMax = 8;
 constexpr uint32_t kPaymentGuardsMax = 4;
+constexpr uint32_t kReferenceBytesMax = 140;
+constexpr uint32_t kLinkedPostingsMax = 64;  // of all payments of a list together
 
 // 2 to 8 postings that balance to zero in each ledger; several ledgers may be mixed. The id is the
 // idempotency key: the same id with the same content gets the first answer again. Content is the
-// postings in order, code and user data; not the guards, and not who submits.
+// postings in order, code, user data and reference; not the guards, and not who submits.
 //
 //   Payment(id).debit(payer, 250).credit(payee, 250).guard(lease)
 class Payment {
@@ -41,6 +44,11 @@ class Payment {
   // For reconciliation; stored and shown, never interpreted.
   Payment& code(uint32_t code) { code_ = code; return *this; }
   Payment& user_data(uint64_t low, uint64_t high = 0) { user_data_ = {low, high}; return *this; }
+  // A remittance line: up to 140 bytes, none of them zero, kept byte for byte.
+  Payment& reference(std::string_view text) {
+    reference_size_ = static_cast<uint32_t>(text.copy(reference_, sizeof reference_));
+    return *this;
+  }
   // The payment commits only if the lease still has this token at that very instant: a stale
   // holder cannot pay. At most 4.
   Payment& guard(const Lease& lease) {
@@ -56,14 +64,19 @@ class Payment {
   const std::array<uint64_t, 2>& user_data() const { return user_data_; }
   const std::array<Lease, kPaymentGuardsMax>& guards() const { return guards_; }
   uint32_t guard_count() const { return guard_count_; }
+  std::string_view reference() const { return {reference_, reference_size_}; }
 
  private:
   // What every payment has comes first: a payment of two accounts is read from few cache lines.
   PaymentId id_;
-  uint32_t posting_count_ = 0, guard_count_ = 0, code_ = 0;
+  uint32_t posting_count_ = 0, guard_count_ = 0, code_ = 0, reference_size_ = 0;
   std::array<uint64_t, 2> user_data_{};
   std::array<Posting, kPaymentPostingsMax> postings_{};
   std::array<Lease, kPaymentGuardsMax> guards_{};
+  union {  // a payment without a reference does not fill it
+    char no_reference_ = 0;
+    char reference_[kReferenceBytesMax + 1];  // one too many is refused by pay()
+  };
 };
 
 // The answer to an executed payment. `memory` is the level reached: it dies with the host.
@@ -75,6 +88,11 @@ struct Receipt {
   uint32_t balance_count = 0;  // one per posting
   std::array<Amount, kPaymentPostingsMax> available{};  // after the payment, per posting
 };
+
+// What was done under a payment id. A hold has one posting, a debit of what is available; its void
+// and its expiry have its id and one credit. The postings of all others balance.
+enum class PaymentKind : uint8_t { payment, capture, refund, hold, hold_void, hold_expiry };
+CASBOOK_EXPORT const char* payment_kind_name(PaymentKind kind);
 
 // What the book knows of a payment id inside the window.
 struct PaymentInfo {
@@ -89,6 +107,12 @@ struct PaymentInfo {
   std::array<Amount, kPaymentPostingsMax> available{};
   uint32_t code = 0;
   std::array<uint64_t, 2> user_data{};
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};  // the hold of a capture; the payment that a refund gives back
+  bool linked = false;  // one of a list: the others have the same position
+  std::array<char, kReferenceBytesMax + 1> reference_bytes{};  // a zero ends them
+
+  std::string_view reference() const { return reference_bytes.data(); }
 };
 
 }  // namespace casbook

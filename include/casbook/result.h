@@ -34,9 +34,15 @@ namespace casbook {
   CASBOOK_CODE(account_missing, 60, false, "no such account")                                      \
   CASBOOK_CODE(ledger_mismatch, 61, false, "an account is of another ledger than its handle says") \
   CASBOOK_CODE(account_closed, 62, true, "an account is closed")                                   \
+  CASBOOK_CODE(account_frozen, 63, true, "an account is frozen")                                   \
+  CASBOOK_CODE(hold_missing, 64, false, "no such hold")                                            \
+  CASBOOK_CODE(hold_ended, 65, true, "the hold was captured or voided, or has expired")            \
+  CASBOOK_CODE(hold_exceeded, 66, true, "more would be captured than is held")                     \
+  CASBOOK_CODE(refund_exceeded, 67, true, "more would be refunded than was paid")                  \
   CASBOOK_CODE(amount_overflow, 70, false, "a sum exceeds 63 bits")                                \
   CASBOOK_CODE(insufficient_available, 80, true, "too little is available")                        \
   CASBOOK_CODE(ceiling_exceeded, 81, true, "the ceiling of an account would be exceeded")          \
+  CASBOOK_CODE(linked_refused, 82, true, "another payment of its list was refused")                \
   CASBOOK_CODE(payment_window_full, 100, false,                                                    \
                "no room for another payment id in the window: send it again later, or give the "   \
                "book more payments (casbook resize)")                                              \
@@ -123,6 +129,7 @@ struct CASBOOK_EXPORT Error {
   // cause, and for an answer given again whose record has left the ring.
   std::optional<uint32_t> posting{};
   std::optional<Account> account{};
+  std::optional<uint32_t> payment{};  // of a list: the index of the one that was refused
 
   bool is_final() const { return code_is_final(code); }
   Retry retry() const { return code_retry(code); }

@@ -5,13 +5,21 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include <casbook/account.h>
 #include <casbook/export.h>
+#include <casbook/hold.h>
 #include <casbook/lease.h>
 #include <casbook/payment.h>
 
 namespace casbook {
+
+// How safe an answer has to be before it is given, as in pay(payment, level, timeout).
+struct Until {
+  Level level = Level::memory;
+  std::chrono::milliseconds timeout{5000};
+};
 
 // Used by one thread at a time; may move between threads. Many sessions per process are fine. The
 // destructor gives the slot back; a session that is lost with its thread is given back when its
@@ -40,6 +48,8 @@ class CASBOOK_EXPORT Session {
   Result<Account> open_account(const AccountId& id, const AccountOptions& options);
   // Errors: bad_argument, account_missing, account_closed.
   Result<void> set_limits(Account account, const AccountLimits& limits);
+  // Limits, code and freezing in one commit; id and ledger never change. Errors: as set_limits().
+  Result<void> change_account(Account account, const AccountChange& change);
   // Errors: account_missing, account_not_empty. Closing twice is no error.
   Result<void> close_account(Account account);
 
@@ -47,7 +57,7 @@ class CASBOOK_EXPORT Session {
   // under an earlier call with this id: `replayed`); every refusal is an Error.
   // Errors, in this order: bad_argument; book_closed; payment_conflict; payment_too_old,
   // payment_from_future; lease_missing, lease_superseded; account_missing, ledger_mismatch,
-  // account_closed*; amount_overflow; insufficient_available*, ceiling_exceeded*;
+  // account_closed*, account_frozen*; amount_overflow; insufficient_available*, ceiling_exceeded*;
   // payment_window_full, backpressure. Those with * are recorded: the id keeps this answer.
   // Crash: the payment happened or not; sending the same id again gives the answer.
   // Cost: two accounts about 0.15 us while cached; no allocation, one system call in 100 ms.
@@ -62,6 +72,32 @@ class CASBOOK_EXPORT Session {
   void pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
   // Brings what `payment` will touch near; call it some payments ahead.
   void prefetch(const Payment& payment) const;
+
+  // The next four take a payment id, guards and limits as pay() does, with its errors and its
+  // answers to a retry. A book of format 7 answers format_older, as to references and freezing.
+
+  // Executes a list of payments, up to 64 postings in all, as a whole or not at all, at one
+  // position. Each is judged after those before it. Error::payment names the one that is refused;
+  // where that is recorded, the ids of the others keep linked_refused.
+  Result<std::vector<Receipt>> pay_linked(std::span<const Payment> payments, Until until = {});
+  // Moves the one debit of `payment` from available to held, until it is captured or voided, or
+  // `ttl` of the book's age has passed. The payment id names the hold. Also: book_full.
+  Result<Receipt> hold(const Payment& payment, std::chrono::milliseconds ttl, Until until = {});
+  // Ends a hold by a payment that debits its account; what that leaves is available again.
+  // Also, not recorded: hold_missing, hold_ended, hold_exceeded.
+  Result<Receipt> capture(const PaymentId& hold, const Payment& payment, Until until = {});
+  // Gives a payment or a capture back: all refunds together move no account by more than it did.
+  // `payment` has the refund's id, and the postings or none: see Refund. Also, not recorded:
+  // payment_missing and overrun (give Refund::original), refund_exceeded, book_full.
+  Result<Receipt> refund(const Refund& refund, const Payment& payment, Until until = {});
+  // Makes all of a hold available again; no error where it was voided before, or has expired.
+  // Errors: hold_missing; hold_ended: it was captured.
+  Result<HoldInfo> void_hold(const PaymentId& hold, Until until = {});
+  // Ends all holds that are due, and returns how many. A payer who needs their money does it too.
+  Result<uint64_t> expire_holds();
+  // Frees the room of what was refunded of payments before that position. From then on their
+  // refunds are payment_too_old. Errors: bad_argument: it lies after the end of the log.
+  Result<void> forget_refunds(Position before);
 
   // One try. Errors: bad_argument, lease_held, book_full.
   Result<Grant> try_acquire(std::string_view lease, const AcquireOptions& options = {});

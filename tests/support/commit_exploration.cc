@@ -44,6 +44,8 @@ WorldOptions random_options(Random& random, uint64_t seed) {
   options.shape.block_bytes = random.one_in(2) ? 512 : 2048;
   options.descriptors = 1u << random.below(4);
   options.any_percent = static_cast<uint32_t>(random.below(3)) * 50;
+  options.shape.has_wide_bodies = seed % 8 == 0;
+  options.narrow_entries_max = seed % 16 == 0 ? 0 : 2;
   return options;
 }
 

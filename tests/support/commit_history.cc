@@ -33,10 +33,11 @@ void CommitHistory::watch_log() {
     claim.entries.resize(commit::entries_of(store, words, claim.entries.data()));
     return;
   }
-  const commit::Descriptor& descriptor = *store.find_descriptor(claim.content);
-  log::read_descriptor(descriptor, lsn, claim.record);
+  commit::Descriptor& descriptor = *store.find_descriptor(claim.content);
+  log::read_descriptor(store, descriptor, lsn, claim.record);
   for (uint32_t i = 0; i < claim.record.change_count; ++i) {
-    const commit::Entry& entry = descriptor.entries[i];
+    const commit::Entry& entry =
+        store.body_of(descriptor, descriptor.head.load_relaxed()).entries[i];
     claim.entries.push_back({entry.where.load_relaxed(), entry.a.load_relaxed(),
                              entry.b.load_relaxed(), entry.c.load_relaxed()});
   }

@@ -11,6 +11,7 @@ World::World(const WorldOptions& world_options)
       history(arena, schedule, options.available) {
   arena.format(options.gate_open, options.available);
   base::tuning.tail_lag_max = options.tail_lag_max;
+  if (options.shape.has_wide_bodies) base::tuning.narrow_entries_max = options.narrow_entries_max;
   base::tuning.spins_before_helping = 0;
 }
 

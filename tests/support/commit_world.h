@@ -18,6 +18,7 @@ struct WorldOptions {
   uint64_t available = 10;
   // How many of its descriptors a session uses in turn: few make reuse frequent.
   uint32_t descriptors = kDescriptorsPerSession;
+  uint32_t narrow_entries_max = 0;  // where the shape has wide bodies: which commits use them
   // Percentage of commits that are made with any-version entries.
   uint32_t any_percent = 50;
   uint64_t tail_lag_max = 2;

@@ -34,6 +34,8 @@ arena::CreateRequest request_of(const ArenaShape& shape) {
   bytes(Region::log_slots) = shape.ring * sizeof(commit::LogSlot);
   bytes(Region::record_index) = shape.ring * sizeof(commit::IndexSlot);
   bytes(Region::descriptors) = shape.sessions * kDescriptorsPerSession * sizeof(commit::Descriptor);
+  if (shape.has_wide_bodies)
+    bytes(Region::descriptors) += shape.sessions * sizeof(commit::WideBody);
   bytes(Region::block_states) = (shape.blocks + shape.payment_blocks) * sizeof(base::AtomicU64);
   bytes(Region::blocks) = (shape.blocks + shape.payment_blocks) * shape.block_bytes;
   const auto table = [&](arena::CellTable of) -> arena::CellTableExtent& {
@@ -56,6 +58,14 @@ constexpr uint64_t field_of_descriptor(uint64_t offset) {
   return offset < offsetof(commit::Descriptor, note) ? kAgreedField : kAgreedField + 1;
 }
 static_assert(offsetof(commit::Descriptor, entries) == 64, "kinds of words would collide");
+// The wide bodies behind them have the same kinds of words.
+constexpr uint64_t field_of_descriptors(uint64_t offset, uint64_t sessions) {
+  const uint64_t narrow_bytes = sessions * kDescriptorsPerSession * sizeof(commit::Descriptor);
+  if (offset < narrow_bytes) return field_of_descriptor(offset % sizeof(commit::Descriptor));
+  offset = (offset - narrow_bytes) % sizeof(commit::WideBody);
+  if (offset < offsetof(commit::WideBody, agreed)) return kAgreedField - 1;
+  return offset < offsetof(commit::WideBody, note) ? kAgreedField : kAgreedField + 1;
+}
 
 // The status of a payment record, then its other words; first the head of the block.
 constexpr uint64_t kPaymentField = 3;
@@ -117,7 +127,7 @@ uint32_t MemoryArena::kind_of(const void* address) const {
   uint64_t field = 0;
   switch (static_cast<Region>(region)) {
     case Region::descriptors:
-      field = field_of_descriptor(inside % sizeof(commit::Descriptor));
+      field = field_of_descriptors(inside, shape_.sessions);
       break;
     case Region::cells:
       field = inside % 64 == 0 ? 0 : 1;  // state, words

@@ -1,0 +1,54 @@
+// How every call of a session gets to its place, and its answer to a level.
+#pragma once
+
+#include "api/refusal.h"
+#include "api/session_impl.h"
+
+namespace casbook {
+
+template <class Work>
+auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) {
+  if (is_forked()) return Code::forked;
+  if (auto arrived = arrive(); !arrived) return arrived.error();
+  if (auto leading = api::check_leading(*place->core); !leading)
+    return api::count_refusal(*place->core, leading.error());
+  auto answer = work(*place);
+  if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
+  if (!answer) api::count_refusal(*place->core, answer.error());
+  return api::judged(*place->core, std::move(answer));
+}
+
+template <class Answer, class Work>
+Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Work work) {
+  const auto [level, timeout] = until;
+  if (is_forked()) return Code::forked;
+  if (auto arrived = arrive(); !arrived) return arrived.error();
+  // Nothing is done at a level that the book cannot give.
+  if (const auto given = api::check_level(*place->core, level); !given) {
+    if (place->core->has_moved_by_now())
+      if (auto arrived = arrive(); !arrived) return arrived.error();
+    return api::count_refusal(*place->core, given.error());
+  }
+  Result<Answer> answer = work();
+  const uint64_t position = answer ? ((*answer).*shown).value : answer.error().position;
+  if (position == 0) return answer;
+  const int64_t began = base::monotonic_ns();
+  auto reached = api::wait_held(*place->core, {position}, level, timeout);
+  const bool has_moved = !reached && reached.error().code == Code::book_moved;
+  // Its daemon may have journaled it before it died: the next file knows.
+  if (has_moved && place->core->is_lost())
+    return Error{.code = Code::outcome_unknown,
+                 .position = position,
+                 .detail = "the book has moved meanwhile: open it again, and send the same id"};
+  if (has_moved) {
+    const auto passed = std::chrono::nanoseconds(base::monotonic_ns() - began);
+    reached = book->wait({position}, level,
+                         timeout - std::chrono::duration_cast<std::chrono::milliseconds>(passed));
+  }
+  if (!reached)
+    return Error{
+        .code = reached.error().code, .position = position, .detail = reached.error().detail};
+  return answer;
+}
+
+}  // namespace casbook

@@ -1,0 +1,33 @@
+// A compound request: payments that commit together with each other, with a hold, or with the sum
+// of refunds. Here is what can be said of one without the book.
+#pragma once
+
+#include <span>
+
+#include <casbook/hold.h>
+
+namespace casbook::book {
+
+constexpr uint32_t kLinkedPaymentsMax = kLinkedPostingsMax / 2;
+
+struct Compound {
+  PaymentKind kind;                   // payment: a list
+  std::span<const Payment> payments;  // of any other kind one
+  PaymentId related{};                // as PaymentInfo::related
+  std::chrono::milliseconds ttl{};    // of a hold
+  const Refund* refund = nullptr;
+
+  bool is_list() const { return kind == PaymentKind::payment; }
+  // Names the payment in a refusal, where there are several.
+  Error at_payment(Error refusal, size_t index) const {
+    if (is_list()) refusal.payment = static_cast<uint32_t>(index);
+    return refusal;
+  }
+};
+
+// Errors: bad_argument.
+Result<void> check_compound(const Compound& request);
+// Of one payment whose postings have to balance.
+Result<void> check_postings(const Payment& payment);
+
+}  // namespace casbook::book

@@ -1,0 +1,268 @@
+#include "book/compound_payer.h"
+
+#include "base/error.h"
+#include "book/accounts.h"
+#include "book/refunds.h"
+
+namespace casbook::book {
+
+using commit::Kind;
+using commit::Outcome;
+
+void CompoundPayer::Attempt::refuse(Error error) {
+  if (!refusal || error.code < refusal->code) refusal = std::move(error);
+}
+
+uint8_t CompoundPayer::Attempt::answer_of(size_t payment) const {
+  const bool is_own = verdict.code == Code{} || verdict.payment == payment;
+  return static_cast<uint8_t>(is_own ? verdict.code : Code::linked_refused);
+}
+
+Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
+                                std::span<Receipt> receipts) {
+  if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
+  const int64_t term = request.refund ? request.refund->amount.value_or(0) : request.ttl.count();
+  for (size_t p = 0; p < request.payments.size(); ++p) {
+    PaymentContent content;
+    content.take(request.payments[p]);
+    content.relate(request.kind, request.related, term);
+    contents_[p] = content.hash();
+  }
+  balances_.clear();
+  // Progress: each further attempt follows another commit on a cell of this one.
+  for (;;) {
+    Attempt now{request, guards, receipts, request.payments, base::wall_clock_ms()};
+    const auto step = attempt(now);
+    if (!step) return step.error();
+    if (*step == Step::answered) return {};
+  }
+}
+
+// The ids are read last: where the same request commits meanwhile, what it has changed is then no
+// reason to refuse this one.
+Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
+  const auto goes_on = [](const Result<Step>& step) { return step && *step == Step::go_on; };
+  // [gate] Before everything but bad arguments.
+  if (!(store_.control().gate.load_acquire() & 1)) return store_.closed_code();
+  ids_.keep_age(writer_, now.date_ms);
+  if (now.request.kind == PaymentKind::hold)
+    if (auto step = read_hold(now); !goes_on(step)) return step;
+  if (now.request.kind == PaymentKind::capture)
+    if (auto step = read_captured(now); !goes_on(step)) return step;
+  if (now.request.kind == PaymentKind::refund)
+    if (auto read = read_refunded(now); !read) now.refuse(read.error());
+  judge(now);
+  set_.clear();
+  add_notes(now);
+  if (!now.refusal) add_guards(set_, now.guards);
+  if (auto step = add_ids(now); !goes_on(step)) return step;
+  if (now.refusal) return *now.refusal;
+  if (now.verdict.code == Code::insufficient_available) {
+    const Posting& debit = now.payments[now.verdict.payment].postings()[now.verdict.posting];
+    const auto was_due = holds_.expire_first_due(debit.account.index);
+    if (!was_due) return was_due.error();
+    if (*was_due) return Step::again;
+  }
+  return commit(now);
+}
+
+// The table answers for a hold that it has, also when its id has long left the window.
+Result<CompoundPayer::Step> CompoundPayer::read_hold(Attempt& now) {
+  const Payment& payment = now.payments[0];
+  now.held = {.account = payment.postings()[0].account.index, .held = payment.postings()[0].amount};
+  const HoldCell found = holds_.table().find(HoldKey::of_hold(payment.id()), now.home);
+  if (found.index == 0) return Step::go_on;
+  return replay_one(now, 0,
+                    {.time_ms = static_cast<int64_t>(found.image.value[kHoldPlacedMs]),
+                     .position = found.image.word_version[kHoldAmount],
+                     .content = found.image.value[kHoldContent]});
+}
+
+Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
+  const HoldCell& hold = now.cell = holds_.table().find(HoldKey::of_hold(now.request.related));
+  if (hold.index == 0 || !hold.is_open()) {
+    now.refuse(hold.index == 0 ? hold_missing(now.request.related) : hold_ended(hold));
+    return Step::go_on;
+  }
+  // By a commit, so that the answer stays whatever another session's clock says.
+  if (holds_.is_due(hold)) {
+    const auto ended = holds_.try_end(hold, HoldState::expired);
+    return ended ? Result<Step>(Step::again) : ended.error();
+  }
+  const WideAmount captured = -net_of(postings_of(now.payments[0]), hold.account());
+  // With a credit, more than is held could pass through an account that is frozen.
+  if (captured <= 0 || is_frozen_for(now.payments[0], hold.account(), kCreditsFrozen))
+    now.refuse(
+        base::bad_argument("capture: expected a debit of the hold's account, and no credit"));
+  if (captured > hold.amount())
+    now.refuse(base::error_of(Code::hold_exceeded,
+                              std::to_string(hold.amount()) + " minor units are held"));
+  now.held = {.account = hold.account(), .released = hold.amount()};
+  return Step::go_on;
+}
+
+Result<void> CompoundPayer::read_refunded(Attempt& now) {
+  const Refund& refund = *now.request.refund;
+  const auto original = find_original(store_, tables_, ids_, refund);
+  if (!original) return original.error();
+  // Before the sums, whose cell another key may take as soon as the floor has passed the payment.
+  const HoldCell head = holds_.table().read(0);
+  if (original->position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
+  refund_.floor_version = head.image.version;
+  refund_.key = HoldKey::of_refunds(*original);
+  now.cell = holds_.table().find(refund_.key, now.home);
+  refund_.sums = refunded_in(now.cell);
+  refund_.payment = now.payments[0];
+  if (auto added = add_refund(*original, refund, refund_.payment, refund_.sums); !added)
+    return added;
+  now.payments = {&refund_.payment, 1};
+  return check_postings(refund_.payment);  // they may come from the caller's original
+}
+
+void CompoundPayer::judge(Attempt& now) {
+  if (!now.refusal) now.verdict = balances_.judge(now.payments, now.held);
+  if (const Verdict& verdict = now.verdict; verdict.code != Code{} && !is_recorded(verdict.code))
+    now.refuse(now.request.at_payment(
+        at_posting({.code = verdict.code}, now.payments[verdict.payment], verdict.posting),
+        verdict.payment));
+  auto guards = now.guards;
+  for (size_t p = 0; p < now.payments.size(); ++p) {
+    const uint32_t count = now.payments[p].guard_count();
+    if (const Code code = check_guards(writer_, guards.first(count)); code != Code{})
+      now.refuse(now.request.at_payment({.code = code}, p));
+    guards = guards.subspan(count);
+  }
+}
+
+void CompoundPayer::add_notes(const Attempt& now) {
+  const Compound& request = now.request;
+  const bool is_refused = now.verdict.code != Code{};
+  if (request.is_list()) {
+    set_.describe(is_refused ? Kind::linked_refusal : Kind::linked_payments, now.date_ms);
+    set_.note(now.payments.size());
+  } else {
+    const Kind done = request.kind == PaymentKind::hold ? Kind::hold : Kind::payment;
+    set_.describe(is_refused ? Kind::refusal : done, now.date_ms);
+  }
+  for (size_t p = 0; p < now.payments.size(); ++p) {
+    PaymentContent content;
+    content.take(now.payments[p]);
+    note_payment(set_, now.payments[p], content, now.answer_of(p), request.kind, request.related);
+  }
+}
+
+Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
+  for (size_t p = 0; p < now.payments.size(); ++p) {
+    PaymentIds::Key key;
+    ids_.make_key(now.payments[p].id(), key);
+    id_set_.clear();
+    IdPlan plan = ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_);
+    older_.plan(now.payments[p].id(), key, now.date_ms, plan);
+    if (plan.kind == IdPlan::Kind::raced) return Step::again;
+    if (plan.kind == IdPlan::Kind::found) return replay(now);
+    if (plan.kind == IdPlan::Kind::fresh) {
+      ids_.insert(id_set_, now.answer_of(p), contents_[p], now.date_ms);
+      if (set_.has_room(id_set_.entries().size() + balances_.entries(), 0)) {
+        set_.merge(id_set_);
+        continue;
+      }
+    }
+    const Error refusal = plan.kind == IdPlan::Kind::too_old ? Error{.code = Code::payment_too_old}
+                          : plan.kind == IdPlan::Kind::from_future
+                              ? Error{.code = Code::payment_from_future}
+                              : window_full(store_);
+    now.refuse(now.request.at_payment(refusal, p));
+  }
+  return Step::go_on;
+}
+
+Result<void> CompoundPayer::add_table(const Attempt& now) {
+  const Payment& payment = now.payments[0];
+  if (now.request.kind == PaymentKind::capture) {
+    holds_.add_end(set_, now.cell, HoldState::captured, now.date_ms);
+    holds_.put(set_, now.cell, kHoldCaptured,
+               static_cast<uint64_t>(-net_of(postings_of(payment), now.cell.account())));
+    return {};
+  }
+  const bool is_hold = now.request.kind == PaymentKind::hold, is_new = now.cell.index == 0;
+  const HoldKey key = is_hold ? HoldKey::of_hold(payment.id()) : refund_.key;
+  const Result<HoldCell> cell = is_new ? holds_.take_cell(set_, key, now.home) : now.cell;
+  if (!cell) return cell.error();
+  if (is_hold) {
+    holds_.add_open(set_, *cell, {payment, now.request.ttl, contents_[0], now.date_ms});
+    return {};
+  }
+  if (is_new) {
+    holds_.put(set_, *cell, kHoldInfo, kRefundsState);
+    for (uint32_t i = 0; i < 2; ++i) holds_.put(set_, *cell, kHoldKey + i, key.words[i]);
+  }
+  for (uint32_t i = 0; i < refund_.sums.size(); ++i)
+    if (refund_.sums[i] != 0)
+      holds_.put(set_, *cell, kRefunded + i, static_cast<uint64_t>(refund_.sums[i]));
+  set_.guard(tables_.hold(0), refund_.floor_version);
+  return {};
+}
+
+Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
+  const Verdict& verdict = now.verdict;
+  if (verdict.code != Code{}) {
+    balances_.add_refusal(set_, verdict.code);
+    // The amounts that it is refused for follow from that cell, or from there being none.
+    if (const HoldCell& read = now.cell.index != 0 ? now.cell : now.home; read.index != 0)
+      set_.guard(tables_.hold(read.index), read.image.version);
+  } else {
+    if (!now.request.is_list())
+      if (auto added = add_table(now); !added) return added.error();
+    balances_.add_changes(set_);
+  }
+  base::fault_point(base::FaultPoint::payment_planned);
+  const commit::CommitResult result = writer_.commit(set_);
+  if (result.outcome == Outcome::conflict || result.outcome == Outcome::refused) return Step::again;
+  if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
+  base::fault_point(base::FaultPoint::payment_committed);
+  log::count_payments(set_, store_.session(writer_.session()));
+  if (verdict.code == Code{}) {
+    balances_.fill(now.payments, set_, result, now.receipts);
+    return Step::answered;
+  }
+  const Error refusal{
+      .code = verdict.code, .position = result.position, .time_ms = now.date_ms, .recorded = true};
+  return now.request.at_payment(at_posting(refusal, now.payments[verdict.payment], verdict.posting),
+                                verdict.payment);
+}
+
+// One id was found. All are looked up again: the list may have committed after the first was read.
+Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
+  std::optional<IdAnswer> room[kLinkedPaymentsMax];
+  const std::span answers(room, now.payments.size());
+  for (size_t p = 0; p < answers.size(); ++p) answers[p] = ids_.find(now.payments[p].id());
+  size_t known = 0;
+  while (known < answers.size() && !answers[known]) ++known;
+  if (known == answers.size()) return Step::again;  // evicted meanwhile
+  for (const auto& answer : answers)
+    if (!answer || answer->position != answers[known]->position)
+      return now.request.at_payment({.code = Code::payment_conflict,
+                                     .position = answers[known]->position,
+                                     .time_ms = answers[known]->time_ms,
+                                     .detail = "differs in: the payments that it is linked with"},
+                                    known);
+  Result<Step> first = Step::answered;
+  for (size_t p = 0; p < answers.size(); ++p) {
+    const auto step = replay_one(now, p, *answers[p]);
+    if (!step && (first || step.error().code < first.error().code)) first = step;
+  }
+  return first;
+}
+
+Result<CompoundPayer::Step> CompoundPayer::replay_one(const Attempt& now, size_t payment,
+                                                      const IdAnswer& answer) const {
+  const Compound& request = now.request;
+  const auto receipt = answer_again(
+      store_, tables_,
+      {request.payments[payment], contents_[payment], request.kind, request.related}, answer);
+  if (!receipt) return request.at_payment(receipt.error(), payment);
+  now.receipts[payment] = *receipt;
+  return Step::answered;
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,174 @@
+#include "book/holds.h"
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "book/accounts.h"
+#include "book/payment_record.h"
+#include "log/log_reader.h"
+
+namespace casbook::book {
+
+using base::Mutant;
+using commit::Outcome;
+using commit::WriteSet;
+
+Error hold_missing(const PaymentId& id) {
+  return base::error_of(Code::hold_missing, "hold " + base::quoted(id.value.text()));
+}
+
+Error hold_ended(const HoldCell& hold) {
+  return {.code = Code::hold_ended,
+          .position = hold.image.word_version[kHoldInfo],
+          .time_ms = static_cast<int64_t>(hold.image.value[kHoldEndedMs]),
+          .detail = hold_state_name(static_cast<HoldState>(hold.state()))};
+}
+
+void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const {
+  const uint64_t version = base::mutated(Mutant::hold_read_late)
+                               ? table_.read(cell.index).image.version
+                               : cell.image.version;
+  set.amend(tables_.hold(cell.index), word, version, value, cell.image.value[word]);
+}
+
+Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home) {
+  for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
+    const HoldCell cell = table_.read(table_.probe(key, k));
+    // Else a hold whose money nobody needs would keep its cell for ever.
+    if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
+    if (!table_.is_free(cell, age_.horizon())) continue;
+    put(set, home, kReach, std::max(home.image.value[kReach], k + 1));
+    for (uint32_t word = 0; word < kReach; ++word)
+      if (cell.image.value[word] != 0) put(set, cell, word, 0);
+    return cell;
+  }
+  return base::error_of(Code::book_full, "holds and refunds: casbook resize --holds gives more");
+}
+
+uint32_t Holds::relink(WriteSet& set, uint32_t account, uint32_t index, Link link,
+                       uint32_t to) const {
+  if (index >= table_.count()) return 0;  // damage, which fsck names
+  const Unit unit = index == 0 ? tables_.profile(account) : tables_.hold(index);
+  const uint32_t word = index == 0 ? uint32_t{kHolds} : uint32_t{kHoldLinks};
+  commit::CellImage image;
+  commit::read_cell(writer_.store(), writer_.executor(), unit, word + 1, image);
+  commit::overlay(set, unit, image);
+  const uint64_t links = image.value[word], shift = link == Link::older ? 32 : 0;
+  set.amend(unit, word, image.version,
+            (links & ~(uint64_t{UINT32_MAX} << shift)) | uint64_t{to} << shift, links);
+  return static_cast<uint32_t>(links >> shift);
+}
+
+void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) const {
+  const ExternalId& id = hold.payment.id().value;
+  const Posting& debit = hold.payment.postings()[0];
+  const uint32_t account = debit.account.index;
+  const uint32_t newest = relink(set, account, 0, Link::older, cell.index);
+  relink(set, account, newest, Link::newer, cell.index);
+  put(set, cell, kHoldInfo,
+      static_cast<uint64_t>(HoldState::open) | static_cast<uint64_t>(id.kind()) << 8 |
+          uint64_t{id.size()} << 16 | uint64_t{account} << 32);
+  put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount));
+  put(set, cell, kHoldLinks, uint64_t{newest} << 32);
+  // One more, since age is rounded down.
+  put(set, cell, kHoldDue,
+      hold.ttl == kHoldForever ? kNeverDue
+                               : static_cast<uint64_t>(age_.now_ms() + hold.ttl.count() + 1));
+  put(set, cell, kHoldContent, hold.content);
+  if (hold.payment.code() != 0) put(set, cell, kHoldCode, hold.payment.code());
+  put(set, cell, kHoldPlacedMs, static_cast<uint64_t>(hold.date_ms));
+  for (uint32_t i = 0; i < id.words().size(); ++i)
+    if (id.words()[i] != 0) put(set, cell, kHoldKey + i, id.words()[i]);
+}
+
+void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const {
+  relink(set, hold.account(), hold.older(), Link::newer, hold.newer());
+  relink(set, hold.account(), hold.newer(), Link::older, hold.older());
+  put(set, hold, kHoldInfo, hold.image.value[kHoldInfo] >> 8 << 8 | static_cast<uint64_t>(state));
+  put(set, hold, kHoldEndedMs, static_cast<uint64_t>(date_ms));
+}
+
+// The account is taken at any version, and no limit binds: the money was its own all the time.
+Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
+  if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
+  const int64_t date_ms = base::wall_clock_ms();
+  const bool is_void = state == HoldState::voided;
+  WriteSet set;
+  set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
+  set.add(tables_.account(hold.account()), kAvailable, hold.amount(), INT64_MIN, INT64_MAX);
+  set.add(tables_.account(hold.account()), kHeld, -hold.amount(), 0, INT64_MAX);
+  add_end(set, hold, state, date_ms);
+  Payment back(hold.id());
+  back.credit({hold.account(), 0}, hold.amount());
+  back.code(static_cast<uint32_t>(hold.image.value[kHoldCode]));
+  PaymentContent content;
+  content.take(back);
+  note_payment(set, back, content, 0, is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry);
+  base::fault_point(base::FaultPoint::payment_planned);
+  const Outcome outcome = writer_.commit(set).outcome;
+  if (outcome == Outcome::conflict) return false;
+  if (outcome == Outcome::refused) return Code::amount_overflow;
+  if (outcome != Outcome::committed) return failure_of(writer_.store(), outcome);
+  base::fault_point(base::FaultPoint::payment_committed);
+  return true;
+}
+
+Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
+  // Progress: another round follows a commit on the account's holds, this one's or another's.
+  for (;;) {
+    const HoldCell hold = table_.find(HoldKey::of_hold(id));
+    if (hold.index == 0) return hold_missing(id);
+    if (static_cast<HoldState>(hold.state()) == HoldState::captured) return hold_ended(hold);
+    if (!hold.is_open()) return table_.describe(hold, 0);
+    const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
+    if (!ended) return ended.error();
+  }
+}
+
+Result<bool> Holds::expire_first_due(uint32_t account) {
+  if (table_.count() == 0 || account >= tables_.account_count()) return false;
+  const int64_t age_ms = age_.now_ms();
+  HoldCell due{};
+  // Two references: a std::function holds them without allocating.
+  const bool is_sound = table_.visit_open(account, [&age_ms, &due](const HoldCell& hold) {
+    if (hold.is_due(age_ms)) due = hold;
+    return due.index == 0;
+  });
+  if (!is_sound) return Code::damaged;
+  if (due.index == 0) return false;
+  const auto ended = try_end(due, HoldState::expired);
+  return ended ? Result<bool>(true) : ended;
+}
+
+Result<uint64_t> Holds::expire_all_due() {
+  const int64_t age_ms = age_.now_ms();
+  uint64_t count = 0;
+  Result<bool> ended = false;
+  table_.visit_all([&](HoldCell hold) {
+    for (; hold.is_due(age_ms); hold = table_.read(hold.index)) {  // as in void_hold()
+      ended = try_end(hold, HoldState::expired);
+      if (!ended) return false;
+      count += *ended;
+    }
+    return true;
+  });
+  return ended ? Result<uint64_t>(count) : ended.error();
+}
+
+Result<void> Holds::forget_refunds(Position before) {
+  if (table_.count() == 0) return {};
+  if (before.value > log::last_position(writer_.store()).value + 1)
+    return base::bad_argument("position: it lies after the end of the log");
+  // Progress: a conflict means that another session raised the floor.
+  for (;;) {
+    const HoldCell head = table_.read(0);
+    if (head.image.value[kRefundFloor] >= before.value) return {};
+    WriteSet set;
+    set.describe(commit::Kind::forget_refunds, base::wall_clock_ms());
+    put(set, head, kRefundFloor, before.value);
+    const Outcome outcome = writer_.commit(set).outcome;
+    if (outcome == Outcome::committed) return {};
+    if (outcome != Outcome::conflict) return failure_of(writer_.store(), outcome);
+  }
+}
+
+}  // namespace casbook::book

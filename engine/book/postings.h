@@ -1,0 +1,58 @@
+// What can be said of postings by themselves.
+#pragma once
+
+#include <algorithm>
+#include <span>
+
+#include <casbook/payment.h>
+
+#include "book/layout.h"
+
+namespace casbook::book {
+
+__extension__ using WideAmount = __int128;
+
+inline std::span<const Posting> postings_of(const Payment& payment) {
+  return {payment.postings().data(), std::min(payment.posting_count(), kPostingsMax)};
+}
+inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
+  return {payment.postings.data(), std::min(payment.posting_count, kPostingsMax)};
+}
+
+inline WideAmount signed_amount(const Posting& posting) {
+  return posting.side == Side::credit ? WideAmount{posting.amount} : -WideAmount{posting.amount};
+}
+// Returns the credits of an account less its debits.
+inline WideAmount net_of(std::span<const Posting> postings, uint32_t account) {
+  WideAmount net = 0;
+  for (const Posting& posting : postings)
+    if (posting.account.index == account) net += signed_amount(posting);
+  return net;
+}
+
+// Judges each posting and not their net: no money passes through a frozen account.
+inline bool is_frozen_for(const Payment& payment, uint32_t account, uint64_t traits) {
+  if (!(traits & (kDebitsFrozen | kCreditsFrozen))) return false;
+  const auto postings = postings_of(payment);
+  return std::any_of(postings.begin(), postings.end(), [&](const Posting& posting) {
+    return posting.account.index == account &&
+           traits & (posting.side == Side::credit ? kCreditsFrozen : kDebitsFrozen);
+  });
+}
+
+// Returns what is wrong with id, guards or reference, or null.
+inline const char* defect_beside_postings(const Payment& payment) {
+  if (payment.id().value.kind() == ExternalId::Kind::none) return "payment id: expected one";
+  if (payment.guard_count() > kGuardsMax) return "guards: expected at most 4";
+  const std::string_view reference = payment.reference();
+  if (reference.size() > kReferenceBytesMax) return "reference: expected at most 140 bytes";
+  return reference.find('\0') != reference.npos ? "reference: expected no zero byte" : nullptr;
+}
+
+inline Error at_posting(Error refusal, const Payment& payment, uint32_t posting) {
+  refusal.posting = posting;
+  refusal.account = payment.postings()[posting].account;
+  return refusal;
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,114 @@
+#include "book/refunds.h"
+
+#include "base/error.h"
+#include "book/payment_record.h"
+#include "book/reading.h"
+#include "log/terms.h"
+
+namespace casbook::book {
+
+namespace {
+
+// Returns how many there are where none is the account's.
+uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
+  uint32_t i = 0;
+  while (i < postings.size() && postings[i].account.index != account) ++i;
+  return i;
+}
+
+Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids,
+                               const Refund& refund) {
+  const PaymentInfo& given = *refund.original;
+  if (!(given.id == refund.of) || !given.record_held || given.posting_count > kPostingsMax)
+    return base::bad_argument("original: expected the payment of that id, with its postings");
+  Payment again(given.id);
+  again.code(given.code).user_data(given.user_data[0], given.user_data[1]);
+  again.reference(given.reference());
+  for (const Posting& posting : postings_of(given)) again.add(posting);
+  PaymentContent content;
+  content.take(again);
+  content.relate(given.kind, given.related, 0);
+  const auto answer = ids.find(refund.of);
+  const bool fits = answer ? answer->position == given.position.value && answer->code == 0 &&
+                                 answer->content == content.hash()
+                           : given.position.value != 0 &&
+                                 given.position <= log::last_position(store) &&
+                                 log::standing_of(store, given.position) != log::Standing::undone;
+  if (fits) return {};
+  return base::bad_argument("original: expected a payment or a capture that this book has made");
+}
+
+Error exceeded(WideAmount left) {
+  return base::error_of(Code::refund_exceeded,
+                        std::to_string(static_cast<Amount>(left)) + " minor units are left");
+}
+
+Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
+                           const Refunded& refunded, Payment& payment) {
+  uint32_t accounts = 0;
+  for (uint32_t i = 0; i < paid.size(); ++i) {
+    const WideAmount net = net_of(paid, paid[i].account.index);
+    if (net == 0 || first_posting_of(paid, paid[i].account.index) != i) continue;
+    ++accounts;
+    const Amount amount =
+        refund.amount.value_or(static_cast<Amount>((net < 0 ? -net : net) - refunded[i]));
+    if (amount > 0) payment.add({paid[i].account, net < 0 ? Side::credit : Side::debit, amount});
+  }
+  if (refund.amount && accounts > 2)
+    return base::bad_argument("amount: the payment has more than two accounts; expected postings");
+  return payment.posting_count() == 0 ? exceeded(0) : Result<void>();
+}
+
+}  // namespace
+
+Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
+                                  const PaymentIds& ids, const Refund& refund) {
+  Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
+  const bool is_in_ring = found && found->record_held;
+  if (refund.original && !(is_in_ring && found->position == refund.original->position)) {
+    if (auto same = compare_with_book(store, ids, refund); !same) return same.error();
+    found = *refund.original;
+    add_ledgers(store, tables, *found);
+  }
+  if (!found) return found;
+  if (!found->executed) return base::bad_argument("refund: that payment was refused");
+  if (!found->record_held) return base::error_of(Code::overrun, "of the payment to be refunded");
+  if (found->kind != PaymentKind::payment && found->kind != PaymentKind::capture)
+    return base::bad_argument(std::string("refund: expected a payment or a capture, not a ") +
+                              payment_kind_name(found->kind));
+  return found;
+}
+
+Refunded refunded_in(const HoldCell& cell) {
+  Refunded refunded{};
+  for (uint32_t i = 0; cell.index != 0 && i < refunded.size(); ++i)
+    refunded[i] = static_cast<Amount>(cell.image.value[kRefunded + i]);
+  return refunded;
+}
+
+Error refunds_forgotten() {
+  return base::error_of(Code::payment_too_old, "what was refunded of that payment is forgotten");
+}
+
+Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payment& payment,
+                        Refunded& refunded) {
+  const auto paid = postings_of(original);
+  if (payment.posting_count() == 0)
+    if (auto filled = fill_postings(paid, refund, refunded, payment); !filled) return filled;
+  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+    const Posting& back = payment.postings()[i];
+    const uint32_t at = first_posting_of(paid, back.account.index);
+    const WideAmount net = net_of(paid, back.account.index);
+    const WideAmount moved = back.side == Side::debit ? net : -net;
+    if (moved <= 0)
+      return at_posting(
+          base::bad_argument("refund: expected an account of the payment, on its other side"),
+          payment, i);
+    const WideAmount left = std::min<WideAmount>(moved, INT64_MAX) - refunded[at];
+    if (back.amount > left) return at_posting(exceeded(left), payment, i);
+    refunded[at] += back.amount;
+  }
+  return {};
+}
+
+}  // namespace casbook::book

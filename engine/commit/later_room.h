@@ -1,0 +1,33 @@
+// What an arena of format 8 has at the end of three regions. It follows from the geometry, so a
+// book that is rebuilt from a journal of format 7 has it too, and all hosts of a group the same.
+//
+//   behind the session slots   a cache line for each session, in which it waits for a lease
+//   behind the descriptors     a WideBody for each session
+//   behind the leases          the table of holds: arena::extent_of()
+#pragma once
+
+#include <algorithm>
+
+#include "arena/arena.h"
+#include "arena/attachment.h"
+#include "commit/descriptor.h"
+
+namespace casbook::commit {
+
+constexpr uint64_t kWaiterBytes = 64;
+constexpr uint64_t kDescriptorBytesPerSession =
+    kDescriptorsPerSession * sizeof(Descriptor) + sizeof(WideBody);
+
+// Grows the regions of a request whose geometry and tables are set. Idempotent.
+inline void add_later_room(arena::CreateRequest& request) {
+  const auto grow = [&](arena::Region region, uint64_t bytes) {
+    uint64_t& planned = request.region_bytes[static_cast<uint32_t>(region)];
+    planned = std::max(planned, bytes);
+  };
+  const uint64_t sessions = request.geometry.sessions;
+  grow(arena::Region::sessions, sessions * (sizeof(arena::SessionSlot) + kWaiterBytes));
+  grow(arena::Region::descriptors, sessions * kDescriptorBytesPerSession);
+  grow(arena::Region::cells, arena::bytes_of_all_cells(request));
+}
+
+}  // namespace casbook::commit

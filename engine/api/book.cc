@@ -8,6 +8,8 @@
 #include "base/error.h"
 #include "base/processor.h"
 #include "book/reading.h"
+#include "lease/arguments.h"
+#include "lease/listing.h"
 #include "log/durable.h"
 #include "log/follower.h"
 
@@ -230,13 +232,29 @@ Result<LogFollower> Book::follow(std::string_view name, FullPolicy policy, bool 
 Result<LeaseInfo> Book::lease(std::string_view name) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
-  return read_in(*core, lease::Leases(core->store, {}).info(name));
+  auto holders = lease::Listing(core->store, core->lives).holders(name);
+  if (holders.empty()) return read_in<LeaseInfo>(*core, Code::lease_missing);
+  return read_in<LeaseInfo>(*core, std::move(holders.front()));
 }
 
 std::vector<LeaseInfo> Book::leases() const {
   const auto core = impl_->view();
   if (core->is_forked()) return {};
-  return lease::Leases(core->store, {}).list();
+  return lease::Listing(core->store, core->lives).all();
+}
+
+std::vector<LeaseInfo> Book::lease_holders(std::string_view name) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return {};
+  return lease::Listing(core->store, core->lives).holders(name);
+}
+
+Result<LeaseStatus> Book::lease_status(std::string_view name, Position token) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  if (auto ok = lease::check_name(name); !ok) return ok.error();
+  if (auto leading = api::check_leading(*core); !leading) return leading.error();
+  return read_in<LeaseStatus>(*core, lease::Listing(core->store, core->lives).status(name, token));
 }
 
 Position Book::position() const {

@@ -33,6 +33,7 @@ struct Core {
 
   std::unique_ptr<arena::Mapping> mapping;
   commit::Store store;
+  arena::LifeWatch lives{*mapping};
   book::Tables tables;
   book::Accounts accounts;
   book::PaymentIds ids;                           // for look-ups; sessions have their own

@@ -27,6 +27,9 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::lease_acquire, commit::Kind::lease_acquire) &&
               is_same(RecordKind::lease_renew, commit::Kind::lease_renew) &&
               is_same(RecordKind::lease_release, commit::Kind::lease_release) &&
+              is_same(RecordKind::lease_revoke, commit::Kind::lease_revoke) &&
+              is_same(RecordKind::lease_evict, commit::Kind::lease_evict) &&
+              is_same(RecordKind::lease_change, commit::Kind::lease_change) &&
               is_same(RecordKind::change_account, commit::Kind::change_account) &&
               is_same(RecordKind::hold, commit::Kind::hold) &&
               is_same(RecordKind::hold_void, commit::Kind::hold_void) &&
@@ -53,12 +56,10 @@ Account account_of(const Core& core, const log::Record& record) {
   return {};
 }
 
-std::string lease_name(const log::Record& record) {
-  if (record.kind != commit::Kind::lease_acquire || record.note_count == 0) return {};
-  char bytes[kLeaseNameBytesMax];
-  const size_t held = std::min<size_t>((record.note_count - 1) * 8, sizeof(bytes));
-  std::memcpy(bytes, &record.notes[1], held);
-  return {bytes, std::min<size_t>(record.notes[0], held)};
+std::string lease_text(const log::Record& record, uint32_t nth) {
+  if (record.kind < commit::Kind::lease_acquire || record.kind > commit::Kind::lease_change)
+    return {};
+  return lease::noted_text({record.notes, record.note_count}, nth);
 }
 
 }  // namespace
@@ -71,7 +72,8 @@ LogRecord translate(const Core& core, const log::Record& record) {
   if (!book::read_payment_record(core.tables, record, out.payment))
     out.linked = book::read_payments(core.tables, record);
   out.account = account_of(core, record);
-  out.name = lease_name(record);
+  out.name = lease_text(record, 0);
+  out.value = lease_text(record, 1);
   const auto& leases = core.mapping->cells(arena::CellTable::leases);
   for (uint32_t i = 0; i < record.change_count; ++i) {
     const log::Change& change = record.changes[i];
@@ -115,6 +117,12 @@ const char* record_kind_name(RecordKind kind) {
     case RecordKind::lease_acquire: return "lease_acquire";
     case RecordKind::lease_renew: return "lease_renew";
     case RecordKind::lease_release: return "lease_release";
+    case RecordKind::lease_revoke:
+      return "lease_revoke";
+    case RecordKind::lease_evict:
+      return "lease_evict";
+    case RecordKind::lease_change:
+      return "lease_change";
     case RecordKind::change_account:
       return "change_account";
     case RecordKind::hold:

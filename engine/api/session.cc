@@ -156,34 +156,4 @@ void Session::prefetch(const Payment& payment) const {
   if (!impl_->is_forked()) impl_->place->payer.prefetch(payment, key);
 }
 
-Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions& options) {
-  return impl_->commit([&](Impl::Place& at) {
-    return at.leases.try_acquire(at.writer, lease, options, base::wall_clock_ms());
-  });
-}
-
-Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.acquire(at.writer, lease, options); });
-}
-
-Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options,
-                                    std::chrono::milliseconds wait) {
-  AcquireOptions waiting = options;
-  waiting.wait = wait;
-  return wait_acquire(lease, waiting);
-}
-
-Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) {
-  return impl_->commit([&](Impl::Place& at) {
-    return at.leases.renew(at.writer, lease, ttl, base::wall_clock_ms());
-  });
-}
-
-Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
-  return impl_->commit([&](Impl::Place& at) {
-    return at.leases.release(at.writer, lease, operation_id, base::wall_clock_ms());
-  });
-}
-
 }  // namespace casbook

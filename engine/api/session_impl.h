@@ -18,7 +18,7 @@ struct Session::Impl {
         : core(std::move(shared)),
           writer(core->store, slot),
           payer(writer, core->tables),
-          leases(core->store, core->attachment->ref()) {}
+          leases(core->store, core->attachment->ref(), &core->lives) {}
     ~Place() {
       if (!core->is_forked()) core->attachment->close_session(writer.session());
     }
@@ -27,8 +27,7 @@ struct Session::Impl {
 
     // Composes book and lease: a guard is the lease's holder word, whose version is the token.
     book::Guard guard_of(const Lease& lease) const {
-      const bool is_lease = leases.table().is_lease(lease.place);
-      return {is_lease ? lease.place : UINT64_MAX, lease::kHolder, lease.token.value};
+      return {leases.table().unit_of(lease), lease::kHolder, lease.token.value};
     }
 
     std::shared_ptr<api::Core> core;
@@ -53,6 +52,8 @@ struct Session::Impl {
   bool handle_refusal(const Payment& payment, Result<Receipt>& answer);
   // Where the book is. Errors: those of Book::Impl::share_current(), sessions_full.
   Result<void> arrive();
+  template <class Work>
+  auto commit_dated(Work work);  // session_leases.cc
   // Runs what commits, or may, in the place where this session is by now.
   template <class Work>
   auto commit(Work work) -> decltype(work(std::declval<Place&>()));

@@ -9,6 +9,7 @@
 #include "arena/duration_line.h"
 #include "book/hold_reading.h"
 #include "book/window_fill.h"
+#include "lease/listing.h"
 #include "log/follower.h"
 
 namespace casbook::api {
@@ -76,6 +77,15 @@ std::chrono::milliseconds clock_ahead(const Core& core) {
       book::Age(core.store, core.tables).clock_ahead_ms(base::wall_clock_ms()));
 }
 
+template <class Status>
+void add_leases(const Core& core, Status& status) {
+  const lease::Census census = lease::Listing(core.store, core.lives).count();
+  status.leases_held = census.held;
+  status.leases_expired = census.lapsed;
+  status.lease_waiters = census.waiters;
+  status.lease_wait_longest = census.longest_wait;
+}
+
 }  // namespace
 
 BookActivity read_activity(const Core& core) {
@@ -86,7 +96,7 @@ BookActivity read_activity(const Core& core) {
     status.sessions += arena::slot_state(lines.owner.lo.load_relaxed()) == arena::SlotState::live;
   }
   status.takeovers = core.store.control().takeovers.load_relaxed();
-  status.leases_held = lease::Leases(core.store, {}).list().size();
+  add_leases(core, status);
   status.records_held = records_held(core);
   status.records_max = core.mapping->geometry().records;
   status.followers = list_followers(core);
@@ -114,7 +124,7 @@ BookStatus read_status(const Core& core) {
   const auto fill = core.ids.fill();
   status.payment_entries = fill.entries_used;
   status.payment_entries_max = fill.entries_total;
-  status.leases_held = lease::Leases(core.store, {}).list().size();
+  add_leases(core, status);
   status.records_held = records_held(core);
   const arena::Durations payments =
       arena::read_durations(core.mapping->commit_times().pay, arena::kCommitTimeUnit);

@@ -63,7 +63,7 @@ bool is_awaited(const EventLine& event) {
   return event.wanted.load_acquire() > event.sequence.load_acquire();
 }
 
-void notify(EventLine& event) {
+bool notify(EventLine& event) {
   // [event-announce] Forbids that the loads below come before the caller's change of the condition.
   // Pairs with the fence of prepare_wait().
   base::full_fence();
@@ -72,15 +72,16 @@ void notify(EventLine& event) {
   const uint64_t wanted = event.wanted.load_acquire();
   // Relaxed: an old `woken` is a smaller one and costs a wake too much. A newer one is true:
   // whoever was announced up to there was woken, or will find the sequence changed.
-  if (wanted <= event.woken.load_relaxed()) return;
+  if (wanted <= event.woken.load_relaxed()) return false;
 
   // [event] Release: the condition is changed before the sequence is. Whoever loses the CAS lost to
   // another waker, who may be killed before it wakes: so the loser wakes too.
   const uint64_t sequence = event.sequence.load_acquire();
   if (sequence < wanted) (void)event.sequence.cas_acq_rel(sequence, sequence + 1);
   base::fault_point(base::FaultPoint::notify_before_wake);
-  futex(event, FUTEX_WAKE, INT_MAX, nullptr);
+  const long sleepers = futex(event, FUTEX_WAKE, INT_MAX, nullptr);
   raise_to(event.woken, wanted);
+  return sleepers > 0;
 }
 
 }  // namespace casbook::arena

@@ -7,7 +7,7 @@
 // for announcements after the condition changed, and a full fence stands in between on both sides.
 // A waiter that dies costs one spurious wake-up. A waker that dies between counting and waking
 // leaves `woken` behind `wanted`, so the next notify repeats the wake; a sleeper that meets no next
-// event wakes by its own bound, which callers keep short (see lease/wait.h).
+// event wakes by its own bound, which callers keep short (see lease/lines.h).
 #pragma once
 
 #include <cstddef>
@@ -40,8 +40,8 @@ enum class WaitEnd { notified, timed_out, interrupted };
 uint64_t prepare_wait(EventLine& event);
 // Sleeps until notified or until `deadline_ns` on CLOCK_MONOTONIC. `interrupted`: a signal came.
 WaitEnd wait(EventLine& event, uint64_t ticket, int64_t deadline_ns);
-// Two loads and a fence when nobody waits.
-void notify(EventLine& event);
+// Two loads and a fence when nobody waits. Returns whether the kernel woke a sleeper.
+bool notify(EventLine& event);
 // Whether somebody has announced that he waits since the last notify(). Errs towards yes where he
 // died or gave up. Who was told of it by another event that he notified afterwards sees it.
 bool is_awaited(const EventLine& event);

@@ -63,7 +63,6 @@ constexpr uint64_t kPaymentsMax = 1ull << 32;
 constexpr uint64_t kHoldsMax = 65'000'000;  // the header counts thousands in 16 bits
 constexpr uint64_t kLeasesMax = 1ull << 24;
 constexpr uint64_t kLeaseCountMax = 65'535;  // entries of its owner: more is a loop that never leaves
-constexpr int64_t kLeaseTtlMsMax = 24ll * 3600 * 1000;
 
 // Buckets a payment id may reach. With 3 entries each, filled to 25 %: 0 refused in 6 M insertions
 // (with 4 buckets 8 of 6 M; with neighbours instead of a stride 117).

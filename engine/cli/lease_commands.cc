@@ -1,6 +1,10 @@
-// lease acquire, renew, release, list.
-#include "cli/answers.h"
-#include "cli/arguments.h"
+// lease acquire, renew, release, revoke, permits.
+#include "cli/lease_commands.h"
+
+#include <charconv>
+
+#include "base/duration.h"
+#include "base/quote.h"
 #include "cli/lease_name.h"
 
 namespace casbook::cli {
@@ -14,7 +18,9 @@ constexpr CommandText kAcquireText{
     "\n"
     "Examples:\n"
     "  casbook lease acquire demo settlement --ttl 5s\n"
-    "  casbook lease acquire demo settlement --ttl 5s --wait 2s --json"};
+    "  casbook lease acquire demo settlement --ttl 5s --wait 2s --json\n"
+    "  casbook lease acquire demo exports --ttl 1m --permits 4 --value 'host-7 job 12'\n"
+    "  casbook lease acquire demo till-1 --with till-2 --with till-3 --ttl forever"};
 
 constexpr CommandText kRenewText{
     "renew", "Keep a lease for longer",
@@ -30,35 +36,46 @@ constexpr CommandText kReleaseText{
     "Example:\n"
     "  casbook lease release demo settlement --token 281474976710700"};
 
-constexpr CommandText kListLeasesText{"list", "Leases that are held",
-                                      "One with a negative time is over, but nobody took it yet.\n"
-                                      "\n"
-                                      "Examples:\n"
-                                      "  casbook lease list demo\n"
-                                      "  casbook lease list demo --json"};
+constexpr CommandText kRevokeText{
+    "revoke", "Take a lease from its holders",
+    "Asks them to release it, waits until they have or the grace time is over, and then takes it:\n"
+    "their tokens pay nothing from then on. The first waiter gets it.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease revoke demo settlement --grace 10s"};
 
-struct LeaseArguments {
-  std::string book, name;
-  Position token;
-  AcquireOptions options{.detached = true};
-};
-
-std::string remaining_text(std::chrono::nanoseconds remaining) {
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
-  return std::to_string(ms.count()) + "ms";
-}
+constexpr CommandText kPermitsText{
+    "permits", "Change how many may hold a shared lease",
+    "This lasts until its last holder has left. Callers go on asking with the former number.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease permits demo exports --permits 8"};
 
 Json grant_json(const std::string& name, const Grant& grant) {
   return {{"name", name},
           {"token", std::to_string(grant.lease.token.value)},
           {"remaining", remaining_text(grant.remaining)},
           {"count", grant.count},
-          {"replayed", grant.replayed}};
+          {"replayed", grant.replayed},
+          {"remaining_seconds", remaining_seconds(grant.remaining)}};
+}
+
+ExitCode acquire_all(Session& session, const LeaseArguments& arguments, const Common& common) {
+  std::vector<std::string_view> names{arguments.name};
+  names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
+  const auto grants = session.wait_acquire_all(names, arguments.options);
+  if (!grants) return refuse(common, grants.error());
+  Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
+  for (size_t i = 0; i < names.size(); ++i)
+    table.add(grant_json(std::string(names[i]), (*grants)[i]));
+  table.finish();
+  return ExitCode::done;
 }
 
 ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
+  if (!arguments.more_names.empty()) return acquire_all(writer->session, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
   if (!grant) return refuse(common, grant.error());
   print_object(grant_json(arguments.name, *grant), common.json);
@@ -68,8 +85,9 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
 ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
-  auto grant = writer->session.renew(lease_by_name(writer->book, arguments.name, arguments.token),
-                                     arguments.options.ttl);
+  const Lease lease = lease_by_name(writer->book, arguments.name, arguments.token);
+  auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
+                                     : writer->session.renew(lease, arguments.options.ttl);
   if (!grant) return refuse(common, grant.error());
   print_object(grant_json(arguments.name, *grant), common.json);
   return ExitCode::done;
@@ -87,92 +105,139 @@ ExitCode release(const LeaseArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
-Json lease_json(const LeaseInfo& lease) {
-  return {{"name", lease.name},
-          {"token", std::to_string(lease.lease.token.value)},
-          {"owner_id", std::to_string(lease.owner_id)},
-          {"detached", lease.detached},
-          {"owner_alive", lease.owner_alive},
-          {"pid", lease.detached ? Json() : Json(lease.pid)},
-          {"count", lease.count},
-          {"waiters", lease.waiters},
-          {"remaining", remaining_text(lease.remaining)}};
-}
-
-ExitCode list(const std::string& name, const Common& common) {
-  auto book = Book::observe(name, common.directory);
-  if (!book) return refuse(common, book.error());
-  Table table({{"name"},
-               {"token", Align::right},
-               {"owner_id", Align::right},
-               {"detached"},
-               {"owner_alive"},
-               {"pid", Align::right},
-               {"count", Align::right},
-               {"waiters", Align::right},
-               {"remaining", Align::right}},
-              common.json);
-  for (const LeaseInfo& lease : book->leases())
-    if (!table.add(lease_json(lease))) break;
-  table.finish();
+ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto revoked = writer->session.revoke(
+      arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
+  if (!revoked) return refuse(common, revoked.error());
+  // A recovery or a failover must not bring the tokens back.
+  constexpr std::chrono::seconds kDurableWait{10};
+  const auto kept = writer->book.wait(revoked->position, Level::durable, kDurableWait);
+  if (!kept && kept.error().code != Code::level_unavailable) return refuse(common, kept.error());
+  print_object(
+      {{"name", arguments.name}, {"asked", revoked->asked.size()}, {"taken", revoked->taken}},
+      common.json);
   return ExitCode::done;
 }
 
-template <class Run>
-CLI::App& add_on_lease(Menu& menu, CLI::App& group, const CommandText& text,
-                       const std::shared_ptr<LeaseArguments>& arguments, Run run) {
-  CLI::App& command = menu.command(
-      group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
-  add_book(command, arguments->book);
-  command.add_option("NAME", arguments->name, "Name of the lease, 1 to 64 bytes")
-      ->required()
-      ->type_name("");
-  return command;
-}
-
-void add_token(CLI::App& command, LeaseArguments& arguments) {
-  add_position(command, "--token", arguments.token, "Token of the grant")
-      ->required()
-      ->type_name("TOKEN");
-}
-
-void add_ttl(CLI::App& command, LeaseArguments& arguments) {
-  add_duration(command, "--ttl", arguments.options.ttl, "How long it is kept, 1ms to 24h")
-      ->required();
+ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
+  if (!set) return refuse(common, set.error());
+  print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
+  return ExitCode::done;
 }
 
 void add_acquire(Menu& menu, CLI::App& group) {
-  auto arguments = std::make_shared<LeaseArguments>();
-  AcquireOptions& options = arguments->options;
-  CLI::App& command = add_on_lease(menu, group, kAcquireText, arguments, acquire);
-  add_ttl(command, *arguments);
-  add_duration(command, "--wait", options.wait, "Wait for it at most so long (once unless given)");
-  add_whole_number(command, "--owner-id", options.owner_id,
+  const LeaseCommand command(menu, group, kAcquireText, acquire);
+  AcquireOptions& options = command.arguments->options;
+  command.add_ttl("How long it is kept")->required();
+  command.add_request();
+  add_whole_number(command.app, "--owner-id", options.owner_id,
                    "The same owner may take it again: same token, count + 1");
-  add_whole_number(command, "--operation-id", options.operation_id,
+  add_whole_number(command.app, "--operation-id", options.operation_id,
                    "A retry under this number is the same operation");
+  command.app
+      .add_option("--with", command.arguments->more_names, "Another lease: all or none, 16 at most")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
 }
 
 }  // namespace
 
+std::string remaining_text(std::chrono::nanoseconds remaining) {
+  if (remaining == kNoEndRemaining) return "forever";
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
+  return std::to_string(ms.count()) + "ms";
+}
+
+Json remaining_seconds(std::chrono::nanoseconds remaining) {
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
+  return remaining == kNoEndRemaining ? Json() : Json(std::chrono::duration<double>(ms).count());
+}
+
+LeaseCommand::LeaseCommand(Menu& menu, CLI::App& group, const CommandText& text, Run run)
+    : app(menu.command(group, text, [given = arguments, run](const Common& common) {
+        return run(*given, common);
+      })) {
+  add_book(app, arguments->book);
+  app.add_option("NAME", arguments->name, "Name of the lease, 1 to 64 bytes")
+      ->required()
+      ->type_name("");
+}
+
+CLI::Option* LeaseCommand::add_token(const std::string& purpose) const {
+  return add_position(app, "--token", arguments->token, purpose)
+      ->type_name("TOKEN")
+      ->each([given = arguments](const std::string&) { given->has_token = true; });
+}
+
+CLI::Option* LeaseCommand::add_ttl(const std::string& purpose) const {
+  const auto store = [given = arguments](const std::string& text) {
+    const auto ttl = text == "forever" ? kNoEnd : base::parse_duration(text);
+    if (!ttl)
+      throw CLI::ValidationError(
+          "--ttl",
+          "expected a time such as 500ms, 30s, 90m, 24h or 7d, up to 100 years, or forever, not " +
+              base::quoted(text));
+    given->options.ttl = *ttl;
+  };
+  return app
+      .add_option_function<std::string>("--ttl", store, purpose + ": 1ms to 36525d, or forever")
+      ->type_name("TIME");
+}
+
+CLI::Option* LeaseCommand::add_permits() const {
+  const auto store = [given = arguments](const std::string& text) {
+    const char* const end = text.data() + text.size();
+    const auto [rest, failure] = std::from_chars(text.data(), end, given->options.permits);
+    if (failure != std::errc() || rest != end)
+      throw CLI::ValidationError("--permits", "expected 1 to 1024");
+  };
+  return app
+      .add_option_function<std::string>("--permits", store,
+                                        "So many may hold it at once, 1 to 1024")
+      ->type_name("N");
+}
+
+void LeaseCommand::add_request() const {
+  AcquireOptions& options = arguments->options;
+  add_duration(app, "--wait", options.wait, "Wait for it at most so long (once unless given)");
+  app.add_option("--value", options.value, "Who holds it: 144 bytes together with the name");
+  CLI::Option* const permits = add_permits();
+  app.add_flag_callback(
+         "--shared", [&options] { options.permits = kSharedLease; },
+         "Beside other shared holders, but no exclusive one")
+      ->excludes(permits);
+}
+
 Lease lease_by_name(const Book& book, const std::string& name, Position token) {
-  const auto info = book.lease(name);
-  return {info ? info->lease.place : Lease{}.place, token};
+  Lease lease{.token = token};
+  for (const LeaseInfo& holder : book.lease_holders(name)) {
+    lease.place = holder.lease.place;
+    if (holder.lease.token == token) break;
+  }
+  return lease;
 }
 
 void add_lease_commands(Menu& menu) {
-  CLI::App& group = menu.group("lease", "Leases: acquire, renew, release, list");
+  CLI::App& group =
+      menu.group("lease", "Leases: run, acquire, renew, release, revoke, permits, list, watch");
+  add_lease_run_command(menu, group);
   add_acquire(menu, group);
-  auto renewal = std::make_shared<LeaseArguments>();
-  CLI::App& renew_command = add_on_lease(menu, group, kRenewText, renewal, renew);
-  add_token(renew_command, *renewal);
-  add_ttl(renew_command, *renewal);
-  auto end = std::make_shared<LeaseArguments>();
-  add_token(add_on_lease(menu, group, kReleaseText, end, release), *end);
-  auto book = std::make_shared<std::string>();
-  CLI::App& list_command = menu.command(
-      group, kListLeasesText, [book](const Common& common) { return list(*book, common); });
-  add_book(list_command, *book);
+  const LeaseCommand renewal(menu, group, kRenewText, renew);
+  renewal.add_token("Token of the grant")->required();
+  renewal.add_ttl("How long it is kept")->required();
+  renewal.app.add_flag("--shorten", renewal.arguments->may_shorten, "Also if it then ends sooner");
+  LeaseCommand(menu, group, kReleaseText, release).add_token("Token of the grant")->required();
+  const LeaseCommand revocation(menu, group, kRevokeText, revoke_lease);
+  add_duration(revocation.app, "--grace", revocation.arguments->grace,
+               "Time to release it (10s unless given)");
+  revocation.add_token("Only from this holder");
+  LeaseCommand(menu, group, kPermitsText, set_permits).add_permits()->required();
+  add_lease_listing_commands(menu, group);
 }
 
 }  // namespace casbook::cli

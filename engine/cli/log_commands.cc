@@ -60,6 +60,7 @@ Json record_json(const LogRecord& record, Names& names) {
   }
   if (record.account != Account{}) object["account"] = names.of(record.account).id;
   if (!record.name.empty()) object["lease"] = record.name;
+  if (!record.value.empty()) object["value"] = record.value;
   return object;
 }
 

@@ -91,7 +91,7 @@ ExitCode Menu::explain(const CLI::ParseError& error) {
   else
     print_error(error.what());
   print_error("see " + full_name(*app) + " --help");
-  return ExitCode::usage;
+  return full_name(*app) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
 }
 
 ExitCode Menu::run(int argc, const char* const* argv) {
@@ -101,6 +101,8 @@ ExitCode Menu::run(int argc, const char* const* argv) {
     return explain(error);
   }
   tell_of_former_format(*innermost(&app_), common_);
+  const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
+  if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
   return chosen_(common_);
 }
 

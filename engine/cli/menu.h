@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <CLI/CLI.hpp>
 
@@ -15,6 +16,7 @@ namespace casbook::cli {
 struct Common {
   std::string directory = "/dev/shm";
   bool json = false;
+  std::vector<std::string> after_dashes{};  // as given: CLI11 takes "[a,b]" for two words
 };
 
 struct CommandText {

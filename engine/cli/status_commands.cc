@@ -90,6 +90,8 @@ Json status_json(const BookStatus& status) {
           {"payments_fill", status.payments_fill},
           {"payments_full_in", full_in_json(status)},
           {"leases_held", status.leases_held},
+          {"leases_expired", status.leases_expired},
+          {"lease_waiters", status.lease_waiters},
           {"leases_max", status.leases_max},
           {"sessions", status.sessions.size()},
           {"sessions_max", status.sessions_max},
@@ -182,7 +184,10 @@ Json status_for_people(const BookStatus& status) {
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
       {"payment_window", window_text(status)},
       {"payments_full_in", full_in_json(status)},
-      {"leases", of_at_most(status.leases_held, status.leases_max)},
+      {"leases", std::to_string(status.leases_held) + " held, " +
+                     std::to_string(status.leases_expired) + " expired, " +
+                     std::to_string(status.lease_waiters) + " waiting; sized for " +
+                     std::to_string(status.leases_max)},
       {"sessions", of_at_most(status.sessions.size(), status.sessions_max)},
       {"records", of_at_most(status.records_held, status.records_max)},
       {"payment_time", payment_time_text(status)},

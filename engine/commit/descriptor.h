@@ -76,6 +76,9 @@ enum class Kind : uint8_t {
   lease_acquire = 8,
   lease_renew = 9,
   lease_release = 10,
+  lease_revoke = 11,  // its holder is asked to release it
+  lease_evict = 12,   // it is taken from a holder that was revoked, has expired or is dead
+  lease_change = 13,  // a step over one or several leases; a change of permits
   change_account = 20,
   hold = 21,
   hold_void = 22,

@@ -1,7 +1,7 @@
 // What an arena of format 8 has at the end of three regions. It follows from the geometry, so a
 // book that is rebuilt from a journal of format 7 has it too, and all hosts of a group the same.
 //
-//   behind the session slots   a cache line for each session, in which it waits for a lease
+//   behind the session slots   the lines in which sessions wait for leases: lease/lines.h
 //   behind the descriptors     a WideBody for each session
 //   behind the leases          the table of holds: arena::extent_of()
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace casbook::commit {
 
-constexpr uint64_t kWaiterBytes = 64;
+constexpr uint64_t kLineBoardBytes = 8256, kWaiterBytes = 144;
 constexpr uint64_t kDescriptorBytesPerSession =
     kDescriptorsPerSession * sizeof(Descriptor) + sizeof(WideBody);
 
@@ -25,7 +25,8 @@ inline void add_later_room(arena::CreateRequest& request) {
     planned = std::max(planned, bytes);
   };
   const uint64_t sessions = request.geometry.sessions;
-  grow(arena::Region::sessions, sessions * (sizeof(arena::SessionSlot) + kWaiterBytes));
+  grow(arena::Region::sessions,
+       sessions * (sizeof(arena::SessionSlot) + kWaiterBytes) + kLineBoardBytes);
   grow(arena::Region::descriptors, sessions * kDescriptorBytesPerSession);
   grow(arena::Region::cells, arena::bytes_of_all_cells(request));
 }

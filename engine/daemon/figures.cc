@@ -11,6 +11,7 @@
 #include "arena/refusal_counts.h"
 #include "base/clock.h"
 #include "daemon/troubles.h"
+#include "lease/listing.h"
 
 namespace casbook::daemon {
 
@@ -79,6 +80,12 @@ void add_activity(Figures& figures, const BookActivity& status) {
               seconds(status.clock_ahead));
   figures.add("sessions", "Sessions in use", status.sessions);
   figures.add("leases_held", "Leases held", status.leases_held);
+  figures.add("leases_expired",
+              "Leases that have expired or lost their owner, and are not reused yet",
+              status.leases_expired);
+  figures.add("lease_waiters", "Callers that wait for a lease", status.lease_waiters);
+  figures.add("lease_wait_longest_seconds", "How long the oldest of them has waited",
+              seconds(status.lease_wait_longest));
   figures.add("ring_records", "Records that the ring holds", status.records_held);
   figures.add("ring_records_max", "Records that the ring can hold", status.records_max);
   figures.add("payments_sustained_per_second",
@@ -97,6 +104,43 @@ void add_activity(Figures& figures, const BookActivity& status) {
   for (const FollowerStatus& follower : status.followers)
     figures.add("follower_alive", "Whether the process of a follower lives", follower.alive,
                 {{"follower", follower.name}});
+}
+
+// Prometheus refuses a whole page for one label that is no UTF-8.
+std::string as_label(std::string_view bytes) {
+  constexpr char kDigits[] = "0123456789ABCDEF";
+  std::string label;
+  for (const unsigned char c : bytes)
+    if (c >= 0x20 && c < 0x7f && c != '%')
+      label += static_cast<char>(c);
+    else
+      label += {'%', kDigits[c >> 4], kDigits[c & 15]};
+  return label;
+}
+
+// Only holders that others wait for or that have lasted, and only some: each is a time series.
+void add_lease_holders(Figures& figures, const api::Core& core) {
+  constexpr size_t kLookedAtMax = 4096, kShownMax = 64;
+  constexpr double kLastedSeconds = 10;
+  auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
+  std::erase_if(holders, [](const LeaseInfo& info) {
+    return info.remaining.count() <= 0 || !info.owner_alive ||
+           (info.waiters == 0 && seconds_since(info.since_ms) < kLastedSeconds);
+  });
+  holders.resize(std::min(holders.size(), kShownMax));
+  const auto add_each = [&](const char* name, const char* help, auto figure) {
+    for (const LeaseInfo& info : holders)
+      figures.add(name, help, figure(info),
+                  {{"lease", as_label(info.name)},
+                   {"value", as_label(info.value)},
+                   {"token", std::to_string(info.lease.token.value)}});
+  };
+  add_each("lease_holder_since_seconds", "Date of the grant",
+           [](const LeaseInfo& info) { return info.since_ms / 1000; });
+  add_each("lease_holder_remaining_seconds", "Until it ends unless it is renewed",
+           [](const LeaseInfo& info) { return seconds(info.remaining); });
+  add_each("lease_holder_waiters", "Callers that wait for it",
+           [](const LeaseInfo& info) { return info.waiters; });
 }
 
 void add_limits(Figures& figures, const api::Core& core, const BookActivity& activity) {
@@ -202,6 +246,7 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   figures.add_durations("payment_seconds",
                         "One executed payment, by sample, without waiting for a level",
                         arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
+  add_lease_holders(figures, *core);
   add_limits(figures, *core, activity);
   add_positions(figures, activity);
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());

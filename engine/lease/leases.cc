@@ -3,355 +3,278 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/clock.h"
-#include "base/hash.h"
+#include "base/error.h"
+#include "lease/arguments.h"
 
 namespace casbook::lease {
 
 using base::FaultPoint;
 using base::Mutant;
-using commit::CellImage;
 using commit::Kind;
 using commit::Outcome;
 using commit::WriteSet;
 
-namespace {
-
-constexpr std::chrono::milliseconds kTtlMax{kLeaseTtlMsMax};
-
-Result<void> check_ttl(std::chrono::milliseconds ttl) {
-  if (ttl.count() >= 1 && ttl <= kTtlMax) return {};
-  return Error{Code::bad_argument, false, 0, 0, "ttl: expected 1 ms to 24 h"};
-}
-
-Error failure_of(const commit::Store& store, Outcome outcome) {
-  return {outcome == Outcome::sealed ? store.closed_code() : Code::backpressure, false, 0, 0, {}};
-}
-
-int64_t deadline_after(int64_t now_ns, std::chrono::milliseconds ttl) {
-  return now_ns + std::chrono::nanoseconds(ttl).count();
-}
-
-Grant grant_of(const Lease& lease, int64_t deadline_ns, uint64_t count, uint64_t position) {
-  Grant grant;
-  grant.lease = lease;
-  grant.position = {position};
-  grant.remaining = std::chrono::nanoseconds(deadline_ns - base::boot_clock_ns());
-  grant.count = static_cast<uint32_t>(count);
-  return grant;
-}
-
-// Collects the writes to one lease cell, leaving out those that change nothing.
-class CellWrites {
- public:
-  CellWrites(WriteSet& set, Unit unit, const CellImage& image)
-      : set_(set), unit_(unit), image_(image) {}
-  void put(uint32_t word, uint64_t value) {
-    if (image_.value[word] != value) always(word, value);
+void note_text(WriteSet& set, std::string_view text) {
+  set.note(text.size());
+  uint64_t word = 0;
+  for (; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+    std::memcpy(&word, text.data(), sizeof word);
+    set.note(word);
   }
-  // Also where the value stays: the word's version is what counts.
-  void always(uint32_t word, uint64_t value) {
-    set_.set(unit_, word, image_.version, value, image_.value[word]);
+  if (text.empty()) return;
+  word = 0;
+  for (size_t i = text.size(); i-- > 0;) word = word << 8 | static_cast<uint8_t>(text[i]);
+  set.note(word);
+}
+
+std::string noted_text(std::span<const uint64_t> notes, uint32_t nth) {
+  for (; !notes.empty(); --nth) {
+    const size_t bytes = std::min<uint64_t>(notes[0], (notes.size() - 1) * 8);
+    if (nth == 0) return {reinterpret_cast<const char*>(notes.data() + 1), bytes};
+    notes = notes.subspan(1 + (bytes + 7) / 8);
   }
-
- private:
-  WriteSet& set_;
-  Unit unit_;
-  const CellImage& image_;
-};
-
-}  // namespace
-
-Leases::Leases(const commit::Store& store, arena::AttachmentRef self)
-    : store_(store),
-      table_(store),
-      self_(self),
-      // Unique among attachments of all times, then counted: no two sessions meet by accident.
-      operations_(base::hash_bytes(&self, sizeof(self),
-                                   store.mapping().header().incarnation ^
-                                       static_cast<uint64_t>(base::boot_clock_ns())) |
-                  1) {}
-
-Leases::Holding Leases::holding_of(const CellImage& image, const AcquireOptions& options,
-                                   int64_t now_ns) const {
-  const uint64_t holder = image.value[kHolder];
-  if (holder == 0) return Holding::free;
-  if (static_cast<int64_t>(image.value[kDeadline]) <= now_ns) return Holding::expired;
-  const bool can_re_enter = !options.detached || options.owner_id != 0;
-  if (is_owner(image, options) && can_re_enter) return Holding::ours;
-  if (holder != kDetached && is_of_this_arena(image) &&
-      !arena::is_attachment_alive(store_.mapping(), arena::AttachmentRef{holder}))
-    return Holding::dead;
-  return Holding::held;
+  return {};
 }
 
-bool Leases::is_of_this_arena(const CellImage& image) const {
-  return image.value[kIncarnation] == store_.mapping().header().incarnation;
-}
-
-bool Leases::is_owner(const CellImage& image, const AcquireOptions& options) const {
-  const uint64_t us = options.detached ? kDetached : self_.value;
-  return image.value[kHolder] == us && is_of_this_arena(image) &&
-         image.value[kOwnerId] == options.owner_id;
-}
-
-// Only when no slot is free: one of another name whose holder let it expire, or died.
-void Leases::find_lost_slot(log::LogWriter& writer, const AcquireOptions& options, int64_t now_ns,
-                            Found& found) const {
-  for (uint32_t k = 0; k < table_.probe_count(); ++k) {
-    found.unit = table_.probe(found.home, k);
-    commit::read_cell(store_, writer.executor(), found.unit, kWordsUsed, found.image);
-    const Holding holding = holding_of(found.image, options, now_ns);
-    found.has_room =
-        holding == Holding::free || holding == Holding::expired || holding == Holding::dead;
-    if (found.has_room) return;
-  }
+Result<Position> Leases::commit(const Moment& at, WriteSet& set, Kind kind) const {
+  set.describe(kind, at.date_ms);
+  const auto result = at.writer.commit(set);
+  if (result.outcome == Outcome::committed) return Position{result.position};
+  if (result.outcome == Outcome::conflict) return kConflict;
+  return result.outcome == Outcome::sealed ? store_.closed_code() : Code::backpressure;
 }
 
 Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
-                                  const AcquireOptions& asked, int64_t date_ms) {
-  if (auto ok = Table::check_name(name); !ok) return ok.error();
-  if (auto ok = check_ttl(asked.ttl); !ok) return ok.error();
-  AcquireOptions options = asked;
-  if (options.operation_id == 0) options.operation_id = next_operation();
-  // Progress: a conflict means that another operation on this lease committed.
-  for (;;) {
-    Found found = table_.find(name, &writer.executor());
-    const int64_t now = base::boot_clock_ns();
-    if (!found.exists && !found.has_room) find_lost_slot(writer, options, now, found);
-    if (!found.exists && !found.has_room)
-      return Error{Code::book_full, false, 0, 0, "leases: casbook resize gives the book more"};
-    const Holding holding = found.exists ? holding_of(found.image, options, now) : Holding::free;
-    // The id alone is none: another owner may have chosen the same number.
-    const bool is_repeat = found.exists && (holding == Holding::ours || holding == Holding::held) &&
-                           is_owner(found.image, options) &&
-                           found.image.value[kAcquireOperation] == options.operation_id;
-    if (is_repeat) {
-      Grant grant = grant_of({found.unit, {found.image.word_version[kHolder]}},
-                             static_cast<int64_t>(found.image.value[kDeadline]),
-                             found.image.value[kCount], found.image.version);
-      grant.replayed = true;
-      if (grant.remaining.count() > 0) return grant;
-      continue;  // it has expired meanwhile: a new grant
-    }
-    if (holding == Holding::held) return Code::lease_held;
-    bool conflict = false;
-    auto result = holding == Holding::ours
-                      ? re_enter(writer, found, options, now, date_ms, conflict)
-                      : grant(writer, name, found, options, now, date_ms, conflict);
-    if (!conflict) return result;
-  }
+                                  const AcquireOptions& options, int64_t date_ms, Ticket ticket) {
+  if (auto ok = check_request(store_, name, options); !ok) return ok.error();
+  const Request request{table_.key_of(name), options, ticket};
+  return retry_conflicts([&] { return attempt({writer, date_ms, clock_.read(date_ms)}, request); });
 }
 
-Result<Grant> Leases::grant(log::LogWriter& writer, std::string_view name, const Found& found,
-                            const AcquireOptions& options, int64_t now_ns, int64_t date_ms,
-                            bool& conflict) {
+[[gnu::flatten]] Result<Grant> Leases::attempt(const Moment& at, const Request& request) {
+  const Key& key = request.key;
+  Slot slot;
+  const bool exists = table_.find(key, at.executor(), slot);
+  if (exists && slot.is_shared()) return meet_shares(at, request, slot);
+  if (exists && slot.has_holder() && !owners_.has_lapsed(slot, at.now_ns))
+    return meet_holder(at, request, slot);
+  if (lines_.has_earlier(key.hash, request.ticket)) return refuse_held(key, slot);
+  if (request.options.permits != 1)
+    return grant_share(at, {key.at_seat(1), request.options, request.ticket}, slot, exists);
+  if (!exists) return grant_new_name(at, request, slot);
+  const int64_t deadline = plan_grant(at, slot, key.name, request.options);
   WriteSet set;
-  set.describe(Kind::lease_acquire, date_ms);
-  CellWrites cell(set, found.unit, found.image);
-  const int64_t deadline = deadline_after(now_ns, options.ttl);
-  cell.always(kHolder, options.detached ? kDetached : self_.value);
-  cell.put(kDeadline, static_cast<uint64_t>(deadline));
-  cell.put(kOwnerId, options.owner_id);
-  cell.put(kIncarnation, store_.mapping().header().incarnation);
-  cell.put(kCount, 1);
-  cell.put(kTtl, static_cast<uint64_t>(std::chrono::nanoseconds(options.ttl).count()));
-  cell.put(kAcquireOperation, options.operation_id);
-  uint64_t words[kLeaseNameBytesMax / 8] = {};
-  std::memcpy(words, name.data(), name.size());
-  if (!found.exists) {
-    cell.put(kNameBytes, name.size());
-    for (uint32_t i = 0; i < std::size(words); ++i) cell.put(kName + i, words[i]);
-    // Two insertions of one name share their home: one of them conflicts and finds the other.
-    CellWrites home(set, found.home, found.home_image);
-    home.always(kInsertions, found.home_image.value[kInsertions] + 1);
-  }
-  set.note(name.size());
-  for (uint32_t i = 0; i < (name.size() + 7) / 8; ++i) set.note(words[i]);
-  base::fault_point(FaultPoint::lease_before_acquire);
-  const auto result = writer.commit(set);
-  conflict = result.outcome == Outcome::conflict;
-  if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
-  base::fault_point(FaultPoint::lease_after_acquire);
-  const Grant grant = grant_of({found.unit, {result.position}}, deadline, 1, result.position);
-  if (grant.remaining.count() <= 0) return Code::lease_expired;  // we were stopped meanwhile
-  return grant;
+  slot.add_to(set);
+  return commit_grant(at, set, request, slot.unit(), deadline);
 }
 
-Result<Grant> Leases::re_enter(log::LogWriter& writer, const Found& found,
-                               const AcquireOptions& options, int64_t now_ns, int64_t date_ms,
-                               bool& conflict) {
-  const int64_t deadline = std::max(static_cast<int64_t>(found.image.value[kDeadline]),
-                                    deadline_after(now_ns, options.ttl));
-  const uint64_t count = found.image.value[kCount] + 1;
+Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) {
+  obstacle_ = {key.hash, slot.unit(), deadline_ns};
+  return Code::lease_held;
+}
+
+// Repeats the grant, re-enters or refuses.
+[[gnu::noinline]] Result<Grant> Leases::meet_holder(const Moment& at, const Request& request,
+                                                    Slot& slot) {
+  const AcquireOptions& options = request.options;
+  const bool is_same_kind = (slot.seat() == 0) == (options.permits == 1);
+  if (is_same_kind && owners_.is_repeat(slot, options)) {
+    auto grant = grant_of(slot.lease(), slot.deadline(), slot[kCount], {slot.version()});
+    if (!grant) return kConflict;  // it has expired meanwhile: a new grant
+    grant->replayed = true;
+    return grant;
+  }
+  const bool is_known = options.owner_id != 0 || (!options.detached && is_same_kind);
+  if (!is_known || !owners_.is_owner(slot, options) || slot.is_revoking())
+    return refuse_held(request.key, slot, slot.deadline());
+  if (!is_same_kind) return Code::lease_deadlock;
+  const int64_t deadline = std::max(slot.deadline(), deadline_after(at.now_ns, options.ttl));
+  const uint64_t count = slot[kCount] + 1;
   if (count > kLeaseCountMax)
-    return Error{Code::book_full, false, 0, 0, "entries of one lease: release some"};
+    return base::error_of(Code::book_full, "entries of one lease: release some");
+  slot.put_deadline(deadline, at.now_ns);
+  slot.put(kCount, count);
+  slot.put(kAcquireOperation, options.operation_id);
   WriteSet set;
-  set.describe(Kind::lease_acquire, date_ms);
-  CellWrites cell(set, found.unit, found.image);
-  cell.put(kDeadline, static_cast<uint64_t>(deadline));
-  cell.put(kTtl, static_cast<uint64_t>(deadline - now_ns));
-  cell.put(kCount, count);
-  cell.put(kAcquireOperation, options.operation_id);
+  slot.add_to(set);
   base::fault_point(FaultPoint::lease_before_acquire);
-  const auto result = writer.commit(set);
-  conflict = result.outcome == Outcome::conflict;
-  if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
+  const auto position = commit(at, set, Kind::lease_acquire);
+  if (!position) return position.error().code;
   base::fault_point(FaultPoint::lease_after_acquire);
-  const Lease lease{found.unit, {found.image.word_version[kHolder]}};
-  const Grant grant = grant_of(lease, deadline, count, result.position);
-  if (grant.remaining.count() <= 0) return Code::lease_expired;
-  return grant;
+  return grant_of(slot.lease(), deadline, count, *position);
 }
 
-Result<void> Leases::read_held(log::LogWriter& writer, const Lease& lease, CellImage& image) {
-  if (!table_.is_lease(lease.place) || lease.token.value == 0) return Code::lease_missing;
-  commit::read_cell(store_, writer.executor(), lease.place, kWordsUsed, image);
+// An owner that takes its lease again writes two words: holder and deadline.
+int64_t Leases::plan_grant(const Moment& at, Slot& slot, std::string_view name,
+                           const AcquireOptions& options, uint64_t traits) const {
+  const int64_t deadline = deadline_after(at.now_ns, options.ttl);
+  slot.put_holder(owners_.holder_for(options));
+  slot.put_deadline(deadline, at.now_ns);
+  slot.put(kOwnerId, options.owner_id);
+  slot.put(kIncarnation, owners_.incarnation());
+  slot.put(kCount, 1);
+  slot.put(kAcquireOperation, options.operation_id);
+  if (!options.value.empty()) slot.put_text(name, options.value);
+  if (store_.has_later_room())
+    slot.put(kTraits, traits | options.value.size() << kValueBytesShift |
+                          (static_cast<uint64_t>(at.date_ms) & kDateMask));
+  return deadline;
+}
+
+Result<Grant> Leases::commit_grant(const Moment& at, WriteSet& set, const Request& request,
+                                   Unit unit, int64_t deadline_ns) {
+  note_text(set, request.key.name);
+  if (!request.options.value.empty()) note_text(set, request.options.value);
+  base::fault_point(FaultPoint::lease_before_acquire);
+  const auto position = commit(at, set, Kind::lease_acquire);
+  if (!position) return position.error().code;
+  base::fault_point(FaultPoint::lease_after_acquire);
+  return grant_of({unit, *position}, deadline_ns, 1, *position,
+                  clock_.read_for(deadline_ns, base::wall_clock_ms()));
+}
+
+[[gnu::noinline]] Result<Grant> Leases::grant_new_name(const Moment& at, const Request& request,
+                                                       const Slot& home) {
+  Slot room[2];
+  Draft draft(room);
+  const auto slot = insert(at, draft, request.key, home);
+  if (!slot) return slot.error();
+  const int64_t deadline = plan_grant(at, **slot, request.key.name, request.options);
+  if (draft.is_torn()) return kConflict;
+  WriteSet set;
+  draft.add_to(set);
+  return commit_grant(at, set, request, (*slot)->unit(), deadline);
+}
+
+Result<Slot*> Leases::insert(const Moment& at, Draft& draft, const Key& key, const Slot& home) {
+  draft.add(home).rewrite(kInsertions, home[kInsertions] + 1);
+  Slot slot;
+  for (const bool takes_lapsed : {false, true})
+    for (uint32_t k = 0; k < table_.probe_count(); ++k) {
+      const Unit unit = table_.probe(home.unit(), k);
+      if (draft.is_claimed(unit)) continue;
+      slot.read(store_, at.executor(), unit);
+      const bool has_lapsed =
+          takes_lapsed && slot.has_holder() && owners_.has_lapsed(slot, at.now_ns);
+      if (has_lapsed && slot.seat() != 0) {
+        const auto evicted = vacate(at, slot, Kind::lease_evict);
+        return evicted ? kConflict : evicted.error().code;
+      }
+      if (!has_lapsed && !slot.is_free()) continue;
+      Slot& taken = draft.claim(slot);
+      taken.put(kKey, key.word());
+      taken.put_text(key.name, {});
+      return &taken;
+    }
+  return base::error_of(Code::book_full, "leases: casbook resize gives the book more");
+}
+
+// The slot is read unless the handle names none.
+Result<void> Leases::read_held(const Moment& at, const Lease& lease, Slot& slot) const {
+  const Unit unit = table_.unit_of(lease);
+  if (unit == kNoUnit) return Code::lease_missing;
+  slot.read(store_, at.executor(), unit);
+  if (lease.token.value == 0) return Code::lease_missing;
   if (base::mutated(Mutant::release_without_token)) return {};
-  if (image.value[kHolder] == 0) return Code::lease_missing;
-  if (image.word_version[kHolder] != lease.token.value) return Code::lease_superseded;
+  if (!slot.has_holder()) return Code::lease_missing;
+  if (slot.lease().token != lease.token) return Code::lease_superseded;
   return {};
 }
 
 Result<Grant> Leases::renew(log::LogWriter& writer, const Lease& lease,
-                            std::chrono::milliseconds ttl, int64_t date_ms) {
-  if (auto ok = check_ttl(ttl); !ok) return ok.error();
-  // Progress: a conflict means that another operation on this lease committed.
-  for (;;) {
-    CellImage image;
-    if (auto held = read_held(writer, lease, image); !held) return held.error();
-    const int64_t now = base::boot_clock_ns();
-    const auto old_deadline = static_cast<int64_t>(image.value[kDeadline]);
-    if (old_deadline <= now && !base::mutated(Mutant::renew_expired)) return Code::lease_expired;
-    const int64_t deadline = std::max(old_deadline, deadline_after(now, ttl));
+                            std::chrono::milliseconds ttl, int64_t date_ms, Renewal renewal) {
+  if (auto ok = check_ttl(store_, ttl); !ok) return ok.error();
+  return retry_conflicts([&]() -> Result<Grant> {
+    const Moment at{writer, date_ms};
+    Slot slot;
+    if (auto held = read_held(at, lease, slot); !held) return held.error();
+    if (slot.deadline() <= at.now_ns && !base::mutated(Mutant::renew_expired))
+      return Code::lease_expired;
+    int64_t deadline = std::min(deadline_after(at.now_ns, ttl), slot.latest_deadline());
+    if (renewal == Renewal::at_least) deadline = std::max(deadline, slot.deadline());
+    slot.put_deadline(deadline, at.now_ns);
     WriteSet set;
-    set.describe(Kind::lease_renew, date_ms);
-    CellWrites cell(set, lease.place, image);
-    cell.always(kDeadline, static_cast<uint64_t>(deadline));
-    cell.put(kTtl, static_cast<uint64_t>(deadline - now));
+    slot.add_to(set);
     base::fault_point(FaultPoint::lease_before_renew);
-    const auto result = writer.commit(set);
-    if (result.outcome == Outcome::conflict) continue;
-    if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
+    const auto position = commit(at, set, Kind::lease_renew);
+    if (!position) return position.error().code;
     base::fault_point(FaultPoint::lease_after_renew);
-    const Grant grant = grant_of(lease, deadline, image.value[kCount], result.position);
-    if (grant.remaining.count() <= 0) return Code::lease_expired;
-    return grant;
-  }
+    if (deadline < slot.deadline()) lines_.call_first(table_.key_of(slot.name()).hash);
+    return grant_of(lease, deadline, slot[kCount], *position);
+  });
 }
 
 Result<Released> Leases::release(log::LogWriter& writer, const Lease& lease, uint64_t operation_id,
                                  int64_t date_ms) {
-  if (operation_id == 0) operation_id = next_operation();
-  // Progress: a conflict means that another operation on this lease committed.
-  for (;;) {
-    CellImage image;
-    const auto held = read_held(writer, lease, image);
-    const bool is_repeat = table_.is_lease(lease.place) && image.count != 0 &&
-                           image.value[kReleaseOperation] == operation_id &&
-                           image.value[kReleasedToken] == lease.token.value;
-    if (is_repeat)
-      return Released{
-          static_cast<uint32_t>(image.value[kReleasedCount]), false, true, {image.version}};
-    if (!held) return held.error();
-    Released released;
-    released.count = static_cast<uint32_t>(image.value[kCount]) - 1;
-    released.was_expired = static_cast<int64_t>(image.value[kDeadline]) <= base::boot_clock_ns();
-    WriteSet set;
-    set.describe(Kind::lease_release, date_ms);
-    CellWrites cell(set, lease.place, image);
-    cell.put(kCount, released.count);
-    cell.put(kReleaseOperation, operation_id);
-    cell.put(kReleasedToken, lease.token.value);
-    cell.put(kReleasedCount, released.count);
-    if (released.count == 0) {
-      cell.always(kHolder, 0);
-      set.wake(Table::event_of(lease.place));
-    }
-    base::fault_point(FaultPoint::lease_before_release);
-    const auto result = writer.commit(set);
-    if (result.outcome == Outcome::conflict) continue;
-    if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
-    base::fault_point(FaultPoint::lease_after_release);
-    released.position = {result.position};
-    return released;
+  if (table_.unit_of(lease) == kNoUnit) return Code::lease_missing;
+  return retry_conflicts([&] { return attempt_release(writer, lease, operation_id, date_ms); });
+}
+
+[[gnu::flatten]] Result<Released> Leases::attempt_release(log::LogWriter& writer,
+                                                          const Lease& lease, uint64_t operation_id,
+                                                          int64_t date_ms) {
+  Moment at{writer, date_ms, 0};
+  Slot slot;
+  const auto held = read_held(at, lease, slot);
+  if (operation_id != 0 && slot[kReleaseOperation] == operation_id &&
+      slot[kReleasedToken] == lease.token.value)
+    return Released{static_cast<uint32_t>(slot[kReleasedCount]), false, true, {slot.version()}};
+  if (!held) return held.error().code;
+  at.now_ns = clock_.read_for(slot.deadline(), date_ms);
+  const uint32_t count = static_cast<uint32_t>(slot[kCount]) - 1;
+  if (operation_id != 0) {
+    slot.put(kReleaseOperation, operation_id);
+    slot.put(kReleasedToken, lease.token.value);
+    slot.put(kReleasedCount, count);
   }
+  const auto leave_once = [&] {
+    slot.put(kCount, count);
+    WriteSet set;
+    slot.add_to(set);
+    return commit(at, set, Kind::lease_release);
+  };
+  base::fault_point(FaultPoint::lease_before_release);
+  const auto position = count == 0 ? vacate(at, slot, Kind::lease_release) : leave_once();
+  if (!position) return position.error().code;
+  base::fault_point(FaultPoint::lease_after_release);
+  return Released{count, slot.deadline() <= at.now_ns, false, *position};
+}
+
+Result<Position> Leases::vacate(const Moment& at, Slot& slot, Kind kind) {
+  WriteSet set;
+  if (kind == Kind::lease_release) {
+    slot.rewrite(kHolder, 0);
+  } else {
+    slot.put_holder(0);
+    note_text(set, slot.name());
+  }
+  slot.add_to(set);
+  if (slot.seat() != 0)
+    if (auto counted = uncount_share(at, slot, set); !counted) return counted.error().code;
+  if (!lines_.exist()) set.wake(Table::event_of(slot.unit()));
+  const auto position = commit(at, set, kind);
+  if (!position) return position.error().code;
+  lines_.call_first(table_.key_of(slot.name()).hash);
+  return *position;
 }
 
 Result<uint64_t> Leases::restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms) {
+  const Moment at{writer, date_ms};
   WriteSet set;
-  set.describe(Kind::lease_renew, date_ms);
-  uint64_t index = first, count = 0;
-  for (; index < table_.count() && count < kEntriesMax; ++index) {
-    CellImage image;
-    commit::read_cell(store_, writer.executor(), table_.at(index), kWordsUsed, image);
-    if (image.value[kHolder] == 0) continue;
-    const int64_t ttl_ns = static_cast<int64_t>(image.value[kTtl]);
-    CellWrites(set, table_.at(index), image)
-        .always(kDeadline, static_cast<uint64_t>(base::boot_clock_ns() + ttl_ns));
-    ++count;
+  uint64_t index = first;
+  for (; index < table_.count() && set.entries().size() + 2 <= kEntriesMax; ++index) {
+    Slot slot;
+    slot.read(store_, at.executor(), table_.at(index));
+    if (!slot.has_holder() || slot.deadline() == kNever) continue;
+    const uint64_t deadline = static_cast<uint64_t>(base::boot_clock_ns()) + slot[kTtl];
+    slot.rewrite(kDeadline, deadline);
+    if (slot.is_revoking()) slot.put(kGraceEnd, deadline);
+    slot.add_to(set);
   }
-  if (count != 0) {
-    const auto result = writer.commit(set);
-    if (result.outcome != Outcome::committed) return failure_of(store_, result.outcome);
-  }
+  if (!set.entries().empty())
+    if (const auto done = commit(at, set, Kind::lease_renew); !done)
+      return is_conflict(done) ? Code::backpressure : done.error().code;
   return index < table_.count() ? index : 0;
-}
-
-// The mark of a session that died while it waited stays until the slot has another owner, so the
-// owner is looked at as well; seldom, since few wait.
-uint32_t Leases::waiters_of(Unit unit) const {
-  uint32_t waiters = 0;
-  for (uint32_t s = 0; s < store_.sessions(); ++s) {
-    const arena::SessionSlot& slot = store_.session(s);
-    if (slot.waiting_on.load_relaxed() != unit + 1) continue;
-    // Relaxed: the halves may be of two moments, and then another moment's answer is as good.
-    const uint64_t state = slot.owner.lo.load_relaxed();
-    const arena::AttachmentRef owner{slot.owner.hi.load_relaxed()};
-    waiters += arena::slot_state(state) == arena::SlotState::live &&
-               arena::is_attachment_alive(store_.mapping(), owner);
-  }
-  return waiters;
-}
-
-LeaseInfo Leases::info_of(Unit unit, const CellImage& image) const {
-  LeaseInfo info;
-  info.name = name_of(image);
-  info.lease = {unit, {image.word_version[kHolder]}};
-  info.position = {image.version};
-  info.owner_id = image.value[kOwnerId];
-  info.detached = image.value[kHolder] == kDetached;
-  info.count = static_cast<uint32_t>(image.value[kCount]);
-  info.remaining = std::chrono::nanoseconds(static_cast<int64_t>(image.value[kDeadline]) -
-                                            base::boot_clock_ns());
-  const arena::AttachmentRef owner{image.value[kHolder]};
-  if (!info.detached && owner.index() < store_.mapping().geometry().attachments) {
-    info.attachment = owner.index();
-    info.owner_alive = arena::is_attachment_alive(store_.mapping(), owner);
-    // Relaxed: for people. Another's generation: the slot has been given on, and so has the pid.
-    const auto& slot =
-        store_.mapping().region<arena::AttachmentSlot>(arena::Region::attachments)[owner.index()];
-    if (arena::slot_generation(slot.state.load_relaxed()) == owner.generation())
-      info.pid = static_cast<int64_t>(slot.pid.load_relaxed());
-  }
-  info.waiters = waiters_of(unit);
-  return info;
-}
-
-Result<LeaseInfo> Leases::info(std::string_view name) const {
-  const Found found = table_.find(name, nullptr);
-  if (!found.exists || found.image.value[kHolder] == 0) return Code::lease_missing;
-  return info_of(found.unit, found.image);
-}
-
-std::vector<LeaseInfo> Leases::list() const {
-  std::vector<LeaseInfo> list;
-  CellImage image;
-  for (uint64_t i = 0; i < table_.count(); ++i) {
-    commit::peek_cell(store_, table_.at(i), kWordsUsed, image);
-    if (image.value[kHolder] != 0) list.push_back(info_of(table_.at(i), image));
-  }
-  return list;
 }
 
 }  // namespace casbook::lease

@@ -1,7 +1,8 @@
-// Acquire, renew, release. Each is one commit on one cell (two for a name's first grant).
+// What a session does to leases. Each change is one commit, whose claim in the log is its
+// linearization point; a crash before it changes nothing, one behind it is finished by any helper.
 //
 //   free --acquire--> held --release--> free
-//                      | deadline over, or the bound owner dead
+//                      | deadline over, or the bound owner dead: it has lapsed
 //                      +--acquire by another--> held (another token)
 //
 // L1  The token is the position of the grant: the version of the holder's word. Re-entry and
@@ -10,73 +11,157 @@
 //     clock says. The deadline and the death of the owner only allow the taking.
 // L3  A bound owner is declared dead only by the arena in which it is attached (same incarnation);
 //     anywhere else its lease lives by the TTL alone.
+// L4  A commit that fills or frees a seat also counts it in seat 0. A lapsed share counts until a
+//     commit evicts it, so no more tokens pay than there were permits, and none beside an
+//     exclusive one.
+//
+// Errors and costs: <casbook/session.h>.
 #pragma once
 
+#include <functional>
 #include <string_view>
 #include <vector>
 
-#include <casbook/lease.h>
-
-#include "arena/attachment.h"
+#include "lease/draft.h"
+#include "lease/lines.h"
+#include "lease/recent_clock.h"
 #include "lease/table.h"
 #include "log/log_writer.h"
 
 namespace casbook::lease {
 
+// Of an attempt: another commit came first, which is progress; plan again. Never leaves this layer.
+constexpr Code kConflict{};
+template <class T>
+bool is_conflict(const Result<T>& result) {
+  return !result && result.error().code == kConflict;
+}
+template <class Attempt>
+auto retry_conflicts(Attempt attempt) {
+  auto result = attempt();
+  while (is_conflict(result)) result = attempt();
+  return result;
+}
+
+// One attempt at a commit.
+struct Moment {
+  log::LogWriter& writer;
+  int64_t date_ms = base::wall_clock_ms();
+  int64_t now_ns = base::boot_clock_ns();
+
+  commit::Executor* executor() const { return &writer.executor(); }
+};
+
 class Leases {
  public:
-  Leases(const commit::Store& store, arena::AttachmentRef self);
+  Leases(const commit::Store& store, arena::AttachmentRef self,
+         const arena::LifeWatch* watch = nullptr)
+      : store_(store), table_(store), owners_(store, self, watch), lines_(store, owners_) {}
+  Leases(const Leases&) = delete;
+  Leases& operator=(const Leases&) = delete;
 
-  // One try. Errors: bad_argument, lease_held, book_full, book_closed, backpressure.
-  Result<Grant> try_acquire(log::LogWriter& writer, std::string_view name,
-                            const AcquireOptions& options, int64_t date_ms);
-  // Tries until options.wait is over or options.stop asks; sleeps in the kernel in between, at most
-  // 10 ms at a time, since a death raises no event. Also: wait_timeout, wait_cancelled.
-  Result<Grant> acquire(log::LogWriter& writer, std::string_view name,
-                        const AcquireOptions& options);
-  // Errors: lease_missing (nobody holds it), lease_superseded, lease_expired: an expired lease
-  // cannot be renewed even if nobody took it. Never shortens the deadline.
-  Result<Grant> renew(log::LogWriter& writer, const Lease& lease, std::chrono::milliseconds ttl,
-                      int64_t date_ms);
-  // A stale release changes nothing and answers lease_superseded or lease_missing.
-  Result<Released> release(log::LogWriter& writer, const Lease& lease, uint64_t operation_id,
-                           int64_t date_ms);
-
-  // After a recovery, before anybody sees the book: every lease that is held has its whole TTL again,
-  // since the clock of its deadline was another machine's, or another boot's. Some are renewed by one
-  // commit. `first`: where to go on, 0 to begin; returns the next such place, 0 when all are done.
-  // Errors: backpressure, book_closed; call again with the same `first`.
-  Result<uint64_t> restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms);
-
-  // Reading; for observers too.
-  Result<LeaseInfo> info(std::string_view name) const;
-  std::vector<LeaseInfo> list() const;
   const Table& table() const { return table_; }
 
+  // leases.cc
+  Result<Grant> try_acquire(log::LogWriter& writer, std::string_view name,
+                            const AcquireOptions& options, int64_t date_ms,
+                            Ticket ticket = kNoTicket);
+  enum class Renewal { at_least, exactly };
+  Result<Grant> renew(log::LogWriter& writer, const Lease& lease, std::chrono::milliseconds ttl,
+                      int64_t date_ms, Renewal renewal = Renewal::at_least);
+  Result<Released> release(log::LogWriter& writer, const Lease& lease, uint64_t operation_id,
+                           int64_t date_ms);
+  // After a recovery, before anybody sees the book: every lease that is held has its whole TTL
+  // again, since the clock of its deadline was another machine's, or another boot's. Some are
+  // renewed by one commit. `first`: where to go on, 0 to begin; returns the next such place, 0 when
+  // all are done. Errors: backpressure, book_closed; call again with the same `first`.
+  Result<uint64_t> restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms);
+
+  // shares.cc
+  Result<Grant> downgrade(log::LogWriter& writer, const Lease& lease, uint32_t permits);
+  Result<Position> set_permits(log::LogWriter& writer, std::string_view name, uint32_t permits);
+
+  // revoke.cc
+  Result<Revoked> request_release(log::LogWriter& writer, std::string_view name,
+                                  const RevokeOptions& options);
+  Result<Revoked> revoke(log::LogWriter& writer, std::string_view name,
+                         const RevokeOptions& options);
+
+  // wait.cc
+  Result<Grant> acquire(log::LogWriter& writer, std::string_view name,
+                        const AcquireOptions& options, int64_t date_ms);
+  Result<std::vector<Grant>> acquire_all(log::LogWriter& writer,
+                                         std::span<const std::string_view> names,
+                                         const AcquireOptions& options);
+
  private:
-  enum class Holding { free, ours, expired, dead, held };
-  Holding holding_of(const commit::CellImage& image, const AcquireOptions& options,
-                     int64_t now_ns) const;
-  bool is_of_this_arena(const commit::CellImage& image) const;
-  // Holds it under these options: same attachment or detached, same owner id.
-  bool is_owner(const commit::CellImage& image, const AcquireOptions& options) const;
-  void find_lost_slot(log::LogWriter& writer, const AcquireOptions& options, int64_t now_ns,
-                      Found& found) const;
-  Result<Grant> grant(log::LogWriter& writer, std::string_view name, const Found& found,
-                      const AcquireOptions& options, int64_t now_ns, int64_t date_ms,
-                      bool& conflict);
-  Result<Grant> re_enter(log::LogWriter& writer, const Found& found, const AcquireOptions& options,
-                         int64_t now_ns, int64_t date_ms, bool& conflict);
-  // Reads the lease's cell; an error when `lease` does not hold it.
-  Result<void> read_held(log::LogWriter& writer, const Lease& lease, commit::CellImage& image);
-  uint32_t waiters_of(Unit unit) const;
-  LeaseInfo info_of(Unit unit, const commit::CellImage& image) const;
-  uint64_t next_operation() { return ++operations_; }
+  friend class Step;
+  struct Request {
+    Key key;
+    const AcquireOptions& options;
+    Ticket ticket;
+  };
+  // Why the last attempt answered lease_held.
+  struct Obstacle {
+    uint64_t hash = 0;
+    Unit unit = 0;
+    int64_t deadline_ns = kNever;
+  };
+
+  // leases.cc
+  Result<Grant> attempt(const Moment& at, const Request& request);
+  Result<Grant> meet_holder(const Moment& at, const Request& request, Slot& slot);
+  Result<Grant> grant_new_name(const Moment& at, const Request& request, const Slot& home);
+  Result<Released> attempt_release(log::LogWriter& writer, const Lease& lease,
+                                   uint64_t operation_id, int64_t date_ms);
+  Code refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns = kNever);
+  Result<void> read_held(const Moment& at, const Lease& lease, Slot& slot) const;
+  // Returns the deadline.
+  int64_t plan_grant(const Moment& at, Slot& slot, std::string_view name,
+                     const AcquireOptions& options, uint64_t traits = 0) const;
+  // Gives a key that has no slot one in the draft. Those that have one are claimed before.
+  Result<Slot*> insert(const Moment& at, Draft& draft, const Key& key, const Slot& home);
+  // Commits a grant that `set` has the entries of.
+  Result<Grant> commit_grant(const Moment& at, commit::WriteSet& set, const Request& request,
+                             Unit unit, int64_t deadline_ns);
+  Result<Position> commit(const Moment& at, commit::WriteSet& set, commit::Kind kind) const;
+  // Commits the end of the slot's holder, and calls the first waiter.
+  Result<Position> vacate(const Moment& at, Slot& slot, commit::Kind kind);
+
+  // shares.cc
+  Result<Grant> meet_shares(const Moment& at, const Request& request, const Slot& own);
+  Result<Grant> grant_share(const Moment& at, const Request& request, const Slot& own, bool exists);
+  Result<void> uncount_share(const Moment& at, const Slot& seat, commit::WriteSet& set) const;
+  // Answers kConflict if it found any.
+  Result<void> evict_lapsed_shares(const Moment& at, const Key& key);
+
+  // revoke.cc
+  Result<Position> mark_revoking(const Moment& at, const Lease& lease, int64_t grace_end_ns);
+
+  // wait.cc. `is_answered` tries with a ticket, and returns false after lease_held.
+  using Try = std::function<bool(Ticket)>;
+  Result<void> wait(uint32_t session, const AcquireOptions& options, const Try& is_answered);
+  Result<void> check_wait(const std::stop_token& stop) const;
 
   const commit::Store& store_;
   Table table_;
-  arena::AttachmentRef self_;
-  uint64_t operations_;  // operation ids for callers that bring none
+  Owners owners_;
+  Lines lines_;
+  Obstacle obstacle_;
+  RecentClock clock_;
 };
+
+// Adds a text to a record's notes: its bytes, then its words. A record has a name, then a value.
+void note_text(commit::WriteSet& set, std::string_view text);
+// Returns the nth of them; empty if there is none.
+std::string noted_text(std::span<const uint64_t> notes, uint32_t nth);
+
+// Returns lease_expired where the caller was stopped for longer than it had.
+inline Result<Grant> grant_of(const Lease& lease, int64_t deadline_ns, uint64_t count,
+                              Position position, int64_t now_ns = base::boot_clock_ns()) {
+  const auto remaining = time_until(deadline_ns, now_ns);
+  if (remaining.count() <= 0) return Code::lease_expired;
+  return Grant{lease, remaining, static_cast<uint32_t>(count), false, position};
+}
 
 }  // namespace casbook::lease

@@ -1,89 +1,95 @@
 #include "lease/table.h"
 
-#include <algorithm>
 #include <cstring>
 
 #include "base/error.h"
 #include "base/hash.h"
-#include "base/quote.h"
 #include "commit/fresh_cells.h"
 
 namespace casbook::lease {
+
+namespace {
+
+bool has_key(const Slot& slot, const Key& key) {
+  return slot[kKey] == key.word() && slot.name() == key.name;
+}
+
+// Tells by a few loads that a cell has another key; false where it may have this one or none.
+// `name`: its whole words.
+bool has_other_key(commit::Cell& cell, uint64_t key_word, std::span<const uint64_t> name,
+                   uint64_t last_mask) {
+  const commit::Word* const words = &cell.word(0);
+  const uint64_t state = cell.state.load_acquire();  // [release]
+  const uint64_t found = words[kKey].lo.load_relaxed();
+  uint64_t difference = found ^ key_word;
+  for (size_t i = name.size(); difference == 0 && i-- > 0; last_mask = UINT64_MAX)
+    difference = (words[kText + i].lo.load_relaxed() ^ name[i]) & last_mask;
+  base::acquire_fence();  // [lock] as in commit::read_cell()
+  return found != 0 && difference != 0 && !commit::is_reference(state) &&
+         cell.state.load_relaxed() == state;
+}
+
+}  // namespace
 
 Table::Table(const commit::Store& store)
     : store_(store),
       first_(store.mapping().cells(arena::CellTable::leases).first_unit),
       count_(store.mapping().cells(arena::CellTable::leases).count) {}
 
-Result<void> Table::check_name(std::string_view name) {
-  bool sane = !name.empty() && name.size() <= kLeaseNameBytesMax;
-  for (const unsigned char c : name) sane &= c >= 0x20 && c != 0x7f;
-  if (sane) return {};
-  return Error{Code::bad_argument, false, 0, 0,
-               "lease name " + base::quoted(name) +
-                   ": expected 1 to 64 bytes without control characters"};
+Key Table::key_of(std::string_view name) const {
+  return {name, base::hash_bytes(name.data(), name.size(), store_.mapping().geometry().hash_seed)};
 }
 
-bool Table::is_lease(Unit unit) const {
-  return unit >= first_ && (unit - first_) % 8 == 0 && (unit - first_) / 8 < count_;
+Unit Table::home_of(const Key& key) const {
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // spreads the seats of a name evenly
+  return at(base::reduce(key.hash + key.seat * kGoldenRatio, count_));
 }
 
-uint32_t Table::probe_count() const {
-  return static_cast<uint32_t>(std::min<uint64_t>(kProbeMax, count_));
+bool Table::find(const Key& key, commit::Executor* executor, Slot& slot) const {
+  slot.read(store_, executor, home_of(key));
+  return slot[kKey] != 0 && (has_key(slot, key) || find_behind_home(key, executor, slot));
 }
 
-std::string name_of(const commit::CellImage& image) {
-  char bytes[kLeaseNameBytesMax];
-  std::memcpy(bytes, &image.value[kName], sizeof(bytes));
-  return {bytes, std::min<size_t>(image.value[kNameBytes], sizeof(bytes))};
-}
-
-Unit Table::home_of(std::string_view name) const {
-  const uint64_t seed = store_.mapping().geometry().hash_seed;
-  return at(base::reduce(base::hash_bytes(name.data(), name.size(), seed), count_));
-}
-
-Found Table::find(std::string_view name, commit::Executor* executor) const {
-  uint64_t words[kLeaseNameBytesMax / 8] = {};
-  std::memcpy(words, name.data(), name.size());
-  const auto read = [&](Unit unit, commit::CellImage& image) {
-    if (executor)
-      commit::read_cell(store_, *executor, unit, kWordsUsed, image);
-    else
-      commit::peek_cell(store_, unit, kWordsUsed, image);
-  };
-  Found found;
-  found.home = home_of(name);
-  commit::CellImage image;
-  for (uint32_t k = 0; k < probe_count(); ++k) {
-    const Unit unit = probe(found.home, k);
-    read(unit, image);
-    if (k == 0) found.home_image = image;
-    if (image.value[kNameBytes] == name.size() &&
-        std::equal(words, words + std::size(words), &image.value[kName])) {
-      found.exists = true;
-      found.unit = unit;
-      found.image = image;
-      return found;
-    }
-    if (image.value[kHolder] == 0 && !found.has_room) {
-      found.has_room = true;
-      found.unit = unit;
-      found.image = image;
-    }
-    if (image.value[kNameBytes] == 0) break;  // never used: no name went past it
+[[gnu::noinline]] bool Table::find_behind_home(const Key& key, commit::Executor* executor,
+                                               Slot& slot) const {
+  const size_t bytes = key.name.size();
+  if (bytes == 0 || bytes > kLeaseNameBytesMax) return false;
+  uint64_t name[kNameWords] = {};
+  std::memcpy(name, key.name.data(), bytes);
+  const uint64_t last_mask = UINT64_MAX >> (8 - bytes % 8) % 8 * 8;
+  Slot other;
+  for (uint32_t k = 1; k < probe_count(); ++k) {
+    const Unit unit = probe(slot.unit(), k);
+    if (has_other_key(store_.cell(unit), key.word(), {name, (bytes + 7) / 8}, last_mask)) continue;
+    other.read(store_, executor, unit);
+    if (other[kKey] == 0) break;  // never used: no key went past it
+    if (!has_key(other, key)) continue;
+    slot = other;
+    return true;
   }
-  return found;
+  return false;
+}
+
+// A rank stays as long as its token, so no commit has to check it again.
+Unit Table::unit_of_ranked(const Lease& lease) const {
+  const Unit unit = lease.place & ~kRankMask;
+  if (!is_lease(unit)) return kNoUnit;
+  Slot slot;
+  slot.read(store_, nullptr, unit);
+  const bool is_sibling = slot.lease().token == lease.token && slot.lease() != lease;
+  return is_sibling ? kNoUnit : unit;
 }
 
 Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
   const Table old_table(from), new_table(to);
   commit::Executor executor(from);
-  const auto enter = [&](const commit::CellImage& image) {
-    const Unit home = new_table.home_of(name_of(image));
+  const auto enter = [&](const Slot& slot) {
+    const Unit home = new_table.home_of(new_table.key_of(slot.name()).at_seat(slot.seat()));
     for (uint32_t k = 0; k < new_table.probe_count(); ++k) {
       const Unit unit = new_table.probe(home, k);
-      if (to.cell(unit).word(kNameBytes).lo.load_relaxed() != 0) continue;
+      if (to.cell(unit).word(kKey).lo.load_relaxed() != 0) continue;
+      commit::CellImage image;
+      commit::read_cell(from, executor, slot.unit(), kCellWordsMax, image);
       commit::put_cell(to, unit, image);
       return true;
     }
@@ -92,10 +98,10 @@ Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
   for (const bool is_held : {true, false})
     for (uint64_t i = 0; i < old_table.count(); ++i) {
       if (from.cell(old_table.at(i)).state.load_relaxed() == 0) continue;
-      commit::CellImage image;
-      commit::read_cell(from, executor, old_table.at(i), kWordsUsed, image);
-      if (image.value[kNameBytes] == 0 || (image.value[kHolder] != 0) != is_held) continue;
-      if (!enter(image) && is_held)
+      Slot slot;
+      slot.read(from, &executor, old_table.at(i));
+      if (slot[kKey] == 0 || slot.is_free() == is_held) continue;
+      if (!enter(slot) && is_held)
         return base::bad_argument("leases: expected more, for those that are held");
     }
   return {};
@@ -103,32 +109,50 @@ Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
 
 namespace {
 
-std::string look_at_lease(const commit::Store& store, const commit::CellImage& image) {
-  if (image.value[kNameBytes] > kLeaseNameBytesMax)
-    return "a name of " + std::to_string(image.value[kNameBytes]) + " bytes";
-  const uint64_t holder = image.value[kHolder];
+std::string look_at_words(const commit::Store& store, const Slot& slot) {
+  if ((slot[kKey] & 0xff) > kLeaseNameBytesMax || slot[kKey] >> 8 > kSharedLease)
+    return "a name of " + std::to_string(slot[kKey]) + " bytes";
+  if (!slot.has_holder()) return "";
+  const arena::AttachmentRef holder{slot[kHolder]};
   // An earlier file of the book, or another host's, may have had more attachments.
-  const bool is_attached = holder != 0 && holder != kDetached &&
-                           image.value[kIncarnation] == store.mapping().header().incarnation;
-  if (is_attached &&
-      arena::AttachmentRef{holder}.index() >= store.mapping().geometry().attachments)
-    return "held by attachment " + std::to_string(arena::AttachmentRef{holder}.index()) +
-           ", which is none";
-  if (holder != 0 && (image.value[kCount] == 0 || image.value[kNameBytes] == 0))
-    return "held, without a count or a name";
-  return "";
+  const bool is_attached =
+      holder.value != kDetached && slot[kIncarnation] == store.mapping().header().incarnation;
+  if (is_attached && holder.index() >= store.mapping().geometry().attachments)
+    return "held by attachment " + std::to_string(holder.index()) + ", which is none";
+  if (slot[kCount] == 0 || slot.name().empty()) return "held, without a count or a name";
+  if (slot.name().size() + slot.value_bytes() > kLeaseTextBytesMax)
+    return "a value of " + std::to_string(slot.value_bytes()) + " bytes";
+  return slot.is_shared() ? "held both shared and exclusively" : "";
+}
+
+// Reads other cells too: the answer counts only if `slot` has not changed meanwhile.
+std::string look_at_shares(const Table& table, const Slot& slot) {
+  const Key key = table.key_of(slot.name());
+  if (slot.is_shared()) {
+    uint32_t count = 0;
+    table.for_each_holder(key, nullptr, [&](const Slot&) { ++count; });
+    if (count != 0 && count == slot.shares().count) return "";
+    return "counts " + std::to_string(slot.shares().count) + " shares of " + std::to_string(count);
+  }
+  if (slot.seat() == 0 || !slot.has_holder()) return "";
+  Slot own;
+  const bool is_counted = table.find(key, nullptr, own) && own.shares().seats >= slot.seat();
+  return is_counted ? "" : "a share that its lease does not count";
 }
 
 }  // namespace
 
 void check_leases(const commit::Store& store, base::Findings& findings) {
   const Table table(store);
-  commit::CellImage image;
   for (uint64_t i = 0; i < table.count() && !findings.is_full(); ++i)
-    findings.check([&] {
-      commit::peek_cell(store, table.at(i), kWordsUsed, image);
-      const std::string wrong = look_at_lease(store, image);
-      return wrong.empty() ? wrong : "lease " + std::to_string(i) + ": " + wrong;
+    findings.check([&]() -> std::string {
+      Slot slot, again;
+      slot.read(store, nullptr, table.at(i));
+      std::string wrong = look_at_words(store, slot);
+      if (wrong.empty()) wrong = look_at_shares(table, slot);
+      if (wrong.empty()) return "";
+      again.read(store, nullptr, table.at(i));
+      return again.version() == slot.version() ? "lease " + std::to_string(i) + ": " + wrong : "";
     });
 }
 

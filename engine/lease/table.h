@@ -1,60 +1,84 @@
-// Finding leases by name: open addressing over the lease cells.
+// Finding leases by name and seat: open addressing over the lease cells.
 //
-// A name's slot is its home or one of the next kProbeMax. A slot that is free may be given to
-// another name, and when none is, one whose holder let it expire or died; a token never fits another
-// grant, so a stale handle finds `superseded`. Every
-// insertion writes its home slot, so two insertions of one name cannot both commit.
+// A key's slot is its home or one of the next kProbeMax. A slot that is free may be given to
+// another key, and when none is, one whose holder let it expire or died; a token never fits another
+// grant, so a stale handle finds `superseded`. Every insertion writes its home slot, so two
+// insertions of one key cannot both commit, and an unchanged home proves that a key is still
+// absent.
 #pragma once
 
 #include <string_view>
 
 #include "base/findings.h"
-#include "commit/read.h"
-#include "lease/layout.h"
+#include "lease/slot.h"
 
 namespace casbook::lease {
 
 constexpr uint32_t kProbeMax = 128;
+constexpr Unit kNoUnit = UINT64_MAX;
 
-struct Found {
-  bool exists = false;      // the name has a slot: `unit`, `image`
-  bool has_room = false;    // else: a slot it may take
-  Unit unit = 0, home = 0;
-  commit::CellImage image;       // of `unit`
-  commit::CellImage home_image;  // of `home`, where the name does not exist
+struct Key {
+  std::string_view name;
+  uint64_t hash = 0;  // of the name
+  uint32_t seat = 0;
+
+  Key at_seat(uint32_t number) const { return {name, hash, number}; }
+  uint64_t word() const { return name.size() | uint64_t{seat} << 8; }
 };
 
 class Table {
  public:
   explicit Table(const commit::Store& store);
 
-  // bad_argument unless 1 to 64 bytes without control characters.
-  static Result<void> check_name(std::string_view name);
-  // With an executor: helping reads, for a commit. Without: read-only.
-  Found find(std::string_view name, commit::Executor* executor) const;
-  Unit home_of(std::string_view name) const;
-  // The slots that a name may have: the home and the ones after it, in order.
-  uint32_t probe_count() const;
-  Unit probe(Unit home, uint32_t k) const { return at(((home - first_) / 8 + k) % count_); }
-  bool is_lease(Unit unit) const;
+  Key key_of(std::string_view name) const;
+  // Reads the key's slot; if it has none, returns false and has read its home. See Slot::read().
+  bool find(const Key& key, commit::Executor* executor, Slot& slot) const;
+  // Calls `visit` with each slot in which the name has a holder, expired or not.
+  template <class Visit>
+  void for_each_holder(const Key& key, commit::Executor* executor, Visit visit) const {
+    Slot slot;
+    if (!find(key, executor, slot)) return;
+    const uint32_t seats = slot.shares().seats;
+    if (slot.has_holder()) visit(slot);
+    for (uint32_t seat = 1; seat <= seats; ++seat)
+      if (find(key.at_seat(seat), executor, slot) && slot.has_holder()) visit(slot);
+  }
+  // Returns the cell that a caller's handle names, or kNoUnit.
+  Unit unit_of(const Lease& lease) const {
+    return is_lease(lease.place) ? lease.place : unit_of_ranked(lease);
+  }
+
+  Unit home_of(const Key& key) const;
+  // The slots that a key may have: the home and the ones after it, in order.
+  uint32_t probe_count() const {
+    return static_cast<uint32_t>(std::min<uint64_t>(kProbeMax, count_));
+  }
+  Unit probe(Unit home, uint32_t k) const {
+    const Unit unit = home + 8 * k;
+    return unit < at(count_) ? unit : unit - 8 * count_;
+  }
+  bool is_lease(Unit unit) const {
+    return (unit - first_) % 8 == 0 && (unit - first_) / 8 < count_;
+  }
   Unit at(uint64_t index) const { return first_ + index * 8; }
   uint64_t count() const { return count_; }
   static uint32_t event_of(Unit unit) { return static_cast<uint32_t>(unit / 8 % kEventLines); }
 
  private:
+  bool find_behind_home(const Key& key, commit::Executor* executor, Slot& slot) const;
+  Unit unit_of_ranked(const Lease& lease) const;
+
   const commit::Store& store_;
   Unit first_;
   uint64_t count_;
 };
-
-std::string name_of(const commit::CellImage& image);
 
 // The leases of a book that nothing changes, into one that nobody else sees, with their tokens.
 // What nobody holds is taken along where there is room: its slot knows which release was the last.
 // bad_argument: those that are held do not fit.
 Result<void> carry_over(const commit::Store& from, const commit::Store& to);
 
-// Names and holders in bounds. Writes nothing.
+// Names, values and holders in bounds, shares counted right. Writes nothing.
 void check_leases(const commit::Store& store, base::Findings& findings);
 
 }  // namespace casbook::lease

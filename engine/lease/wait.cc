@@ -1,23 +1,22 @@
-// Waiting for a lease: sleep in the kernel until it is released, its deadline is over, the time to
-// wait is over, or a stop is asked for.
+// Waiting for leases: sleep in the kernel until it is this caller's turn, the holder's deadline or
+// the time to wait is over, or a stop is asked for. The order is that of lines.h.
 //
-// A release wakes the waiters of its event. An expiry needs no event, since every waiter knows the
-// deadline. A death raises none, so a sleep is bounded by 10 ms; that also bounds the delay of a
-// wake-up whose waker was killed in between.
+// A caller that wants several names holds none meanwhile, and stands in the line of one that is in
+// its way. It keeps its ticket from line to line, so the oldest waiter is never behind another.
 #include <algorithm>
 
-#include "base/clock.h"
+#include "base/error.h"
+#include "base/quote.h"
 #include "base/trace.h"
-#include "lease/leases.h"
+#include "lease/arguments.h"
+#include "lease/step.h"
 
 namespace casbook::lease {
 
 namespace {
 
-constexpr int64_t kSleepNsMax = 10'000'000;
-constexpr int64_t kWaitMsMax = 100ll * 365 * 24 * 3600 * 1000;
-
-// Shown in listings while it stands; cleared by whoever takes a dead session over.
+// Format 7 has no lines: all waiters sleep on the event of the lease's cell and race for it, as
+// those of release 0.1 beside them. This shows one in listings.
 class WaitingMark {
  public:
   WaitingMark(arena::SessionSlot& slot, Unit unit) : slot_(slot) {
@@ -31,42 +30,90 @@ class WaitingMark {
   arena::SessionSlot& slot_;
 };
 
+template <class T>
+bool is_held_by_another(const Result<T>& answer) {
+  return !answer && answer.error().code == Code::lease_held;
+}
+
+Result<void> check_names(const commit::Store& store, std::span<const std::string_view> names,
+                         const AcquireOptions& options) {
+  if (names.empty() || names.size() > kLeaseStepNamesMax)
+    return base::bad_argument("leases: expected 1 to 16 names");
+  if (options.permits != 1) return base::bad_argument("permits: expected 1 with several names");
+  for (const std::string_view name : names) {
+    if (auto ok = check_request(store, name, options); !ok) return ok;
+    if (std::count(names.begin(), names.end(), name) > 1)
+      return base::bad_argument("lease name " + base::quoted(name) + ": expected once");
+  }
+  return check_format(store, "several names");
+}
+
 }  // namespace
 
-Result<Grant> Leases::acquire(log::LogWriter& writer, std::string_view name,
-                              const AcquireOptions& asked) {
-  AcquireOptions options = asked;
-  if (options.operation_id == 0) options.operation_id = next_operation();
-  const int64_t start = base::monotonic_ns();
-  // Longer than anybody waits, and the sum stays within 63 bits.
-  const auto wait = std::min(options.wait, std::chrono::milliseconds(kWaitMsMax));
-  const int64_t until = start + std::chrono::nanoseconds(wait).count();
+Result<void> Leases::check_wait(const std::stop_token& stop) const {
+  // No holder releases here any more, or not in this term.
+  if (store_.is_replicated() && !store_.is_leading()) return store_.closed_code();
+  if (!store_.mapping().name().holds(base::wall_clock_ms())) return Code::book_moved;
+  if (stop.stop_requested()) return Code::wait_cancelled;
+  return {};
+}
+
+Result<void> Leases::wait(uint32_t session, const AcquireOptions& options, const Try& is_answered) {
+  const int64_t until = deadline_after(base::monotonic_ns(), std::min(options.wait, kLeaseTtlMax));
+  std::optional<Waiter> waiter;
+  std::optional<WaitingMark> mark;
+  if (lines_.exist()) waiter.emplace(lines_, session, options);
   for (;;) {
-    auto tried = try_acquire(writer, name, options, base::wall_clock_ms());
-    if (tried || tried.error().code != Code::lease_held) return tried;
-    if (options.wait.count() <= 0) return tried;
-    // Nobody releases it here any more, or not in this term.
-    if (store_.is_replicated() && !store_.is_leading()) return store_.closed_code();
-    if (!store_.mapping().name().holds(base::wall_clock_ms())) return Code::book_moved;
-    if (options.stop.stop_requested()) return Code::wait_cancelled;
-    const Found found = table_.find(name, nullptr);
-    if (!found.exists) continue;
-    arena::EventLine& event = store_.event(Table::event_of(found.unit));
-    const WaitingMark mark(store_.session(writer.session()), found.unit);
-    const uint64_t ticket = arena::prepare_wait(event);
-    // The condition again, after the announcement: a release before it is seen here, one after it
-    // finds the announcement.
-    const commit::WordImage holder = commit::peek_word(store_, found.unit, kHolder);
-    if (holder.value == 0 || holder.version != found.image.word_version[kHolder]) continue;
+    const uint64_t hash = obstacle_.hash;
+    if (waiter)
+      waiter->stand_in(hash);
+    else
+      mark.emplace(store_.session(session), obstacle_.unit);
+    arena::EventLine& event =
+        waiter ? waiter->event() : store_.event(Table::event_of(obstacle_.unit));
+    // A release before this announcement is seen by the try, one after it finds the announcement.
+    const uint64_t sequence = arena::prepare_wait(event);
+    if (auto ok = check_wait(options.stop); !ok) return ok;
+    if (is_answered(waiter ? waiter->ticket() : kNoTicket)) return {};
     const int64_t now = base::monotonic_ns();
     if (now >= until) return Code::wait_timeout;
-    const int64_t left = static_cast<int64_t>(found.image.value[kDeadline]) - base::boot_clock_ns();
+    if (obstacle_.hash != hash) continue;
+    const int64_t look = std::min(until, waiter ? waiter->plan_look(now) : now + kLookNs);
+    const int64_t left = time_until(obstacle_.deadline_ns, base::boot_clock_ns()).count();
+    const int64_t wake_ns = now + std::clamp<int64_t>(left, 0, look - now);
+    const std::stop_callback on_stop(options.stop, [&event] { arena::notify(event); });
     base::fault_point(base::FaultPoint::lease_waiting);
-    const int64_t wake_ns = std::min({until, now + kSleepNsMax, now + std::max<int64_t>(left, 0)});
     CASBOOK_TRACE(wait, base::kForLease, wake_ns);
-    const auto end = arena::wait(event, ticket, wake_ns);
+    const auto end = arena::wait(event, sequence, wake_ns);
     CASBOOK_TRACE(woken, base::kForLease, static_cast<uint32_t>(end));
   }
+}
+
+Result<Grant> Leases::acquire(log::LogWriter& writer, std::string_view name,
+                              const AcquireOptions& options, int64_t date_ms) {
+  auto answer = try_acquire(writer, name, options, date_ms);
+  if (!is_held_by_another(answer) || options.wait.count() <= 0) return answer;
+  const auto try_again = [&](Ticket ticket) {
+    answer = try_acquire(writer, name, options, base::wall_clock_ms(), ticket);
+    return !is_held_by_another(answer);
+  };
+  if (auto ok = wait(writer.session(), options, std::cref(try_again)); !ok) answer = ok.error();
+  return answer;
+}
+
+Result<std::vector<Grant>> Leases::acquire_all(log::LogWriter& writer,
+                                               std::span<const std::string_view> names,
+                                               const AcquireOptions& options) {
+  if (auto ok = check_names(store_, names, options); !ok) return ok.error();
+  Result<std::vector<Grant>> answer = Code::lease_held;
+  const auto try_all = [&](Ticket ticket) {
+    answer =
+        retry_conflicts([&] { return Step(*this, writer).acquire_all(names, options, ticket); });
+    return !is_held_by_another(answer);
+  };
+  if (try_all(kNoTicket) || options.wait.count() <= 0) return answer;
+  if (auto ok = wait(writer.session(), options, std::cref(try_all)); !ok) return ok.error();
+  return answer;
 }
 
 }  // namespace casbook::lease

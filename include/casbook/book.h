@@ -89,6 +89,9 @@ struct BookStatus {
   // at.
   std::chrono::milliseconds clock_ahead{};
   uint64_t holds_open = 0, holds_used = 0, holds_max = 0;  // used: as CreateOptions::holds counts
+  uint64_t leases_expired = 0;  // or of a dead owner, and not reused yet; not among leases_held
+  uint64_t lease_waiters = 0;
+  std::chrono::nanoseconds lease_wait_longest{};
 };
 
 // Counters since the book was created, over all sessions, and what holds right now. The difference
@@ -112,6 +115,8 @@ struct BookActivity {
   std::chrono::milliseconds clock_ahead{};                      // as in BookStatus
   double payments_per_second_sustained = 0, payments_fill = 0;  // as in BookStatus
   std::optional<std::chrono::milliseconds> payments_full_in{};
+  uint64_t leases_expired = 0, lease_waiters = 0;  // as in BookStatus
+  std::chrono::nanoseconds lease_wait_longest{};
 };
 
 // A mapping of a book in this process. Thread-safe. Must outlive its sessions and readers.
@@ -198,9 +203,13 @@ class CASBOOK_EXPORT Book {
   // Registers or resumes a follower. Errors: bad_argument, followers_full, read_only.
   Result<LogFollower> follow(std::string_view name, FullPolicy policy, bool from_oldest = false);
 
-  // lease_missing: nobody holds it.
+  // Returns its holder, of a shared lease the first. lease_missing: it has none.
   Result<LeaseInfo> lease(std::string_view name) const;
+  // Returns each holder, of all leases or of one; those that have expired too.
   std::vector<LeaseInfo> leases() const;
+  std::vector<LeaseInfo> lease_holders(std::string_view name) const;
+  // Returns what became of a grant. Errors: bad_argument; not_leader.
+  Result<LeaseStatus> lease_status(std::string_view name, Position token) const;
 
   // The position of the last commit. Where an answer carries none (a handle, a change of limits), read
   // it after the answer: everything that the answer shows stands at or before it.

@@ -17,6 +17,8 @@
 #include <casbook/hold.h>
 #include <casbook/journal.h>
 #include <casbook/lease.h>
+#include <casbook/lease_handle.h>
+#include <casbook/lease_step.h>
 #include <casbook/log.h>
 #include <casbook/payment.h>
 #include <casbook/result.h>

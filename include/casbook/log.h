@@ -25,6 +25,9 @@ enum class RecordKind : uint8_t {
   lease_acquire = 8,
   lease_renew = 9,
   lease_release = 10,
+  lease_revoke = 11,  // its holder is asked to release it
+  lease_evict = 12,   // it is taken from a holder that was revoked, has expired or is dead
+  lease_change = 13,  // a step over one or several leases; a change of permits
   change_account = 20,
   hold = 21,
   hold_void = 22,
@@ -52,10 +55,11 @@ struct LogRecord {
   int64_t time_ms = 0;
   PaymentInfo payment;               // of payment (captures and refunds too), refusal, hold*
   Account account;                   // of kinds *_account and set_limits
-  std::string name;                  // of lease_acquire: the lease
+  std::string name;  // of a grant, lease_revoke, lease_evict; the first of lease_change
   std::vector<Lease> guards;         // of a payment: lease and token it was guarded by
   std::vector<WordChange> changes;
   std::vector<PaymentInfo> linked{};  // of linked_payments and linked_refusal, in order
+  std::string value{};                // that the lease `name` was granted with
 };
 
 // Reads records in order, from a position on, up to what has reached the level that it was opened

@@ -53,6 +53,7 @@ namespace casbook {
   CASBOOK_CODE(lease_expired, 121, false, "the lease has expired")                                 \
   CASBOOK_CODE(wait_timeout, 122, false, "the time to wait is over")                               \
   CASBOOK_CODE(wait_cancelled, 123, false, "the wait was cancelled")                               \
+  CASBOOK_CODE(lease_deadlock, 124, false, "the owner would wait for a lease that it holds")       \
   CASBOOK_CODE(account_exists, 130, true, "the account exists with other properties")              \
   CASBOOK_CODE(ledger_exists, 131, true, "the ledger exists with another scale")                   \
   CASBOOK_CODE(ledger_missing, 132, false, "no such ledger")                                       \
@@ -187,7 +188,7 @@ class [[nodiscard]] Result {
 template <>
 class [[nodiscard]] Result<void> {
  public:
-  Result() = default;
+  Result() noexcept {}  // not `= default`, with which `return {}` zeroes the room of an Error
   Result(Error error) : content_(std::move(error)) {}
   Result(Code code) : content_(Error{.code = code, .detail = {}}) {}
 

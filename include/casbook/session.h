@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -11,9 +12,12 @@
 #include <casbook/export.h>
 #include <casbook/hold.h>
 #include <casbook/lease.h>
+#include <casbook/lease_step.h>
 #include <casbook/payment.h>
 
 namespace casbook {
+
+class Book;
 
 // How safe an answer has to be before it is given, as in pay(payment, level, timeout).
 struct Until {
@@ -99,10 +103,14 @@ class CASBOOK_EXPORT Session {
   // refunds are payment_too_old. Errors: bad_argument: it lies after the end of the log.
   Result<void> forget_refunds(Position before);
 
-  // One try. Errors: bad_argument, lease_held, book_full.
+  // A book of format 7 answers format_older to values, permits, kNoEnd, revocation and steps.
+
+  // One try. Errors: bad_argument; lease_held (also when it is free and a waiter is about to take
+  // it); lease_deadlock (this owner_id holds a share and asks for all of it, or the reverse);
+  // book_full.
   Result<Grant> try_acquire(std::string_view lease, const AcquireOptions& options = {});
   // Waits until the lease is free, at most `wait` (options.wait is not looked at), and sleeps in
-  // the kernel meanwhile. Also: wait_timeout, wait_cancelled.
+  // the kernel meanwhile. First come, first served. Also: wait_timeout, wait_cancelled.
   Result<Grant> wait_acquire(std::string_view lease, const AcquireOptions& options,
                              std::chrono::milliseconds wait);
   // The same with options.wait, which is 0 unless it was set: then it answers at once, as
@@ -112,9 +120,48 @@ class CASBOOK_EXPORT Session {
   Result<Grant> renew(const Lease& lease, std::chrono::milliseconds ttl);
   // Errors: lease_missing, lease_superseded: nothing was changed.
   Result<Released> release(const Lease& lease, uint64_t operation_id = 0);
+  // As renew(), but the lease ends `ttl` from now also if that is sooner than before.
+  Result<Grant> set_ttl(const Lease& lease, std::chrono::milliseconds ttl);
+  // Turns an exclusive lease into the first share of a shared one, with a new token and the time
+  // that was left; no waiter gets in between. Errors: as renew(); bad_argument, book_full.
+  Result<Grant> downgrade(const Lease& lease, uint32_t permits = kSharedLease);
+  // Changes how many may hold a shared lease, until its last holder has left; callers go on asking
+  // with the former number. Evicts no holder. Errors: bad_argument, lease_missing, lease_held (it
+  // is exclusive).
+  Result<Position> set_permits(std::string_view lease, uint32_t permits);
+
+  // Asks the holders to release it: their state is `revoking`, and no renewal goes beyond the grace
+  // time. Errors: bad_argument, lease_missing, lease_superseded (options.token).
+  Result<Revoked> request_release(std::string_view lease, const RevokeOptions& options);
+  // The same; then waits until each has released it or its time is over, and takes it from those
+  // that are left: their tokens pay nothing once this returns. Also: wait_cancelled. After that or
+  // a crash the lease expires with the grace time, and its token pays until the next grant.
+  Result<Revoked> revoke(std::string_view lease, const RevokeOptions& options = {});
+
+  // As wait_acquire() of up to 16 exclusive leases by one commit, all or none; holds none while it
+  // waits, and re-enters none. The grants are in the order of the names, and have one token.
+  Result<std::vector<Grant>> wait_acquire_all(std::span<const std::string_view> leases,
+                                              const AcquireOptions& options = {});
+  // Runs work(LeaseStep&) on one moment, and commits its writes at once if every lease that it read
+  // is unchanged; else runs it anew. So it may have no side effects, and may not use this session.
+  // It returns void or Result<void>; after an error or an exception nothing is changed. Returns the
+  // position of the commit, which is the token of its grants; without writes, of the last commit.
+  // Errors: those of the work and of LeaseStep; book_full.
+  template <class Work>
+  Result<Position> change_leases(Work work) {
+    return run_lease_step([&work](LeaseStep& step) -> Result<void> {
+      if constexpr (std::is_void_v<decltype(work(step))>)
+        return work(step), Result<void>();
+      else
+        return work(step);
+    });
+  }
 
  private:
   friend class Book;
+  friend class LeaseHandle;
+  Book share_book() const;
+  Result<Position> run_lease_step(const std::function<Result<void>(LeaseStep&)>& work);
   struct Impl;
   explicit Session(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;

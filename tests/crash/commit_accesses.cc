@@ -83,6 +83,22 @@ const Operation kOperations[] = {
        disarm();  // the session and the book close unharmed: others strike that
      },
      expect_till_free},
+    {"lease_share", 200,
+     [](Stage& stage, uint64_t) {
+       Holder holder = hold_till(stage);
+       stage.begin();
+       (void)!holder.session.release(holder.session.downgrade(holder.till)->lease);
+       disarm();
+     },
+     expect_till_free},
+    {"lease_wait", 70,
+     [](Stage& stage, uint64_t) {
+       Holder holder = hold_till(stage);
+       stage.begin();
+       (void)!holder.session.wait_acquire("till", {.owner_id = 1}, std::chrono::milliseconds(1));
+       disarm();
+     },
+     expect_till_free},
     {"detach", 30,
      [](Stage& stage, uint64_t) {
        const Holder holder = hold_till(stage);

@@ -164,7 +164,7 @@ class Worker {
       if (random_.one_in(4)) {
         if (!session_.renew(*lease, kTtl)) lease.reset();
       } else {
-        (void)!session_.release(*lease);
+        (void)!session_.release(*lease, lease->token.value);  // with an id, the log has the token
         lease.reset();
       }
     }

@@ -237,6 +237,28 @@ Scenario lease_life() {
           }};
 }
 
+// Several names, shares and a revocation.
+Scenario lease_kinds() {
+  static constexpr std::string_view kPair[] = {"left", "right"};
+  return {
+      "lease_kinds", [](Stage&) {},
+      [](Stage& stage) {
+        Book book = stage.book.attach();
+        Session session = must_open(book);
+        stage.begin();
+        const auto go_on = [&](const auto& done) { require(done || !stage.is_patient(), "lost"); };
+        go_on(session.wait_acquire_all(kPair, {.ttl = stage.ttl, .value = std::string(139, 'v')}));
+        for (int i = 0; i < 2; ++i)
+          go_on(session.try_acquire("pool", {.ttl = stage.ttl, .permits = 2}));
+        go_on(session.revoke("pool"));
+      },
+      [](Stage& stage) {
+        Book& book = stage.book.book();
+        EXPECT_EQ(book.lease_holders("left").size(), book.lease_holders("right").size());
+        for (const char* name : {"left", "right", "pool"}) stage.book.expect_free(name);
+      }};
+}
+
 Scenario lease_wait() {
   return {"lease_wait", [](Stage& stage) { stage.held = must_hold(stage.book.session(), "gate"); },
           [](Stage& stage) {
@@ -384,6 +406,7 @@ const std::vector<Scenario>& scenarios() {
       create(),
       follow(),
       lease_life(),
+      lease_kinds(),
       lease_wait(),
       lease_notify(),
       marks(),

@@ -88,6 +88,7 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"lease_expired", 121},
       {"wait_timeout", 122},
       {"wait_cancelled", 123},
+      {"lease_deadlock", 124},
       {"account_exists", 130},
       {"ledger_exists", 131},
       {"ledger_missing", 132},

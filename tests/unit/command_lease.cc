@@ -100,5 +100,59 @@ TEST_F(CommandLease, AnOwnerMayTakeItTwiceAndARetryIsOneOperation) {
             1);
 }
 
+TEST_F(CommandLease, SharesAreListedAndEachPaysUnderItsToken) {
+  const Words permit{"--permits", "2", "--value", "job\n\xff"};
+  const std::string one = acquire("1h", permit).object().at("token");
+  const std::string two = acquire("forever", permit).object().at("token");
+  EXPECT_EQ(acquire("1h", permit).exit_code, 1);
+  EXPECT_EQ(acquire("1h", {"--permits", "-1"}).exit_code, 2);
+  EXPECT_EQ(pay("1", "alice", "bob", "1", {"--lease", "work", "--token", two}).exit_code, 0);
+  expect_done({"lease", "release", "b", "work", "--token", one});
+  EXPECT_EQ(pay("2", "alice", "bob", "1", {"--lease", "work", "--token", one}).exit_code, 1);
+  expect_done({"lease", "permits", "b", "work", "--permits", "5"});
+  Started waiter(bench_.program(), bench_.words({"lease", "acquire", "b", "work", "--ttl", "1h",
+                                                 "--shared", "--wait", "60s"}));
+  json held;
+  ASSERT_TRUE(test_support::await([&] {
+    held = run({"lease", "list", "b", "--json"}).object();
+    return held.at("waiters") == 1;
+  }));
+  EXPECT_EQ(held.at("line").at(0).at("pid"), waiter.pid());
+  EXPECT_EQ(held.at("value_hex"), "6a6f620aff");
+  EXPECT_EQ(held.at("permits"), 5);
+  EXPECT_EQ(held.at("remaining"), "forever");
+  EXPECT_TRUE(held.at("since").is_string() && held.at("until").is_null());
+  EXPECT_NE(run({"status", "b"}).out.find("1 held, 0 expired, 1 waiting"), std::string::npos);
+  run({"lease", "renew", "b", "work", "--token", two, "--ttl", "10ms", "--shorten"});
+  EXPECT_EQ(waiter.wait().exit_code, 0);
+}
+
+TEST_F(CommandLease, SeveralNamesAreGrantedTogetherOrNotAtAll) {
+  lease_token("busy", "1h");
+  EXPECT_EQ(acquire("1h", {"--with", "x", "--with", "busy"}).exit_code, 1);
+  const auto grants = acquire("1h", {"--with", "x", "--with", "y"}).objects();
+  ASSERT_EQ(grants.size(), 3u);
+  EXPECT_EQ(
+      pay("1", "alice", "bob", "1", {"--lease", "y", "--token", grants[2].at("token")}).exit_code,
+      0);
+}
+
+TEST_F(CommandLease, WatchTellsOfARevocation) {
+  const std::string token = lease_token("work", "1h");
+  Started watch(bench_.program(), bench_.words({"lease", "watch", "b", "work", "--json"}));
+  const auto says = [&](const char* state) {
+    return test_support::await([&] { return watch.out_so_far().find(state) != std::string::npos; });
+  };
+  ASSERT_TRUE(says("held"));
+  Started patient(bench_.program(),
+                  bench_.words({"lease", "revoke", "b", "work", "--grace", "1h"}));
+  ASSERT_TRUE(says("revoking"));
+  EXPECT_EQ(run({"lease", "watch", "b", "work", "--token", token, "--until-asked"}).exit_code, 1);
+  expect_done({"lease", "revoke", "b", "work", "--grace", "0s"});
+  EXPECT_EQ(pay("1", "alice", "bob", "1", {"--lease", "work", "--token", token}).exit_code, 1);
+  EXPECT_EQ(watch.wait().objects().back().at("state"), "revoked");
+  EXPECT_EQ(patient.wait().exit_code, 0);
+}
+
 }  // namespace
 }  // namespace casbook::command_lease_test

@@ -52,7 +52,7 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"balance", "b", "alice", "--jsn"}, {"--jsn"});
   expect_usage({"lease", "acquire", "b", "l"}, {"--ttl", "required"});
   expect_usage({"lease", "acquire", "b", "l", "--ttl", "5"}, {"--ttl", "\"5\""});
-  expect_usage({"lease", "acquire", "b", "l", "--ttl", "25h"}, {"ttl", "24 h"});
+  expect_usage({"lease", "acquire", "b", "l", "--ttl", "36526d"}, {"ttl", "100 years"});
   expect_usage({"lease", "release", "b", "l", "--token", "t"}, {"--token", "whole number"});
   expect_usage({"apply", "b"}, {"FILE", "required"});
   expect_usage({"apply", "b", "f", "--processes", "0"}, {"--processes", "1 to 256"});
@@ -91,6 +91,10 @@ TEST_F(CommandUsage, EverySubcommandHasHelpWithAnExample) {
                                        {"lease", "renew"},
                                        {"lease", "release"},
                                        {"lease", "list"},
+                                       {"lease", "run"},
+                                       {"lease", "revoke"},
+                                       {"lease", "watch"},
+                                       {"lease", "permits"},
                                        {"sessions"}};
   for (Words words : commands) {
     std::string example = "\n  casbook";

@@ -18,6 +18,9 @@ using namespace std::chrono_literals;
 
 class Leases : public testing::Test {
  protected:
+  // The clocks stand still unless a test steps them.
+  void SetUp() override { base::injected_clock.virtual_ns = base::wall_clock_ms() * 1'000'000; }
+
   Result<Grant> acquire(AcquireOptions options = {}, std::string_view name = "lease") {
     return book_.session.try_acquire(name, options);
   }
@@ -83,21 +86,22 @@ TEST_F(Leases, WhatWasPromisedLastIsWhatARecoveryGives) {
   };
   const Lease lease = must(acquire({.ttl = 60s})).lease;
   EXPECT_EQ(given(), 60s);
+  step_boot_clock(1);
   must(book_.session.renew(lease, 1s));
   EXPECT_GT(given(), 59s) << "a renewal that is shorter shortens nothing";
   must(acquire({.ttl = 90s}));
   EXPECT_EQ(given(), 90s) << "nor does a longer re-entry count for less";
 }
 
-TEST_F(Leases, TtlsGoFromAMillisecondToADay) {
+TEST_F(Leases, TtlsGoFromAMillisecondToACentury) {
   EXPECT_EQ(code_of(acquire({.ttl = 0ms})), Code::bad_argument);
   EXPECT_EQ(code_of(acquire({.ttl = -1ms})), Code::bad_argument);
-  EXPECT_EQ(code_of(acquire({.ttl = 24h + 1ms})), Code::bad_argument);
-  EXPECT_EQ(code_of(acquire({.ttl = std::chrono::milliseconds::max()})), Code::bad_argument);
-  const Grant grant = must(acquire({.ttl = 24h}));
-  EXPECT_GT(grant.remaining, 23h);
+  EXPECT_EQ(code_of(acquire({.ttl = kLeaseTtlMax + 1ms})), Code::bad_argument);
+  EXPECT_EQ(code_of(acquire({.ttl = kNoEnd - 1ms})), Code::bad_argument);
+  const Grant grant = must(acquire({.ttl = kLeaseTtlMax}));
+  EXPECT_GT(grant.remaining, kLeaseTtlMax - 1h);
   EXPECT_EQ(code_of(book_.session.renew(grant.lease, 0ms)), Code::bad_argument);
-  EXPECT_EQ(code_of(book_.session.renew(grant.lease, 25h)), Code::bad_argument);
+  EXPECT_EQ(code_of(book_.session.renew(grant.lease, kLeaseTtlMax + 1ms)), Code::bad_argument);
 }
 
 // F62, F64: it ends with its TTL, not later, and not before.

@@ -1,7 +1,9 @@
 // Operation ids: a retry is the same operation. And detached leases, which need them most.
 #include <gtest/gtest.h>
 
+#include "support/child_process.h"
 #include "support/small_book.h"
+#include "support/strike.h"
 
 namespace casbook::lease_operations_test {
 namespace {
@@ -11,6 +13,9 @@ using namespace std::chrono_literals;
 
 class LeaseOperations : public testing::Test {
  protected:
+  // The clocks stand still unless a test steps them.
+  void SetUp() override { base::injected_clock.virtual_ns = base::wall_clock_ms() * 1'000'000; }
+
   SmallBook book_;
   Session& session_ = book_.session;
   Book other_book_ = book_.attach();
@@ -130,6 +135,42 @@ TEST_F(LeaseOperations, ANewAttachmentInheritsNothing) {
   EXPECT_EQ(next.count, 1u);
   EXPECT_GT(next.lease.token, old.lease.token);
   EXPECT_EQ(code_of(session.release(old.lease)), Code::lease_superseded);
+}
+
+// F19
+TEST_F(LeaseOperations, AGrantWhoseAnswerWasLostIsFoundByItsRetry) {
+  const AcquireOptions options{.detached = true, .operation_id = 7, .permits = 2};
+  Child caller([&] {
+    Book book = book_.attach();
+    Session session = must(book.open_session());
+    arm({base::FaultPoint::lease_after_acquire});
+    (void)session.try_acquire("lease", options);
+  });
+  ASSERT_TRUE(caller.was_killed_by(SIGKILL));
+  EXPECT_TRUE(must(session_.try_acquire("lease", options)).replayed);
+  EXPECT_EQ(book_.book.leases().size(), 1u);
+}
+
+// F14, F72: a failure is told from a holder, and any session releases by the token.
+TEST_F(LeaseOperations, ABookThatFailsNeitherGrantsNorReleases) {
+  const Lease lease = must(session_.try_acquire("lease")).lease;
+  must(book_.book.set_quarantine(true));
+  EXPECT_EQ(code_of(other_.try_acquire("free")), Code::quarantined);
+  EXPECT_EQ(code_of(other_.release(lease)), Code::quarantined);
+  must(book_.book.set_quarantine(false));
+  EXPECT_EQ(must(other_.release(lease)).count, 0u);
+}
+
+// F16, F70
+TEST_F(LeaseOperations, AJobThatEachHolderRepeatsPaysOnceAndLeavesNothing) {
+  const Account payee = book_.open("payee");
+  for (uint64_t id = 1; id <= 1000; ++id) {
+    const Lease lease = must(session_.try_acquire(std::to_string(id), {.operation_id = id})).lease;
+    must(session_.pay(Payment(payment_id(1)).debit(book_.world, 5).credit(payee, 5).guard(lease)));
+    must(session_.release(lease, id));
+  }
+  EXPECT_EQ(book_.available(payee), 5);
+  EXPECT_TRUE(book_.book.leases().empty());
 }
 
 }  // namespace

@@ -15,6 +15,9 @@ using namespace std::chrono_literals;
 
 class LeaseTable : public testing::Test {
  protected:
+  // The clocks stand still unless a test steps them.
+  void SetUp() override { base::injected_clock.virtual_ns = base::wall_clock_ms() * 1'000'000; }
+
   Result<Grant> acquire(std::string_view name, std::chrono::milliseconds ttl = 60s) {
     return book_.session.try_acquire(name, {.ttl = ttl});
   }

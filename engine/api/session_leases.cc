@@ -1,0 +1,104 @@
+// The calls of a session that change leases.
+#include "api/session_commit.h"
+#include "lease/arguments.h"
+#include "lease/step.h"
+#include "log/log_reader.h"
+
+namespace casbook {
+
+// As commit(), for the calls that count nanoseconds: `work` gets the date, which is read once, and
+// its answer is never moved.
+template <class Work>
+auto Session::Impl::commit_dated(Work work) {
+  const int64_t date_ms = base::wall_clock_ms();
+  const api::Core& core = *place->core;
+  const bool is_direct = !is_forked() && !core.store.is_replicated() && !core.has_retired() &&
+                         core.mapping->name().holds(date_ms);
+  auto answer =
+      is_direct ? work(*place, date_ms) : commit([&](Place& at) { return work(at, date_ms); });
+  if (is_direct && !answer) [[unlikely]] {
+    if (api::is_shut(answer.error())) answer = api::why_shut(core, answer.error());
+    answer = api::at_its_position(core, api::count_refusal(core, answer.error()));
+  }
+  return answer;
+}
+
+Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions& options) {
+  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+    return at.leases.try_acquire(at.writer, lease, options, date_ms);
+  });
+}
+
+Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
+  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+    return at.leases.acquire(at.writer, lease, options, date_ms);
+  });
+}
+
+Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options,
+                                    std::chrono::milliseconds wait) {
+  AcquireOptions waiting = options;
+  waiting.wait = wait;
+  return wait_acquire(lease, waiting);
+}
+
+Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) {
+  return impl_->commit([&](Impl::Place& at) {
+    return at.leases.renew(at.writer, lease, ttl, base::wall_clock_ms());
+  });
+}
+
+Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
+  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+    return at.leases.release(at.writer, lease, operation_id, date_ms);
+  });
+}
+
+Result<Grant> Session::set_ttl(const Lease& lease, std::chrono::milliseconds ttl) {
+  return impl_->commit([&](Impl::Place& at) {
+    return at.leases.renew(at.writer, lease, ttl, base::wall_clock_ms(),
+                           lease::Leases::Renewal::exactly);
+  });
+}
+
+Result<Grant> Session::downgrade(const Lease& lease, uint32_t permits) {
+  return impl_->commit(
+      [&](Impl::Place& at) { return at.leases.downgrade(at.writer, lease, permits); });
+}
+
+Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) {
+  return impl_->commit(
+      [&](Impl::Place& at) { return at.leases.set_permits(at.writer, lease, permits); });
+}
+
+Result<Revoked> Session::request_release(std::string_view lease, const RevokeOptions& options) {
+  return impl_->commit(
+      [&](Impl::Place& at) { return at.leases.request_release(at.writer, lease, options); });
+}
+
+Result<Revoked> Session::revoke(std::string_view lease, const RevokeOptions& options) {
+  return impl_->commit(
+      [&](Impl::Place& at) { return at.leases.revoke(at.writer, lease, options); });
+}
+
+Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string_view> leases,
+                                                     const AcquireOptions& options) {
+  return impl_->commit(
+      [&](Impl::Place& at) { return at.leases.acquire_all(at.writer, leases, options); });
+}
+
+Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {
+  return impl_->commit([&](Impl::Place& at) -> Result<Position> {
+    if (auto ok = lease::check_format(at.core->store, "change_leases"); !ok) return ok.error();
+    auto position = lease::retry_conflicts([&] {
+      lease::Step step(at.leases, at.writer);
+      return step.finish(work(step));
+    });
+    if (position && position->value == 0) return log::last_position(at.core->store);
+    return position;
+  });
+}
+
+Book Session::share_book() const { return Book(impl_->book); }
+
+}  // namespace casbook

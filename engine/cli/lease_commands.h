@@ -1,0 +1,45 @@
+// What the subcommands of `casbook lease` have in common.
+#pragma once
+
+#include "cli/answers.h"
+#include "cli/arguments.h"
+
+namespace casbook::cli {
+
+struct LeaseArguments {
+  std::string book, name;
+  std::vector<std::string> more_names;
+  Position token;
+  bool has_token = false, may_shorten = false, until_asked = false;
+  std::chrono::milliseconds grace{10'000};
+  AcquireOptions options{.detached = true};
+
+  std::optional<Position> chosen_token() const {
+    return has_token ? std::optional(token) : std::nullopt;
+  }
+};
+
+// Adds a subcommand with the arguments BOOK and NAME, and options to it.
+struct LeaseCommand {
+  using Run = ExitCode (*)(const LeaseArguments&, const Common&);
+  LeaseCommand(Menu& menu, CLI::App& group, const CommandText& text, Run run);
+
+  CLI::Option* add_token(const std::string& purpose) const;
+  CLI::Option* add_ttl(const std::string& purpose) const;
+  CLI::Option* add_permits() const;
+  // --wait, --value, --permits, --shared.
+  void add_request() const;
+
+  const std::shared_ptr<LeaseArguments> arguments = std::make_shared<LeaseArguments>();
+  CLI::App& app;
+};
+
+// "1500ms", "forever".
+std::string remaining_text(std::chrono::nanoseconds remaining);
+// Null for no end.
+Json remaining_seconds(std::chrono::nanoseconds remaining);
+
+void add_lease_run_command(Menu& menu, CLI::App& group);
+void add_lease_listing_commands(Menu& menu, CLI::App& group);
+
+}  // namespace casbook::cli

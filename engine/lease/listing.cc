@@ -1,0 +1,120 @@
+#include "lease/listing.h"
+
+namespace casbook::lease {
+
+// A follower has the deadlines of the leader's clock. There a lease has what a failover would give.
+int64_t Listing::deadline_here(const Slot& slot, int64_t now_ns) const {
+  const bool follows = store_.replication().role.load_relaxed() ==
+                       static_cast<uint64_t>(arena::ReplicaRole::following);
+  if (!follows || slot.deadline() == kNever) return slot.deadline();
+  return static_cast<int64_t>(static_cast<uint64_t>(now_ns) + slot[kTtl]);
+}
+
+std::vector<Lines::Waiting> Listing::list_waiters() const {
+  if (lines_.exist()) return lines_.list();
+  std::vector<Lines::Waiting> list;
+  for (uint32_t s = 0; s < store_.sessions(); ++s) {
+    // Relaxed: for people. The mark of a dead session stays, so its owner is looked at as well.
+    const arena::SessionSlot& session = store_.session(s);
+    const Unit unit = session.waiting_on.load_relaxed() - 1;
+    const arena::AttachmentRef owner{session.owner.hi.load_relaxed()};
+    if (!table_.is_lease(unit) || !owners_.is_alive(owner)) continue;
+    Slot slot;
+    slot.read(store_, nullptr, unit);
+    list.push_back({table_.key_of(slot.name()).hash, 0, {.pid = pid_of(store_.mapping(), owner)}});
+  }
+  return list;
+}
+
+LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> waiters) const {
+  const Key key = table_.key_of(slot.name());
+  const int64_t now = base::boot_clock_ns();
+  LeaseInfo info;
+  info.name = slot.name();
+  info.value = slot.value();
+  info.lease = slot.lease();
+  info.position = {slot.version()};
+  info.owner_id = slot[kOwnerId];
+  info.detached = slot[kHolder] == kDetached;
+  info.count = static_cast<uint32_t>(slot[kCount]);
+  info.revoking = slot.is_revoking();
+  info.remaining = time_until(deadline_here(slot, now), now);
+  info.since_ms = static_cast<int64_t>(slot[kTraits] & kDateMask);
+  if (info.remaining != kNoEndRemaining)
+    info.until_ms = base::wall_clock_ms() + info.remaining.count() / base::kNsPerMs;
+  if (owners_.is_attached_here(slot)) {
+    const arena::AttachmentRef owner{slot[kHolder]};
+    info.attachment = owner.index();
+    info.owner_alive = owners_.is_alive(owner);
+    info.pid = pid_of(store_.mapping(), owner);
+  }
+  info.shared = slot.seat() != 0;
+  if (Slot own; info.shared && table_.find(key, nullptr, own) && own.is_shared())
+    info.permits = own.shares().permits;
+  for (const Lines::Waiting& waiting : waiters)
+    if (waiting.hash == key.hash) info.line.push_back(waiting.waiter);
+  info.waiters = static_cast<uint32_t>(info.line.size());
+  return info;
+}
+
+std::vector<LeaseInfo> Listing::holders(std::string_view name) const {
+  const auto waiters = list_waiters();
+  std::vector<LeaseInfo> list;
+  table_.for_each_holder(table_.key_of(name), nullptr,
+                         [&](const Slot& slot) { list.push_back(describe(slot, waiters)); });
+  return list;
+}
+
+std::vector<LeaseInfo> Listing::all(size_t count_max) const {
+  const auto waiters = list_waiters();
+  std::vector<LeaseInfo> list;
+  Slot slot;
+  for (uint64_t i = 0; i < table_.count() && list.size() < count_max; ++i) {
+    slot.read(store_, nullptr, table_.at(i));
+    if (slot.has_holder()) list.push_back(describe(slot, waiters));
+  }
+  return list;
+}
+
+LeaseStatus Listing::status(std::string_view name, Position token) const {
+  const Key key = table_.key_of(name);
+  const int64_t now = base::boot_clock_ns();
+  LeaseStatus status{.state = LeaseState::released, .lease = {.token = token}};
+  Slot slot;
+  // Free seats above the counted ones may still know of a revocation.
+  for (uint32_t seat = 0, seats = 0; seat <= kSharedLease; ++seat) {
+    const bool exists = table_.find(key.at_seat(seat), nullptr, slot);
+    if (!exists && seat > seats) break;
+    if (!exists) continue;
+    if (seat == 0) seats = slot.shares().seats;
+    if (token.value != 0 && slot.has_revoked(token)) return {LeaseState::revoked, status.lease};
+    if (!slot.has_holder()) continue;
+    if (slot.lease().token > token) status.state = LeaseState::superseded;
+    if (slot.lease().token != token) continue;
+    const auto remaining = time_until(deadline_here(slot, now), now);
+    if (remaining.count() > 0 && !owners_.is_dead(slot))
+      return {slot.is_revoking() ? LeaseState::revoking : LeaseState::held, slot.lease(),
+              remaining};
+    return {slot.is_revoking() ? LeaseState::revoked : LeaseState::expired, slot.lease()};
+  }
+  return status;
+}
+
+Census Listing::count() const {
+  Census census;
+  const int64_t now = base::boot_clock_ns();
+  Slot slot;
+  for (uint64_t i = 0; i < table_.count(); ++i) {
+    if (commit::peek_word(store_, table_.at(i), kHolder).value == 0) continue;
+    slot.read(store_, nullptr, table_.at(i));
+    if (!slot.has_holder()) continue;
+    ++(deadline_here(slot, now) <= now || owners_.is_dead(slot) ? census.lapsed : census.held);
+  }
+  for (const Lines::Waiting& waiting : list_waiters()) {
+    ++census.waiters;
+    census.longest_wait = std::max(census.longest_wait, waiting.waiter.waited);
+  }
+  return census;
+}
+
+}  // namespace casbook::lease

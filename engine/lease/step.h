@@ -1,0 +1,62 @@
+// One run of a caller's work on several leases.
+//
+// A name is read once: its slot, or the home that proves its absence. After each further name the
+// earlier cells are looked at again, so the work never sees two moments. The one commit expects all
+// these versions and is the linearization point; that of a step without writes is its last read.
+#pragma once
+
+#include <casbook/lease_step.h>
+
+#include "lease/leases.h"
+
+namespace casbook::lease {
+
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): it is final
+class Step final : public LeaseStep {
+ public:
+  Step(Leases& leases, log::LogWriter& writer) : leases_(leases), at_{writer} {}
+
+  Result<LeaseView> read(std::string_view name) override;
+  void grant(std::string_view name, std::string_view value, std::chrono::milliseconds ttl) override;
+  void set_deadline(std::string_view name, std::chrono::milliseconds ttl) override;
+  void release(std::string_view name) override;
+
+  // Commits the writes unless the step or its work has failed. {}: there were none. Also kConflict.
+  Result<Position> finish(const Result<void>& work = {});
+  // A whole step: grants all of these names, which are checked and differ, or none.
+  Result<std::vector<Grant>> acquire_all(std::span<const std::string_view> names,
+                                         const AcquireOptions& options, Ticket ticket);
+
+ private:
+  enum class Write { none, deadline, grant, release };
+  // Filled by open().
+  struct Name {
+    char text[kLeaseNameBytesMax];
+    Key key;
+    Slot slot;
+    bool exists, is_held;  // held: with the writes of this step
+    Write write;
+    std::optional<AcquireOptions> granted;
+    int64_t deadline_ns;
+    uint64_t place;  // once a grant is planned
+
+    bool is_shared() const { return exists && slot.is_shared(); }
+  };
+
+  std::span<Name> names() { return {names_, count_}; }
+  // Returns whether the step goes on.
+  bool accept(const Result<void>& result);
+  // Both return null when the step has failed.
+  Name* open(std::string_view name);
+  Name* open_exclusive(std::string_view name);
+  Result<void> plan(Draft& draft);
+
+  Leases& leases_;
+  const Moment at_;
+  Result<void> failure_;
+  uint64_t traits_ = kByStepBit;
+  uint32_t count_ = 0;
+  Name names_[kLeaseStepNamesMax];
+};
+
+}  // namespace casbook::lease

@@ -45,11 +45,11 @@ inline std::string from_base64(const std::string& text) {
 class Gateway {
  public:
   // HOST:PORT
-  explicit Gateway(const std::string& address)
+  explicit Gateway(const std::string& address, long timeout_ms = 10'000)
       : handle_(curl_easy_init()), url_("http://" + address + "/v3/") {
     curl_easy_setopt(handle_, CURLOPT_WRITEFUNCTION, &Gateway::take);
     curl_easy_setopt(handle_, CURLOPT_WRITEDATA, this);
-    curl_easy_setopt(handle_, CURLOPT_TIMEOUT_MS, 10'000L);
+    curl_easy_setopt(handle_, CURLOPT_TIMEOUT_MS, timeout_ms);
     curl_easy_setopt(handle_, CURLOPT_NOSIGNAL, 1L);
   }
   ~Gateway() { curl_easy_cleanup(handle_); }

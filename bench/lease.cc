@@ -27,11 +27,12 @@ void payment(benchmark::State& state, const Sizes& sizes) {
   if (!ok) state.SkipWithError("a payment was refused");
 }
 
+template <uint32_t kPermits>
 void acquire_and_release(benchmark::State& state, const Sizes& sizes) {
   OwnBook& own = shared_book(sizes.few, sizes);
   bool ok = true;
   const double ns = time_loop(state, [&] {
-    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl});
+    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl, .permits = kPermits});
     ok &= grant && own.session().release(grant->lease);
   });
   if (!ok) state.SkipWithError("a lease was refused");
@@ -67,7 +68,8 @@ void renew(benchmark::State& state, const Sizes& sizes) {
 // holder lives, through the file's name, so this book keeps its own until the end.
 void try_in_vain(benchmark::State& state, const Sizes& sizes) {
   OwnBook own(own_name(), sizes.few, 1'000);
-  const Lease held = must(own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 7})).lease;
+  Book other = must(Book::attach(own.name()));
+  const Lease held = must(must(other.open_session()).try_acquire("lease", {.ttl = kTtl})).lease;
   bool ok = true;
   const double ns = time_loop(state, [&] {
     const auto grant = own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 8});
@@ -76,6 +78,23 @@ void try_in_vain(benchmark::State& state, const Sizes& sizes) {
   if (!ok) state.SkipWithError("a held lease was granted");
   must(own.session().release(held));
   must(Book::destroy(own.name()));
+  compare_lock(state, ns);
+}
+
+// One commit grants all names with a value, another releases them.
+template <uint32_t kNames>
+void step_and_release(benchmark::State& state, const Sizes& sizes) {
+  Session& session = shared_book(sizes.few, sizes).session();
+  constexpr std::string_view kLetters = "abcdefghijklmnop";
+  bool ok = true;
+  const double ns = time_loop(state, [&] {
+    ok &= session.change_leases([&](LeaseStep& step) {
+      for (uint32_t i = 0; i < kNames; ++i) step.grant(kLetters.substr(i, 1), "owner", kTtl);
+    }) && session.change_leases([&](LeaseStep& step) {
+      for (uint32_t i = 0; i < kNames; ++i) step.release(kLetters.substr(i, 1));
+    });
+  });
+  if (!ok) state.SkipWithError("a step was refused");
   compare_lock(state, ns);
 }
 
@@ -93,7 +112,10 @@ void register_floors(const Sizes& sizes) {
 }
 
 void register_benchmarks(const Sizes& sizes) {
-  add("lease/acquire_release", acquire_and_release, sizes);
+  add("lease/acquire_release", acquire_and_release<1>, sizes);
+  add("lease/share_release", acquire_and_release<kSharedLease>, sizes);
+  add("lease/step_release/names:1", step_and_release<1>, sizes);
+  add("lease/step_release/names:16", step_and_release<16>, sizes);
   add("lease/re_enter_release", re_enter_and_release, sizes);
   add("lease/renew", renew, sizes);
   add("lease/try_in_vain", try_in_vain, sizes);

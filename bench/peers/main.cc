@@ -1,9 +1,11 @@
 // The lock designs and ledgers that people use, and casbook, on the same payments in one run.
 // Prints Markdown; what it is doing meanwhile goes to the standard error.
 //
-//   bench_peers [--tiny | --long] [--memory | --durable] [--only NAME]... [--json FILE]
-//               [--accounts N] [--payments N] [--repeats N] [--seconds S] [--handicap-ns N] [--list]
+//   bench_peers [--tiny | --long] [--memory | --durable | --locks] [--only NAME]... [--json FILE]
+//               [--accounts N] [--payments N] [--repeats N] [--seconds S] [--handicap-ns N]
+//               [--list]
 //
+//   --locks        only the table of lock services, which --memory leaves out
 //   --only         designs whose name begins so
 //   --payments     ids that a design has room for
 //   --handicap-ns  burnt in each payment of casbook's: whether a comparison notices
@@ -14,6 +16,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "locks/tables.h"
 #include "peers/endpoint.h"
 #include "peers/report.h"
 
@@ -22,7 +25,7 @@ namespace {
 
 struct Options {
   Effort effort;
-  bool with_memory = true, with_durable = true, is_list = false;
+  bool with_memory = true, with_durable = true, with_locks = true, is_list = false;
   std::vector<std::string> only{};
   std::string json{};
 };
@@ -63,7 +66,9 @@ Options read_options(int argc, char** argv) {
     else if (option == "--long")
       options.effort = Effort::at_length();
     else if (option == "--memory")
-      options.with_durable = false;
+      options.with_durable = options.with_locks = false;
+    else if (option == "--locks")
+      options.with_memory = options.with_durable = false;
     else if (option == "--durable")
       options.with_memory = false;
     else if (option == "--list")
@@ -114,10 +119,13 @@ int run(const Options& options) {
   if (options.with_durable) {
     durable = measure(options.effort, true, options.only, place);
     print_tables(durable, options.effort, true);
+    for (Subject& subject : durable.subjects) subject.crew.reset();
   }
+  const locks::Choice choice{options.effort.form == std::string("tiny"), options.only};
+  const bool are_locks_whole = !options.with_locks || locks::print_speeds(choice, place);
   if (!options.json.empty() && !write_json(options.json, memory, durable, options.effort))
     give_up("cannot write", options.json.c_str());
-  return is_whole(memory) && is_whole(durable) ? 0 : 1;
+  return is_whole(memory) && is_whole(durable) && are_locks_whole ? 0 : 1;
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ void write_config(const std::string& path, const std::string& book, const std::s
                       << "payments = " << shape.payments << "\n"
                       << "window = \"" << shape.window << "\"\n"
                       << "records = " << shape.records << "\n"
-                      << "leases = 64\nsessions = 16\n"
+                      << "leases = 64\nsessions = " << shape.sessions << "\n"
                       << "[journal]\ndirectory = \"" << journal << "\"\n"
                       << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
                       << "every = \"0s\"\n";

@@ -20,6 +20,7 @@ struct ServedShape {
   std::string window = "1s";      // each for so long
   uint64_t records = 65'536;      // in the ring
   uint64_t checkpoint_bytes = 0;  // of journal between checkpoints; 0: only when asked for
+  uint64_t sessions = 16;
 };
 
 class ServedBook {

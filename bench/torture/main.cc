@@ -3,8 +3,9 @@
 // goes to the standard error.
 //
 //   bench_torture [--tiny | --long] [--only NAME]... [--json FILE] [--seed N]
-//                 [--ttl-ms N]
+//                 [--ttl-ms N] [--locks]
 //
+//   --locks   only the table of lines whose holder is killed
 //   --only    designs whose name begins so
 //   --ttl-ms  of those that take one so short
 //
@@ -16,6 +17,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "locks/tables.h"
 #include "peers/endpoint.h"
 #include "torture/report.h"
 #include "torture/try_judge.h"
@@ -28,6 +30,7 @@ struct Options {
   std::vector<std::string> only{};
   std::string json{};
   uint64_t seed = 1;
+  bool is_locks_only = false;
 };
 
 [[noreturn]] void give_up(const char* what, const char* option) {
@@ -43,6 +46,8 @@ Options read_options(int argc, char** argv) {
       options.effort = Effort::tiny();
     } else if (option == "--long") {
       options.effort = Effort::at_length();
+    } else if (option == "--locks") {
+      options.is_locks_only = true;
     } else if (++i >= argc) {
       give_up("unknown option, or one without its value:", option.c_str());
     } else if (option == "--only") {
@@ -85,6 +90,8 @@ bool is_as_it_must_be(const Row& row) {
 int run(const Options& options) {
   if (const std::string why = try_judge(); !why.empty()) give_up(why.c_str(), "");
   static const bench::Place place("torture");
+  const locks::Choice choice{options.effort.form == std::string("tiny"), options.only};
+  if (options.is_locks_only) return locks::print_deaths(choice, place) ? 0 : 1;
   std::vector<Row> rows;
   for (const peers::Listed& listed : peers::all_designs()) {
     if (!is_chosen(listed.name, options.only)) continue;
@@ -98,7 +105,7 @@ int run(const Options& options) {
   print_report(rows, options.effort);
   if (!options.json.empty() && !write_json(options.json, rows, options.effort))
     give_up("cannot write", options.json.c_str());
-  bool is_well = !rows.empty();
+  bool is_well = locks::print_deaths(choice, place) && !rows.empty();
   for (const Row& row : rows) is_well = is_as_it_must_be(row) && is_well;
   std::fprintf(stderr, "seed %llu\n", static_cast<unsigned long long>(options.seed));
   return is_well ? 0 : 1;

@@ -1,0 +1,30 @@
+// Measurements on one lock. Callers are threads of forked processes, which are killed at the end.
+// Each returns nothing if a caller failed, had no answer in time, or held the lock beside another.
+#pragma once
+
+#include <optional>
+
+#include "locks/service.h"
+
+namespace casbook::locks {
+
+struct Service {
+  std::string name, address;
+  std::unique_ptr<Lock> (*connect)(const Place&);
+  int64_t victim_ttl_ms = 5000;  // outlasts the forming of a line
+};
+
+// Returns the microseconds of one acquire and release.
+std::optional<double> time_pair(const Service& service, double seconds);
+
+struct Handover {
+  double release_us, grant_us;  // medians from the call of the release: to its return, to the grant
+};
+// Each caller holds the lock for a millisecond and joins the line again.
+std::optional<Handover> time_line(const Service& service, uint32_t waiters, uint32_t turns);
+
+// Kills the holder, and the first `dead` of the waiters. Returns the milliseconds to the next
+// grant.
+std::optional<double> time_death(const Service& service, uint32_t waiters, uint32_t dead);
+
+}  // namespace casbook::locks

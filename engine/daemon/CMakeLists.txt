@@ -8,6 +8,7 @@ find_package(spdlog REQUIRED)
 find_package(prometheus-cpp REQUIRED)
 pkg_check_modules(liburing REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(raft IMPORTED_TARGET raft>=0.22.1)
 if(NOT raft_FOUND)
   message(FATAL_ERROR
@@ -29,7 +30,7 @@ else()
   target_link_libraries(casbook_raft INTERFACE PkgConfig::raft)
 endif()
 
-casbook_list_layers(daemon_sources daemon_headers journal raft transport replicate daemon)
+casbook_list_layers(daemon_sources daemon_headers journal raft transport replicate daemon past)
 file(GLOB raft_shim CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/raft/*.c)
 
 function(add_daemon target library)
@@ -40,7 +41,7 @@ function(add_daemon target library)
   target_link_libraries(${target}
     PUBLIC ${library} Boost::headers
     PRIVATE PkgConfig::liburing casbook_raft PkgConfig::libsodium TBB::tbb tomlplusplus::tomlplusplus spdlog::spdlog
-            prometheus-cpp::core nlohmann_json::nlohmann_json)
+            PkgConfig::libzstd prometheus-cpp::core nlohmann_json::nlohmann_json)
   casbook_precompile(${target})
 endfunction()
 

@@ -9,6 +9,7 @@
 #include "journal/segment_records.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
+#include "past/archive.h"
 
 namespace casbook::daemon {
 
@@ -36,6 +37,7 @@ Checkpoints::~Checkpoints() {
   }
   join();
   clear_trouble("checkpoint_failed");
+  clear_trouble("archive_failed");
   clear_trouble("thread_refused", "checkpoint");
 }
 
@@ -192,8 +194,26 @@ Result<void> Checkpoints::write() {
              {"cells", info->cells},
              {"records", info->records},
              {"ms", took_ms}});
+  archive_up_to(info->position);
   tell_kept();
   return {};
+}
+
+void Checkpoints::archive_up_to(Position last) {
+  if (!past::has_archive(storage_.describe())) {
+    clear_trouble("archive_failed");
+    return;
+  }
+  const auto done = past::update_archive(storage_.describe(), last, [this] { return must_stop(); });
+  if (done) {
+    archived_below_ = last.lsn() + 1;
+    clear_trouble("archive_failed");
+  } else if (done.error().code != Code::wait_cancelled) {
+    raise_trouble({.name = "archive_failed",
+                   .text = done.error().message() +
+                           "; the journal grows until it is archived: that is tried again at each "
+                           "checkpoint"});
+  }
 }
 
 // Segments are kept for the older of the two checkpoints: it is there in case the newer is damaged.
@@ -202,7 +222,8 @@ uint64_t Checkpoints::needed_from() const {
   const auto names = journal::list_checkpoints(storage_);
   if (!names || names->size() < 2) return 0;
   const Position oldest = journal::checkpoint_position(names->back()).value_or(Position{});
-  return std::min(oldest.lsn() + 1, holds_ ? holds_->lowest() : UINT64_MAX);
+  return std::min({oldest.lsn() + 1, holds_ ? holds_->lowest() : UINT64_MAX,
+                   past::has_archive(storage_.describe()) ? archived_below_ : UINT64_MAX});
 }
 
 void Checkpoints::tell_kept() {

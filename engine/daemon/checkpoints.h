@@ -56,6 +56,7 @@ class Checkpoints {
   bool is_due(uint64_t bytes_written) const;
   uint64_t needed_from() const;
   Result<void> write();
+  void archive_up_to(Position last);
   Result<uint64_t> copy_records(uint64_t from, uint64_t to,
                                 const std::function<void(std::span<const uint64_t>)>& sink) const;
   bool must_stop() const;
@@ -77,6 +78,7 @@ class Checkpoints {
   uint64_t bytes_at_last_ = 0;
   int64_t last_ns_;
   bool has_last_failed_ = false;  // the thread's while it runs
+  uint64_t archived_below_ = 0;   // an LSN; likewise
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;

@@ -185,6 +185,7 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.refuse_both("payments", "payments_per_day");
   arena.duration("window", create.window);
   arena.number("leases", create.leases);
+  arena.number("holds", create.holds);
   arena.number("ledgers", create.ledgers);
   arena.number("sessions", sessions);
   arena.number("records", create.records);
@@ -236,6 +237,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.duration("flush_interval", config.journal.flush_interval);
   journal.flag("direct", config.journal.direct);
   journal.flag("in_memory", config.journal.in_memory);
+  journal.flag("archive", config.journal.archive);
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);

@@ -10,6 +10,7 @@
 #include "arena/duration_line.h"
 #include "arena/refusal_counts.h"
 #include "base/clock.h"
+#include "base/visible_text.h"
 #include "daemon/troubles.h"
 #include "lease/listing.h"
 
@@ -62,7 +63,7 @@ class Figures {
       families_.push_back({.name = "casbook_" + name, .help = help, .type = type, .metric = {}});
     ClientMetric& metric = families_.back().metric.emplace_back();
     metric.label.push_back({"book", book_});
-    metric.label.insert(metric.label.end(), labels.begin(), labels.end());
+    for (const auto& [key, text] : labels) metric.label.push_back({key, base::visible(text, "\n")});
     return metric;
   }
 

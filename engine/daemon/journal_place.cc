@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "daemon/troubles.h"
+#include "past/archive.h"
 
 namespace casbook::daemon {
 
@@ -124,6 +125,8 @@ Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
   auto storage = journal::DirectoryStorage::open(
       config.directory, {.direct = config.direct, .limits = daemon_limits()});
   if (storage) warn_of_remote_disk((*storage)->describe());
+  if (storage && config.archive)
+    if (auto begun = past::begin_archive(config.directory); !begun) return begun.error();
   return storage;
 }
 

@@ -15,6 +15,7 @@
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
+#include "past/archive.h"
 #include "replicate/announce.h"
 
 namespace casbook::daemon {
@@ -112,6 +113,7 @@ class Resize {
     const Position last = log::durable_position(old_);
     const auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
     if (!end) return end.error();
+    if (auto archived = past::update_archive(storage.describe(), last); !archived) return archived;
     const auto make = [&](arena::Mapping& mapping) -> Result<void> {
       if (auto filled = fill_next_file(old_, mapping, last); !filled) return filled.error();
       const commit::Store store(mapping);

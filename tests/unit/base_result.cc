@@ -97,6 +97,7 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"overrun", 150},
       {"undone", 151},
       {"outcome_unknown", 152},
+      {"past_missing", 154},
       {"book_missing", 200},
       {"book_exists", 201},
       {"foreign_file", 202},

@@ -52,6 +52,13 @@ class DaemonMetrics : public testing::Test {
   IdTable below_{book_};
 };
 
+TEST_F(DaemonMetrics, EscapesLabels) {
+  const auto follower = must(book_.book.follow("a\"\u200f", FullPolicy::drop_follower));
+  EXPECT_TRUE(std::ranges::any_of(scrape(), [](const auto& figure) {
+    return figure.first.find("\"a\\\"\\\\u200f\"") != std::string::npos;
+  }));
+}
+
 TEST_F(DaemonMetrics, CountsWhatHappenedInTheBook) {
   const Account rich = book_.open_with("rich", 100);
   const Account poor = book_.open("poor");

@@ -1,0 +1,64 @@
+// Foreign text for terminals, spreadsheets and metrics: readable, and unable to act there.
+#pragma once
+
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+namespace casbook::base {
+
+struct Character {
+  char32_t code = 0;
+  size_t bytes = 0;  // 0: no UTF-8
+};
+
+// Decodes the first character. Precondition: there is a byte.
+inline Character first_character(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text[0]);
+  if (lead < 0x80) return {lead, 1};
+  const size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
+  if (lead < 0xc2 || lead > 0xf4 || text.size() < bytes) return {};
+  char32_t code = lead & (0x7fu >> bytes);
+  for (const char next : text.substr(1, bytes - 1)) {
+    if ((next & 0xc0) != 0x80) return {};
+    code = code << 6 | (next & 0x3f);
+  }
+  constexpr char32_t kLeast[] = {0x80, 0x800, 0x10000};
+  if (code < kLeast[bytes - 2] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return {};
+  return {code, bytes};
+}
+
+inline bool is_utf8(std::string_view text) {
+  for (size_t bytes = 0; !text.empty(); text.remove_prefix(bytes))
+    if (bytes = first_character(text).bytes; bytes == 0) return false;
+  return true;
+}
+
+// Control characters, those that turn the direction of writing, and spaces without a width.
+constexpr bool is_invisible(char32_t code) {
+  return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200b ||
+         code == 0x200e || code == 0x200f || (code >= 0x2028 && code <= 0x202e) ||
+         (code >= 0x2060 && code <= 0x206f) || code == 0xfeff;
+}
+
+// Writes those as \u001b, as JSON does, unless they are in `kept`; bytes that are no UTF-8 as \xe4.
+// `keeps_letters`: not those bytes that are letters in a code page.
+inline std::string visible(std::string_view text, std::string_view kept = {},
+                           bool keeps_letters = false) {
+  std::string shown;
+  shown.reserve(text.size());
+  while (!text.empty()) {
+    const Character next = first_character(text);
+    char escape[12] = "";
+    if (next.bytes == 0 && !(keeps_letters && static_cast<unsigned char>(text[0]) >= 0xa0))
+      std::snprintf(escape, sizeof escape, "\\x%02x", static_cast<unsigned char>(text[0]));
+    else if (next.bytes != 0 && is_invisible(next.code) && kept.find(text[0]) == kept.npos)
+      std::snprintf(escape, sizeof escape, "\\u%04x", static_cast<unsigned>(next.code));
+    const size_t bytes = next.bytes ? next.bytes : 1;
+    shown += escape[0] ? std::string_view(escape) : text.substr(0, bytes);
+    text.remove_prefix(bytes);
+  }
+  return shown;
+}
+
+}  // namespace casbook::base

@@ -1,0 +1,84 @@
+// One file of an archive: a run of committed records of one layout, compressed. It says nothing of
+// the host that wrote it, so the hosts of a group can exchange them. README.md has the bytes.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include <casbook/types.h>
+
+#include "journal/shape.h"
+#include "journal/storage.h"
+
+namespace casbook::past {
+
+// The dates of a run of records. Marks have none.
+struct Dates {
+  int64_t min_ms = INT64_MAX, max_ms = 0;
+  uint64_t count = 0, first_lsn = 0, last_lsn = 0;  // of the records that have one
+
+  void add(uint64_t lsn, int64_t time_ms);
+};
+
+struct ArchiveHeader {
+  uint64_t magic;
+  uint32_t format, header_bytes;
+  Position first, last;
+  uint64_t file_bytes, record_bytes;
+  Dates dates;
+  arena::FixedHeader layout;  // of the arena whose cells the records name
+  uint64_t checksum;
+
+  // Returns "records-FIRST-LAST", both positions in 20 digits.
+  std::string name() const;
+};
+static_assert(offsetof(ArchiveHeader, first) == 16 && offsetof(ArchiveHeader, dates) == 48);
+static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 576);
+static_assert(std::has_unique_object_representations_v<ArchiveHeader>);
+
+// LSNs, both included.
+struct Range {
+  uint64_t first = 0, last = 0;
+  bool has(uint64_t lsn) const { return first <= lsn && lsn <= last; }
+};
+
+// Takes the words of one record, and returns whether to go on.
+using WordSink = std::function<bool(std::span<const uint64_t>)>;
+inline Position position_in(std::span<const uint64_t> record) { return {record[2]}; }
+inline int64_t date_in(std::span<const uint64_t> record) { return static_cast<int64_t>(record[3]); }
+
+// Returns the checked headers, oldest first. Errors, naming the file: damaged, format_newer.
+Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage);
+// Passes on the records of `range` that the file has, each checked. Errors: damaged.
+Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
+                               Range range, const WordSink& sink);
+Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
+
+// Writes a run of records to as many files as it takes. One at a time in a storage.
+//
+// A file is written as `records.new`, synced, read back, renamed, and the directory synced. A crash
+// leaves it whole, or a `records.new` that the next writer removes.
+class ArchiveWriter {
+ public:
+  ArchiveWriter(journal::Storage& storage, const arena::FixedHeader& layout)
+      : storage_(storage), layout_(layout) {}
+  // Removes a file that is not finished.
+  ~ArchiveWriter();
+
+  // Precondition: the record follows the last one.
+  Result<void> add(std::span<const uint64_t> record);
+  // Makes all that was added durable.
+  Result<void> finish();
+
+ private:
+  Result<void> begin_file(Position first);
+  Result<void> write_frame();
+
+  journal::Storage& storage_;
+  const arena::FixedHeader layout_;
+  std::unique_ptr<journal::File> file_;
+  ArchiveHeader header_{};
+  std::vector<uint64_t> pending_;
+};
+
+}  // namespace casbook::past

@@ -1,0 +1,76 @@
+// Questions about the past of a book: what an account held, what moved it, what a payment was.
+//
+// An answer is whole or it is `past_missing`, which names the records that this host lacks. Reads
+// only, beside a daemon or without one, up to what was durable at open(). Blocks. One thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <casbook/book.h>
+
+namespace casbook::past {
+
+class Timeline;
+
+// The records behind the LSN `after`, up to and with `until`.
+struct Period {
+  uint64_t after = 0, until = 0;
+};
+
+// Records that this host lacks, and the dates of their neighbours; 0: there is none.
+struct Gap {
+  uint64_t first_lsn = 0, last_lsn = 0;
+  int64_t before_ms = 0, behind_ms = 0;
+};
+
+// A record that changed an account.
+struct Movement {
+  LogRecord record;
+  AccountBalance before, after;
+};
+
+class Past {
+ public:
+  // Errors: those of Book::observe() and of reading the journal.
+  static Result<Past> open(const std::string& book, const std::string& directory);
+  Past(Past&&) noexcept;
+  ~Past();
+
+  const Book& book() const { return book_; }
+  Position end() const;
+  bool has_undurable_tail() const;
+  std::vector<Gap> list_gaps();
+  // Returns the period behind the last gap.
+  Period unbroken() const;
+
+  // Returns the LSN of the last record before that time, which is the first moment not included.
+  // Dates do not always grow along the log: the cut is where the fewest records are on its wrong
+  // side. So periods that meet have each record once, and a clock that was wrong for a moment
+  // moves no other record.
+  Result<uint64_t> find_cut(int64_t time_ms);
+  // Returns the period from one time to before the other; where one is missing, as far as there is
+  // no gap.
+  Result<Period> find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms);
+
+  // Errors also: undone; bad_argument: behind the end.
+  Result<LogRecord> fetch(Position position);
+  // Returns what the accounts held behind that record, without those that were opened later.
+  Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
+  // Sinks return whether to go on.
+  Result<void> read_records(Period period, const std::function<bool(const LogRecord&)>& sink);
+  // `opening`: from read_balances(). damaged: a record does not go on from the balance before it.
+  Result<void> read_movements(const AccountBalance& opening, Period period,
+                              const std::function<bool(const Movement&)>& sink);
+  // Returns the newest record that `is_wanted`; nothing: none of those that this host has.
+  Result<std::optional<LogRecord>> find_last(
+      const std::function<bool(const LogRecord&)>& is_wanted);
+
+ private:
+  Past(Book book, std::unique_ptr<Timeline> timeline);
+
+  Book book_;
+  std::unique_ptr<Timeline> timeline_;
+};
+
+}  // namespace casbook::past

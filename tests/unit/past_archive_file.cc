@@ -1,0 +1,81 @@
+// A file of the archive is whole or not there, and no damage in it goes unseen.
+#include "api/plan.h"
+#include "log/record.h"
+#include "past/archive_file.h"
+#include "support/faulty_storage.h"
+#include "support/small_book.h"
+
+namespace casbook::past_archive_file_test {
+namespace {
+
+using namespace test_support;
+using test::FaultyStorage;
+
+Result<void> write(FaultyStorage& disk, uint64_t count) {
+  const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
+  past::ArchiveWriter writer(disk, shape.header);
+  log::Record record;
+  log::EncodedRecord encoded;
+  record.note_count = 20;
+  for (uint64_t lsn = 1; lsn <= count; ++lsn) {
+    record.position = Position::of(1, lsn), record.time_ms = static_cast<int64_t>(lsn);
+    std::fill_n(record.notes, record.note_count, lsn);
+    log::encode(log::image_of(record), encoded);
+    if (auto added = writer.add(encoded.span()); !added) return added;
+  }
+  return writer.finish();
+}
+
+Result<uint64_t> count_records(const FaultyStorage& disk, past::Range range = {1, UINT64_MAX}) {
+  const auto files = past::list_archive(disk);
+  if (!files) return files.error();
+  uint64_t count = 0;
+  for (const past::ArchiveHeader& file : *files) {
+    const auto read = past::read_archive_file(
+        disk, file, range,
+        [&](std::span<const uint64_t> words) { return words.back() == range.first + count++; });
+    if (!read) return read.error();
+  }
+  return count;
+}
+
+TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
+  FaultyStorage disk(1);
+  must(write(disk, 12'000));  // three frames
+  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  EXPECT_LT(file.file_bytes, file.record_bytes / 3);
+  EXPECT_EQ(must(count_records(disk)), 12'000u);
+  EXPECT_EQ(must(count_records(disk, {6001, 11'500})), 5500u);
+}
+
+TEST(ArchiveFile, IsWholeOrMissingWheneverThePowerGoes) {
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    FaultyStorage disk(seed);
+    disk.lose_power_at(1 + seed % 10);
+    const bool is_told_durable = static_cast<bool>(write(disk, 100));
+    disk.crash();
+    const uint64_t count = must(count_records(disk));
+    EXPECT_TRUE(count == 100 || (count == 0 && !is_told_durable)) << seed;
+    must(write(disk, 100));
+    EXPECT_EQ(must(disk.list()).size(), 1u);
+  }
+}
+
+TEST(ArchiveFile, RefusesFlippedBytesAndACutEnd) {
+  FaultyStorage disk(1);
+  must(write(disk, 100));
+  const std::string name = must(disk.list()).at(0);
+  std::vector<std::byte> bytes = disk.content(name);
+  for (size_t at = 0; at < bytes.size(); at += 7) {
+    if (at >= sizeof(past::ArchiveHeader) && at < journal::kBlockBytes) continue;  // never read
+    bytes[at] ^= std::byte{4};
+    disk.put(name, bytes);
+    EXPECT_FALSE(count_records(disk)) << at;
+    bytes[at] ^= std::byte{4};
+  }
+  disk.put(name, std::span(bytes).first(journal::kBlockBytes));
+  EXPECT_EQ(code_of(count_records(disk)), Code::damaged);
+}
+
+}  // namespace
+}  // namespace casbook::past_archive_file_test

@@ -2,6 +2,7 @@
 
 find_package(CLI11 REQUIRED)
 find_package(PkgConfig REQUIRED)
+pkg_check_modules(file_formats REQUIRED IMPORTED_TARGET expat zlib)
 if(NOT CASBOOK_SANITIZE)
   pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 endif()
@@ -18,7 +19,7 @@ function(compile_command target)
   target_compile_definitions(${target} PRIVATE CASBOOK_VERSION="${PROJECT_VERSION}")
   target_include_directories(${target}
     PRIVATE ${PROJECT_SOURCE_DIR}/engine ${PROJECT_SOURCE_DIR}/include)
-  target_link_libraries(${target} PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json)
+  target_link_libraries(${target} PRIVATE CLI11::CLI11 PkgConfig::file_formats nlohmann_json::nlohmann_json)
 endfunction()
 
 add_library(casbook_cli_objects OBJECT)

@@ -1,4 +1,4 @@
-// account open, show, list, close.
+// account open, show, set, freeze, unfreeze, close.
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/asked_to_write.h"
@@ -25,14 +25,26 @@ constexpr CommandText kShowText{"show", "Everything about one account",
                                 "Example:\n"
                                 "  casbook account show demo alice"};
 
-constexpr CommandText kListText{
-    "list", "All accounts at one position",
-    "The balances belong together: no payment is seen by half, while others go on paying.\n"
+constexpr CommandText kSetText{"set", "Change the limits or the code of an account",
+                               "What is not given stays. Its id and its ledger cannot be changed.\n"
+                               "\n"
+                               "Examples:\n"
+                               "  casbook account set demo alice --min-available -500 --code 7\n"
+                               "  casbook account set demo alice --max-available none"};
+
+constexpr CommandText kFreezeText{
+    "freeze", "Refuse the debits of an account, its credits, or both",
+    "Both, unless one is named. Its open holds can still be captured and voided.\n"
     "\n"
-    "Examples:\n"
-    "  casbook account list demo\n"
-    "  casbook account list demo --json\n"
-    "  casbook account list demo --at 281474976710700"};
+    "Example:\n"
+    "  casbook account freeze demo alice --debits"};
+
+constexpr CommandText kUnfreezeText{
+    "unfreeze", "Take the debits of an account again, its credits, or both",
+    "A payment that was refused meanwhile keeps that answer: send it under a new id.\n"
+    "\n"
+    "Example:\n"
+    "  casbook account unfreeze demo alice"};
 
 constexpr CommandText kCloseText{
     "close", "Close an account that is empty",
@@ -40,8 +52,6 @@ constexpr CommandText kCloseText{
     "\n"
     "Example:\n"
     "  casbook account close demo alice"};
-
-constexpr uint32_t kSnapshotTriesMax = 10;  // a ring that turns over meanwhile overruns a snapshot
 
 struct OpenArguments {
   std::string book, account, ledger;
@@ -81,6 +91,7 @@ Json describe(const AccountInfo& info, const Balance& balance) {
   object["code"] = info.code;
   object["opened"] = format_time(info.opened_ms);
   object["closed"] = info.closed;
+  object["frozen"] = frozen_json(info.frozen);
   return object;
 }
 
@@ -97,26 +108,57 @@ ExitCode show_account(const AccountArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
-struct ListArguments {
-  std::string book;
-  Position at;
+struct ChangeArguments : AccountArguments {
+  LimitsText limits;
+  std::optional<uint64_t> code;
+  bool debits = false, credits = false;
+
+  // Returns the bits of Frozen that are meant.
+  int sides() const { return debits == credits ? 3 : debits ? 1 : 2; }
 };
 
-ExitCode list_accounts(const ListArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
-  if (!book) return refuse(common, book.error());
-  auto taken = book->snapshot(arguments.at);
-  const bool is_past = arguments.at.value != 0;
-  for (uint32_t i = 1; i < kSnapshotTriesMax && !taken && !is_past; ++i) taken = book->snapshot();
-  if (!taken) return refuse(common, taken.error());
-  Names names(*book);
-  Table table(kBalanceColumns, common.json);
-  for (const AccountBalance& line : taken->accounts) {
-    const Balance balance{line.available, line.held, taken->position};
-    if (!table.add(balance_json(names.of(line.account), balance))) break;
-  }
-  table.finish();
-  return ExitCode::done;
+ExitCode change_account(const AccountArguments& arguments, const Common& common,
+                        const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto account = writer->book.find_account(account_id(arguments.account));
+  if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
+  const auto info = writer->book.account_info(*account);
+  const auto change = info ? plan(*info) : info.error();
+  if (!change) return refuse(common, change.error());
+  if (auto changed = writer->session.change_account(*account, *change); !changed)
+    return refuse(common, changed.error());
+  return show_account(arguments, common);
+}
+
+ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
+  const std::string &min = arguments.limits.min_available, &max = arguments.limits.max_available;
+  if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
+  if (!arguments.code && min.empty() && max.empty())
+    return refuse_usage(common, "expected --min-available, --max-available or --code");
+  return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
+    auto limits = parse_limits({min == "none" ? "" : min, max == "none" ? "" : max}, info.scale);
+    if (!limits) return limits.error();
+    if (min.empty()) limits->min_available = info.limits.min_available;
+    if (max.empty()) limits->max_available = info.limits.max_available;
+    AccountChange change{.code = arguments.code};
+    if (!min.empty() || !max.empty()) change.limits = *limits;
+    return change;
+  });
+}
+
+ExitCode freeze_account(const ChangeArguments& arguments, const Common& common) {
+  return change_account(arguments, common, [&](const AccountInfo& info) {
+    return AccountChange{
+        .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) | arguments.sides())};
+  });
+}
+
+ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common) {
+  return change_account(arguments, common, [&](const AccountInfo& info) {
+    return AccountChange{
+        .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) & ~arguments.sides())};
+  });
 }
 
 ExitCode close_account(const AccountArguments& arguments, const Common& common) {
@@ -156,23 +198,35 @@ void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run ru
   add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
 }
 
-void add_list(Menu& menu, CLI::App& group) {
-  auto arguments = std::make_shared<ListArguments>();
-  CLI::App& command = menu.command(group, kListText, [arguments](const Common& common) {
-    return list_accounts(*arguments, common);
-  });
-  add_book(command, arguments->book);
-  add_position(command, "--at", arguments->at,
-               "As of an earlier position, while the ring holds it");
+void add_changes(Menu& menu, CLI::App& group) {
+  auto arguments = std::make_shared<ChangeArguments>();
+  const auto add = [&](const CommandText& text, auto run) {
+    CLI::App& command = add_with_book(menu, group, text, arguments, run);
+    add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+    return &command;
+  };
+  CLI::App& set = *add(kSetText, set_account);
+  set.add_option("--min-available", arguments->limits.min_available, "Debits go no lower")
+      ->type_name("AMOUNT|none");
+  set.add_option("--max-available", arguments->limits.max_available, "Credits go no higher")
+      ->type_name("AMOUNT|none");
+  add_whole_number(set, "--code", arguments->code, "For reconciliation: stored and shown");
+  for (CLI::App* command :
+       {add(kFreezeText, freeze_account), add(kUnfreezeText, unfreeze_account)}) {
+    command->add_flag("--debits", arguments->debits, "Payments from it");
+    command->add_flag("--credits", arguments->credits, "Payments to it");
+  }
 }
 
 }  // namespace
 
 void add_account_commands(Menu& menu) {
-  CLI::App& group = menu.group("account", "Accounts: open, show, list, close");
+  CLI::App& group =
+      menu.group("account", "Accounts: open, show, list, set, freeze, unfreeze, close");
   add_open(menu, group);
   add_on_account(menu, group, kShowText, show_account);
-  add_list(menu, group);
+  add_account_list(menu, group);
+  add_changes(menu, group);
   add_on_account(menu, group, kCloseText, close_account);
 }
 

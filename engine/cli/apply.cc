@@ -1,16 +1,16 @@
 // apply: the payments of a file, by several processes, each exactly once.
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
+#include <cmath>
 #include <filesystem>
+#include <numeric>
 #include <thread>
 
 #include "cli/answers.h"
 #include "cli/apply_accounts.h"
+#include "cli/apply_check.h"
+#include "cli/apply_crew.h"
 #include "cli/apply_leader.h"
 #include "cli/apply_summary.h"
 #include "cli/arguments.h"
-#include "cli/changed_ids.h"
 #include "cli/progress_bar.h"
 #include "cli/whole_file.h"
 
@@ -18,14 +18,30 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr CommandText kApplyText{
-    "apply", "Send the payments of a CSV file, each exactly once",
-    "The file has a header and, in any order, the columns payment_id, debit_account,\n"
-    "credit_account, amount, ledger, and perhaps code and time. Applying it again is safe: a\n"
-    "payment id gets its first answer again (for the book's window, unless it carries its time).\n"
+constexpr const char* kApplyForms =
+    "FILE is a table or ISO 20022 pain.001; - is standard input. A table may have commas,\n"
+    "semicolons or tabs, decimal commas, title rows and further columns; be UTF-8, UTF-16 or in a\n"
+    "code page; be compressed by gzip. What is ambiguous is refused: see --decimal and --dates.\n"
+    "Its header names the first five of these, in any order and letter case:\n";
+
+constexpr const char* kApplyRules =
+    "  code            a number for reconciliation\n"
+    "  execution_date  the row is not paid before that day\n"
+    "  payment_kind    payment, hold (no credit account), capture, hold_void, refund\n"
+    "  related_id      the hold of a capture, the payment of a refund\n"
+    "  hold_ttl        30m, 7d, forever\n"
+    "  link_id         rows that follow one another with the same are paid as a whole\n"
+    "  postings        so many rows with one id and one account each are one payment\n"
+    "  user_data       in place of a time: two numbers, like 7_0\n"
+    "In pain.001 the payment id is made of MsgId, PmtInfId and the number of the transfer.\n"
+    "\n"
+    "Applying a file again is safe: a payment id gets its first answer again (for the book's\n"
+    "window, unless it carries its time).\n"
     "Rows are dealt to the processes by debit account: a payer's rows are sent in their order,\n"
     "rows of different payers are not. A process that is killed is replaced. Rows that moved no\n"
     "money are listed in the rejects file, with their line, the reason, and whether it is final.\n"
+    "Correct that file and apply it. A file with payment_kind, link_id or postings is sent in its\n"
+    "order, by one process.\n"
     "\n"
     "A transfer that breaks off leaves a file that ends within a row. Such a row is not paid, nor\n"
     "is a last row without a line end, unless it ends with an amount that has as many decimals as\n"
@@ -46,69 +62,107 @@ constexpr CommandText kApplyText{
     "same file again.\n"
     "\n"
     "Examples:\n"
+    "  casbook apply demo payments.csv --check\n"
+    "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
     "  casbook apply demo payments.csv --processes 4\n"
     "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
     "  casbook apply demo payments.csv --rejects failed.csv --json\n"
     "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
-    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10"};
+    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
 
 constexpr uint64_t kProcessesMax = 256;
 
 struct ApplyArguments {
   std::string book, file, rejects;
-  uint64_t processes = std::max(1u, std::thread::hardware_concurrency());
-  bool open_accounts = false;
+  PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
   LimitsText limits;  // of the accounts that it opens
   ExpectedFile expected;
-  bool ids_as_written = false;
   std::chrono::milliseconds wait = std::chrono::seconds(5);
 };
-
-// All of it before anything is paid: also a pipe.
-Result<std::string> read_file(const std::string& path) {
-  constexpr size_t kPieceBytes = 1 << 20;
-  std::string text;
-  std::FILE* file = std::fopen(path.c_str(), "re");
-  bool is_read = file != nullptr;
-  for (size_t bytes = 1; is_read && bytes > 0;) {
-    const size_t before = text.size();
-    text.resize(before + kPieceBytes);
-    bytes = std::fread(text.data() + before, 1, kPieceBytes, file);
-    text.resize(before + bytes);
-    is_read = std::ferror(file) == 0;
-  }
-  const int failure = errno;
-  if (file) std::fclose(file);
-  if (is_read) return text;
-  return Error{.code = Code::io_error,
-               .detail = "FILE: cannot read " + path + ": " + std::strerror(failure)};
-}
 
 // The book is attached only while it is asked.
 Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return book.error();
-  auto text = read_file(arguments.file);
-  if (!text) return text.error();
   // A host that does not lead may have an empty book for now: that is no fault of the file.
   if (!await_leading(*book, std::chrono::steady_clock::now() + arguments.wait) &&
       book->ledgers().empty())
     return Error{.code = Code::not_leader,
                  .detail = explain_leader(arguments.book, common.directory)};
-  auto plan = make_plan(*text, book->ledgers(), static_cast<uint32_t>(arguments.processes));
+  auto plan = make_plan(arguments.file, arguments.plan, *book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
-  if (arguments.ids_as_written) return plan;
-  if (auto unchanged = check_for_changed_ids(*plan, *book); !unchanged) return unchanged.error();
+  if (!plan->form.first_decoded.empty())
+    print_error("the file is no UTF-8 and is read as " + plan->form.code_page->name() + ": \"" +
+                plan->form.first_decoded + "\"; --encoding names another code page");
   return plan;
 }
 
-Result<Plan> prepare(const ApplyArguments& arguments, const Common& common) {
-  auto plan = make_checked_plan(arguments, common);
-  if (!plan || !arguments.open_accounts) return plan;
-  auto opened = open_missing_accounts(arguments.book, common.directory, *plan, arguments.limits);
-  if (!opened) return opened.error();
-  return plan;
+Json first_accounts_json(std::span<const PlannedAccount> accounts) {
+  constexpr size_t kAccountsShown = 5;
+  Json list = Json::array();
+  for (const PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
+    list.push_back(account.id.value.text());
+  return list;
+}
+
+// Prints the summary, and tells of the rows that moved no money. False: they could not be listed.
+bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, RejectsFile& rejects,
+                 const Common& common) {
+  const FileHeader& header = plan.form.header;
+  for (const FileColumn& column : header.columns)
+    if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
+      object["columns_not_read"].push_back(column.name);
+  const auto written = rejects.finish();
+  const bool is_listed = written && summary.unpaid() > 0 && !rejects.path().empty();
+  if (is_listed) object["rejects_file"] = rejects.path();
+  print_object(object, common.json);
+  flush_output();
+  if (is_listed)
+    print_error(rejects.path() +
+                " lists the rows that were not paid or not answered: correct it, and apply it");
+  for (const std::string& reason : summary.first_reasons) print_error(reason);
+  if (!written)
+    print_error(written.error().detail + ": apply the same file again to have the list");
+  if (plan.cut_line != 0)
+    print_error(explain_cut(plan) +
+                ". Get the whole file and apply it: what is paid is not paid again");
+  return static_cast<bool>(written);
+}
+
+ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFile& rejects,
+                    const Common& common) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  auto opening = options_by_ledger(plan, arguments.limits);
+  if (!opening) return refuse(common, opening.error());
+  if (!arguments.plan.opens_accounts) opening->clear();
+  PaymentFinder finder(*book, arguments.book, common.directory);
+  const auto would = forecast(plan, *book, finder, *opening, rejects);
+  if (!would) return refuse(common, would.error());
+  const ApplySummary& summary = would->summary;
+  Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
+                 {"rows", plan.rows},
+                 {"would_execute", summary.executed},
+                 {"would_replay", summary.replayed},
+                 {"would_refuse", summary.refused},
+                 {"rejected", summary.rejected},
+                 {"duplicates", would->duplicates},
+                 {"not_compared", would->not_compared},
+                 {"cut", plan.cut_line != 0},
+                 {"reasons", summary.reasons},
+                 {"new_accounts", plan.new_accounts.size()},
+                 {"first_new_accounts", first_accounts_json(plan.new_accounts)},
+                 {"ledgers", Json::array()}};
+  for (size_t i = 0; i < plan.ledgers.size(); ++i)
+    if (const LedgerRows& in = plan.in_ledger[i]; in.rows > 0)
+      object["ledgers"].push_back(
+          {{"ledger", plan.ledgers[i].name},
+           {"rows", in.rows},
+           {"total", format_amount(in.total, plan.ledgers[i].scale)},
+           {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
+  return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
+                                                             : ExitCode::environment;
 }
 
 void report_workers(const CrewReport& crew, const ApplySummary& summary,
@@ -124,53 +178,100 @@ void report_workers(const CrewReport& crew, const ApplySummary& summary,
     print_error("nothing was sent: " + leader);
 }
 
+ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFile& rejects,
+                   const Common& common) {
+  ApplyBoard board(plan.shares.size());
+  for (ScratchFile& file : board.refusals)
+    if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
+  const auto opened =
+      arguments.plan.opens_accounts
+          ? open_missing_accounts(arguments.book, common.directory, plan, arguments.limits)
+          : std::vector<PlannedAccount>{};
+  if (!opened) return refuse(common, opened.error());
+  const ApplySetting setting{arguments.book, common.directory, plan, board, arguments.wait};
+  CrewReport crew;
+  {
+    ProgressBar bar(std::reduce(plan.shares.begin(), plan.shares.end()));
+    crew = run_crew(setting, [&bar](uint64_t answered) { bar.show(answered); });
+  }
+  const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
+  const std::string leader =
+      has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
+  const auto summary = sum_up(plan, board, leader, rejects);
+  if (!summary)
+    return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
+  const double seconds = crew.duration.count();
+  const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
+  Json object = summary->json(plan);
+  object["workers_killed"] = crew.killed;
+  object["seconds"] = common.json ? seconds : std::round(seconds * 1000) / 1000;
+  object["payments_per_second"] = seconds > 0 ? static_cast<uint64_t>(sent / seconds) : 0;
+  if (arguments.plan.opens_accounts) {
+    object["accounts_opened"] = opened->size();
+    object["first_opened"] = first_accounts_json(*opened);
+  }
+  const bool is_listed = report_rows(plan, *summary, object, rejects, common);
+  report_workers(crew, *summary, leader);
+  return crew.failures.empty() && is_listed ? summary->exit_code() : ExitCode::environment;
+}
+
+// Returns "" for none.
+std::string find_rejects_path(const ApplyArguments& arguments) {
+  std::error_code is_missing;
+  if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
+  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
+                         arguments.file.starts_with("/dev/fd/");
+  if (is_stream) return "stdin.rejects.csv";
+  return std::filesystem::is_directory(arguments.file, is_missing)
+             ? ""
+             : arguments.file + ".rejects.csv";
+}
+
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
-  if (arguments.processes < 1 || arguments.processes > kProcessesMax)
+  if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
     return refuse_usage(common, "--processes: expected 1 to " + std::to_string(kProcessesMax));
   if (arguments.wait < std::chrono::milliseconds(100) || arguments.wait > std::chrono::hours(24))
     return refuse_usage(common, "--wait: expected 100ms to 24h");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return refuse_usage(common, "--rejects: expected another file than FILE");
-  RejectsFile rejects(arguments.rejects.empty() ? arguments.file + ".rejects.csv"
-                                                : arguments.rejects);
-  if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
-  auto plan = prepare(arguments, common);
+  RejectsFile rejects(find_rejects_path(arguments));
+  if (!rejects.path().empty())
+    if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
+  const auto plan = make_checked_plan(arguments, common);
   if (!plan) return refuse(common, plan.error());
-  const ApplyBoard board(plan->orders.size(), plan->shares.size());
-  const ApplySetting setting{arguments.book, common.directory, *plan, board, arguments.wait};
-  CrewReport crew;
-  {
-    ProgressBar bar(plan->orders.size());
-    crew = run_crew(setting, [&bar](uint64_t answered) { bar.show(answered); });
-  }
-  const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
-  const std::string leader =
-      has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const ApplySummary summary = sum_up(*plan, board, leader, rejects);
-  const auto written = rejects.finish();
-  print_object(summary_json(summary, crew), common.json);
-  if (!written)
-    print_error(written.error().detail + ": apply the same file again to have the list");
-  report_workers(crew, summary, leader);
-  if (summary.is_cut)
-    print_error(explain_cut(*plan) +
-                ". Get the whole file and apply it: what is paid is not paid again");
-  return crew.failures.empty() && written ? summary.exit_code() : ExitCode::environment;
+  return (arguments.plan.only_checks ? check_plan : send_plan)(arguments, *plan, rejects, common);
+}
+
+void add_form_options(CLI::App& command, FileOptions& file) {
+  command
+      .add_option("--column", file.columns, "Read that heading as this column; an empty one: none")
+      ->type_name("COLUMN=HEADING")
+      ->allow_extra_args(false);
+  command.add_option("--decimal", file.decimal, "The mark before the decimals, in 1.234 or 1,234")
+      ->check(CLI::IsMember({"point", "comma"}));
+  command.add_option("--dates", file.dates, "Day or month first, in 03/04/2026")
+      ->check(CLI::IsMember({"dmy", "mdy"}));
+  command.add_option("--encoding", file.encoding, "Like windows-1250 (found out unless given)")
+      ->type_name("NAME");
 }
 
 }  // namespace
 
 void add_apply_command(Menu& menu) {
   auto arguments = std::make_shared<ApplyArguments>();
-  CLI::App& command = menu.command(menu.root(), kApplyText, [arguments](const Common& common) {
-    return apply(*arguments, common);
-  });
-  add_book(command, arguments->book);
-  command.add_option("FILE", arguments->file, "CSV file with a header")->required()->type_name("");
-  add_whole_number(command, "--processes", arguments->processes, "Processes that send, 1 to 256")
-      ->default_str(std::to_string(arguments->processes));
-  CLI::Option* open = command.add_flag("--open-accounts", arguments->open_accounts,
+  const std::string help = kApplyForms + describe_columns() + kApplyRules;
+  const CommandText text{"apply", "Send the payments of a file, each exactly once", help.c_str()};
+  CLI::App& command = add_with_book(menu, menu.root(), text, arguments, apply);
+  command.add_option("FILE", arguments->file, "A table with a header, or pain.001")
+      ->required()
+      ->type_name("");
+  command.add_flag("--check", arguments->plan.only_checks,
+                   "Say what would happen, and pay nothing");
+  add_form_options(command, arguments->plan.file);
+  add_whole_number(command, "--processes", arguments->plan.workers, "Processes that send, 1 to 256")
+      ->default_str(std::to_string(arguments->plan.workers));
+  CLI::Option* open = command.add_flag("--open-accounts", arguments->plan.opens_accounts,
                                        "Open the accounts that are missing, in their row's ledger");
   add_amount(command, "--min-available", arguments->limits.min_available,
              "Limit of every account that this opens (no limit unless given)")
@@ -188,7 +289,7 @@ void add_apply_command(Menu& menu) {
   add_duration(command, "--wait", arguments->wait,
                "In a group: each wait for a leader or a majority")
       ->default_str("5s");
-  command.add_flag("--ids-as-written", arguments->ids_as_written,
+  command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
                    "Take ids that look as if a spreadsheet had changed them");
 }
 

@@ -4,8 +4,6 @@
 
 namespace casbook::cli {
 
-namespace {
-
 // Read for every ledger before anything is opened: the text may be too fine for one of them.
 Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const LimitsText& text) {
   std::vector<AccountOptions> options;
@@ -17,24 +15,24 @@ Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const Li
   return options;
 }
 
-}  // namespace
-
-Result<uint64_t> open_missing_accounts(const std::string& name, const std::string& directory,
-                                       const Plan& plan, const LimitsText& limits) {
+Result<std::vector<PlannedAccount>> open_missing_accounts(const std::string& name,
+                                                          const std::string& directory,
+                                                          const Plan& plan,
+                                                          const LimitsText& limits) {
   auto options = options_by_ledger(plan, limits);
   if (!options) return options.error();
   auto book = Book::attach(name, directory);
   if (!book) return book.error();
   auto session = book->open_session();
   if (!session) return session.error();
-  uint64_t opened = 0;
-  for (const PlannedAccount& account : plan.accounts) {
+  std::vector<PlannedAccount> opened;
+  for (const PlannedAccount& account : plan.new_accounts) {
     if (book->find_account(account.id)) continue;
     auto done = session->open_account(account.id, (*options)[account.ledger]);
     // Opened by others meanwhile, with limits of their own.
     if (!done && done.error().code == Code::account_exists) continue;
     if (!done) return done.error();
-    ++opened;
+    opened.push_back(account);
   }
   return opened;
 }

@@ -30,7 +30,7 @@ class Crew {
 
   void start_all() {
     for (uint32_t w = 0; w < posts_.size(); ++w)
-      if (!setting_.plan.shares[w].empty()) start(w);
+      if (setting_.plan.shares[w] != 0) start(w);
   }
   bool is_working() const {
     for (const Post& post : posts_)

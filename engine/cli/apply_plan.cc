@@ -1,190 +1,182 @@
 #include "cli/apply_plan.h"
 
-#include <algorithm>
-#include <array>
-#include <limits>
-#include <unordered_map>
-
+#include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
-#include "cli/csv.h"
+#include "cli/apply_rows.h"
+#include "cli/changed_ids.h"
 
 namespace casbook::cli {
 
 namespace {
 
-struct KnownColumn {
-  std::string_view name;
-  std::string_view OrderText::*part;
-  bool is_required;
-};
-
-constexpr KnownColumn kColumns[] = {{"payment_id", &OrderText::payment_id, true},
-                                    {"debit_account", &OrderText::debit_account, true},
-                                    {"credit_account", &OrderText::credit_account, true},
-                                    {"amount", &OrderText::amount, true},
-                                    {"ledger", &OrderText::ledger, true},
-                                    {"code", &OrderText::code, false},
-                                    {"time", &OrderText::time, false}};
-
-Error bad_file(std::string detail) {
-  return {.code = Code::bad_argument, .detail = std::move(detail)};
-}
-
-std::string names_of_columns() {
-  std::string names;
-  for (const KnownColumn& column : kColumns)
-    names += (names.empty() ? "" : ", ") + std::string(column.name);
-  return names;
-}
-
-// Which column stands where.
-using Header = std::vector<const KnownColumn*>;
-
-Result<Header> parse_header(const CsvRecord& record) {
-  Header header;
-  for (const std::string_view name : record.fields) {
-    const auto* found =
-        std::find_if(std::begin(kColumns), std::end(kColumns),
-                     [&](const KnownColumn& column) { return column.name == name; });
-    if (found == std::end(kColumns))
-      return bad_file("header: column " + base::quoted(name) + " is unknown; expected " +
-                      names_of_columns());
-    if (std::find(header.begin(), header.end(), found) != header.end())
-      return bad_file("header: column " + base::quoted(name) + " occurs twice");
-    header.push_back(found);
-  }
-  for (const KnownColumn& column : kColumns)
-    if (column.is_required && std::find(header.begin(), header.end(), &column) == header.end())
-      return bad_file("header: column " + base::quoted(column.name) + " is missing");
-  return header;
-}
-
-constexpr const char* kCutRow =
-    "the file ends in this row and may be cut; if the row is whole, put a line end behind it";
-
-size_t count_decimals(std::string_view amount) {
-  const size_t point = amount.find('.');
-  return point == amount.npos ? 0 : amount.size() - point - 1;
-}
-
-uint64_t hash_of(const ExternalId& sent) {
-  const ExternalId id = sent.canonical();
-  return base::hash_bytes(id.words().data(), sizeof(id.words()), static_cast<uint64_t>(id.kind()));
-}
-
-struct HashOfId {
-  size_t operator()(const ExternalId& id) const { return hash_of(id); }
-};
-
 class Planner {
  public:
-  Planner(Header header, std::vector<LedgerInfo> ledgers, uint32_t workers)
-      : header_(std::move(header)) {
-    plan_.ledgers = std::move(ledgers);
-    plan_.in_ledger.resize(plan_.ledgers.size());
-    plan_.shares.resize(workers);
+  Planner(Plan& plan, const PlanOptions& options, const Book& book)
+      : plan_(plan),
+        header_(plan.form.header),
+        options_(options),
+        book_(book),
+        judge_(plan, options.file, book),
+        changed_ids_(book) {}
+
+  Result<void> take(const CsvRecord& record) {
+    if (plan_.rows++ == 0)
+      has_steps_ = header_.has(&OrderText::link_id) || header_.has(&OrderText::postings) ||
+                   header_.has(&OrderText::payment_kind);
+    const auto fields = judge_.check_fields(record);
+    if (has_steps_)
+      if (auto begun = find_step(record, !fields); !begun) return begun;
+    PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
+    judge_.settle_amount(row);
+    const auto order = fields ? judge_.read(row) : fields.error();
+    if (order) {
+      note(*order, row);
+    } else {
+      row.reject = order.error().code, row.detail = order.error().detail;
+      spoil(row.reject,
+            "it goes together with line " + std::to_string(row.line) + ", which is rejected");
+    }
+    if (auto sound = judge_.check_file(); !sound) return sound;
+    if (step_.rows.size() > kLinkedPostingsMax)
+      spoil(Code::bad_argument, "link id: expected at most 64 postings in a list");
+    const bool is_complete = !is_list_ && order && order->postings == step_.rows.size();
+    if (is_complete) key_.clear();
+    return key_.empty() || fault_ ? put_step() : Result<void>();
   }
 
-  void take(const CsvRecord& record) {
-    OrderText text;
-    const size_t fields = std::min(record.fields.size(), header_.size());
-    for (size_t i = 0; i < fields; ++i) text.*header_[i]->part = record.fields[i];
-    const auto ledger = find_ledger(text.ledger);
-    const bool may_be_cut = !record.has_line_end && !is_whole(record, text, ledger);
-    // Stays when no row follows.
-    plan_.cut_line = may_be_cut || record.fields.size() < header_.size() ? record.line : 0;
-    if (may_be_cut) return reject(record, text, bad_file(kCutRow));
-    if (record.problem) return reject(record, text, bad_file(record.problem));
-    if (record.fields.size() != header_.size())
-      return reject(record, text,
-                    bad_file("expected " + std::to_string(header_.size()) + " fields, got " +
-                             std::to_string(record.fields.size())));
-    if (ledger == plan_.ledgers.end())
-      return reject(
-          record, text,
-          {.code = Code::ledger_missing, .detail = "ledger " + base::quoted(text.ledger)});
-    rows_in(ledger).add(text.amount, ledger->scale);
-    auto order = parse_order(text, *ledger);
-    if (!order) return reject(record, text, order.error());
-    deal(record.line, *order, static_cast<uint32_t>(ledger - plan_.ledgers.begin()));
+  Result<void> finish() {
+    if (auto put = put_step(); !put) return put;
+    if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
+    if (is_book_full_ && options_.opens_accounts)
+      return base::error_of(
+          Code::book_full,
+          "the file names more new accounts than the " + std::to_string(*room_) +
+              " that the book has room for: casbook resize gives it more. Nothing is paid");
+    return plan_.steps.flush();
   }
-
-  Plan finish() { return std::move(plan_); }
 
  private:
-  using LedgerPlace = std::vector<LedgerInfo>::const_iterator;
-
-  LedgerPlace find_ledger(std::string_view name) const {
-    return std::find_if(plan_.ledgers.begin(), plan_.ledgers.end(),
-                        [&](const LedgerInfo& ledger) { return ledger.name == name; });
-  }
-  LedgerRows& rows_in(LedgerPlace ledger) {
-    return plan_.in_ledger[static_cast<size_t>(ledger - plan_.ledgers.begin())];
-  }
-  // Of a row that ends with the file: nothing can be missing behind its last field.
-  bool is_whole(const CsvRecord& record, const OrderText& text, LedgerPlace ledger) {
-    if (record.fields.size() != header_.size() || ledger == plan_.ledgers.end()) return false;
-    const LedgerRows& above = rows_in(ledger);
-    const auto last = header_.back()->part;
-    if (last == &OrderText::amount)
-      return above.decimals > 0 && above.decimals == count_decimals(text.amount);
-    const auto is_longer = [&](const LedgerInfo& other) {
-      return other.name.size() > text.ledger.size() && other.name.starts_with(text.ledger);
-    };
-    return last == &OrderText::ledger && above.rows > 0 &&
-           std::none_of(plan_.ledgers.begin(), plan_.ledgers.end(), is_longer);
-  }
-  void reject(const CsvRecord& record, const OrderText& text, Error error) {
-    plan_.rejects.push_back({record.line, std::string(text.payment_id), std::move(error)});
-  }
-  uint32_t place_of(const AccountId& id, uint32_t ledger) {
-    const auto next = static_cast<uint32_t>(plan_.accounts.size());
-    const auto [place, is_new] = places_.try_emplace(id.value, next);
-    if (is_new) plan_.accounts.push_back({id, ledger});
-    return place->second;
-  }
-  void deal(uint64_t line, const Order& order, uint32_t ledger) {
-    const uint32_t debit = place_of(order.debit, ledger);
-    const uint32_t credit = place_of(order.credit, ledger);
-    auto& share = plan_.shares[base::reduce(hash_of(order.debit.value), plan_.shares.size())];
-    share.push_back(static_cast<uint32_t>(plan_.orders.size()));
-    plan_.orders.push_back({line, order, ledger, debit, credit});
+  void spoil(Code code, std::string why) {
+    if (!fault_) fault_ = base::error_of(code, std::move(why));
   }
 
-  Header header_;
-  Plan plan_;
-  std::unordered_map<ExternalId, uint32_t, HashOfId> places_;
+  // Ends the step unless the row belongs to it. A row whose fields cannot be told apart may belong
+  // to the list before it, or to the one behind: neither is sent.
+  Result<void> find_step(const CsvRecord& record, bool is_broken) {
+    if (is_broken) {
+      broken_line_ = record.line;
+      return {};
+    }
+    const uint64_t broken_line = std::exchange(broken_line_, 0);
+    const OrderText text = header_.text_of(record.fields);
+    const bool is_list = !text.link_id.empty();
+    const std::string_view key = is_list                 ? text.link_id
+                                 : text.postings.empty() ? ""
+                                                         : text.payment_id;
+    if (key == key_ && is_list == is_list_) return {};
+    if (auto put = put_step(); !put) return put;
+    key_ = key, is_list_ = is_list, fault_.reset();
+    if (!is_list) return {};
+    if (broken_line != 0)
+      spoil(Code::bad_argument,
+            "it may go together with line " + std::to_string(broken_line) + ", which is rejected");
+    const auto is_new = lists_.insert(key);
+    if (!is_new) return is_new.error();
+    if (*is_new) return {};
+    return base::bad_argument("line " + std::to_string(record.line) +
+                              ": expected the rows of link id " + base::quoted(key) +
+                              " to follow one another. Nothing is paid");
+  }
+
+  void note(const Order& order, const PlannedRow& row) {
+    step_.worker = has_steps_ ? 0
+                              : static_cast<uint32_t>(base::reduce(HashOfId()(order.debit->value),
+                                                                   plan_.shares.size()));
+    if (!options_.ids_as_written) changed_ids_.add(row.line, order);
+    if (!options_.opens_accounts && !options_.only_checks) return;
+    for (const auto* account : {&order.debit, &order.credit})
+      if (*account) named_.push_back({**account, row.ledger});
+  }
+
+  void note_new_accounts() {
+    for (const PlannedAccount& account : named_) {
+      if (plan_.new_account_places.contains(account.id.value) || book_.find_account(account.id))
+        continue;
+      if (!room_) {
+        const BookStatus status = book_.status();
+        room_ = status.accounts_max - status.accounts;
+        if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
+      }
+      is_book_full_ |= plan_.new_accounts.size() == *room_;
+      if (plan_.new_accounts.size() == *room_) continue;
+      plan_.new_account_places[account.id.value] = static_cast<uint32_t>(plan_.new_accounts.size());
+      plan_.new_accounts.push_back(account);
+    }
+  }
+
+  // A fault stays for the rows of the step that are still to come.
+  Result<void> put_step() {
+    if (step_.rows.empty()) return {};
+    if (has_steps_ && !fault_) {
+      const auto made = make_requests(
+          step_, header_, plan_.ledgers, [](const AccountId&) { return Account{}; }, requests_);
+      if (!made) fault_ = made.error();
+    }
+    if (fault_) {
+      step_.worker = Step::kRejected;
+      for (PlannedRow& row : step_.rows)
+        if (row.reject == Code{}) row.reject = fault_->code, row.detail = fault_->detail;
+    } else {
+      plan_.shares[step_.worker] += step_.rows.size();
+      note_new_accounts();
+    }
+    step_.encode(bytes_);
+    step_.rows.clear(), named_.clear();
+    if (key_.empty()) fault_.reset();
+    return plan_.steps.add(bytes_);
+  }
+
+  Plan& plan_;
+  const FileHeader& header_;
+  const PlanOptions& options_;
+  const Book& book_;
+  RowJudge judge_;
+  ChangedIds changed_ids_;
+  SpoolMap lists_;
+  bool has_steps_ = false, is_book_full_ = false;
+  std::optional<uint64_t> room_;  // for accounts
+  uint64_t broken_line_ = 0;
+
+  // The step in the making.
+  Step step_;
+  std::string key_;  // its link id, or the payment id of its postings; empty: it has one row
+  bool is_list_ = false;
+  std::optional<Error> fault_;
+  std::vector<PlannedAccount> named_;
+  std::vector<Request> requests_;
+  std::string bytes_;
 };
 
 }  // namespace
 
-void LedgerRows::add(std::string_view amount, uint32_t scale) {
-  const size_t found = count_decimals(amount);
-  decimals = rows == 0 || found == decimals ? found : 0;
-  ++rows;
-  const auto parsed = parse_amount(amount, scale);
-  if (parsed && __builtin_add_overflow(total, *parsed, &total))
-    total = std::numeric_limits<Amount>::max();
+size_t HashOfId::operator()(const ExternalId& id) const {
+  const ExternalId form = id.canonical();
+  return base::hash_bytes(form.words().data(), sizeof(form.words()),
+                          static_cast<uint64_t>(form.kind()));
 }
 
-Result<Plan> make_plan(std::string_view text, std::vector<LedgerInfo> ledgers, uint32_t workers) {
-  CsvReader reader(text);
-  CsvRecord record;
-  if (!reader.next(record))
-    return bad_file("header: the file is empty; expected columns " + names_of_columns());
-  auto header = parse_header(record);
-  if (!header && !record.has_line_end)
-    return bad_file(header.error().detail + " (the file ends in this line: it may be cut)");
-  if (!header) return header.error();
-  Planner planner(std::move(*header), std::move(ledgers), workers);
-  while (reader.next(record)) {
-    if (reader.is_cut_short())
-      return bad_file("line " + std::to_string(record.line) + ": " + record.problem +
-                      ": the file is cut, or a quote is missing");
-    planner.take(record);
-  }
-  return planner.finish();
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book) {
+  Plan plan;
+  plan.ledgers = book.ledgers();
+  plan.in_ledger.resize(plan.ledgers.size());
+  plan.shares.resize(options.workers);
+  Planner planner(plan, options, book);
+  const auto read = read_payment_file(
+      path, options.file, plan.form, [&](const CsvRecord& record) { return planner.take(record); });
+  if (!read) return read.error();
+  if (auto finished = planner.finish(); !finished) return finished.error();
+  return plan;
 }
 
 }  // namespace casbook::cli

@@ -1,66 +1,56 @@
-// What `apply` is to do: the rows of the file as orders, and who sends which.
+// What `apply` is to do: the rows of the file as steps, and who sends which.
 #pragma once
 
-#include <string>
-#include <string_view>
-#include <vector>
+#include <unordered_map>
 
-#include <casbook/book.h>
-
-#include "cli/order.h"
+#include "cli/apply_step.h"
+#include "cli/files/payment_file.h"
+#include "cli/files/spool.h"
 
 namespace casbook::cli {
 
-// An account that a row names; `ledger`: of the first row that does.
+// An account that a row names and the book lacks.
 struct PlannedAccount {
   AccountId id;
-  uint32_t ledger = 0;  // place in Plan::ledgers
+  uint32_t ledger = 0;  // of the first row that names it: place in Plan::ledgers
 };
 
-struct PlannedOrder {
-  uint64_t line = 0;
-  Order order;
-  uint32_t ledger = 0;             // place in Plan::ledgers
-  uint32_t debit = 0, credit = 0;  // places in Plan::accounts
-};
-
-// A row that is not sent: what is wrong with it.
-struct Reject {
-  uint64_t line = 0;
-  std::string payment_id;
-  Error error;
+struct HashOfId {
+  size_t operator()(const ExternalId& id) const;
 };
 
 // What the file has of one ledger: the rows that name it, those that cannot be sent too.
 struct LedgerRows {
   uint64_t rows = 0;
-  Amount total = 0;     // stays at its largest value when the sum exceeds it
-  size_t decimals = 0;  // of every amount; 0 also when they differ
-
-  void add(std::string_view amount, uint32_t scale);
+  Amount total = 0;  // stays at its largest value when the sum exceeds it
 };
 
-// Made before the workers are forked, and only read from then on.
+// Made before the workers are forked, and only read from then on. What grows with the file is in
+// the spool; the new accounts are bounded by the room in the book.
 struct Plan {
+  FileForm form;
   std::vector<LedgerInfo> ledgers;
-  std::vector<PlannedAccount> accounts;
-  std::vector<PlannedOrder> orders;
-  std::vector<Reject> rejects;
-  std::vector<std::vector<uint32_t>> shares;  // of each worker: places in `orders`, in file order
-  std::vector<LedgerRows> in_ledger;          // by place in `ledgers`
-  uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
+  std::vector<LedgerRows> in_ledger;  // by place in `ledgers`
+  std::vector<PlannedAccount> new_accounts;
+  std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
+  Spool steps;                   // in file order
+  std::vector<uint64_t> shares;  // rows of each worker
+  uint64_t rows = 0;
+  uint64_t cut_line = 0;  // of the last row, where the file breaks off in it
+};
 
-  uint64_t rows() const { return orders.size() + rejects.size(); }
+struct PlanOptions {
+  FileOptions file;
+  uint64_t workers = 1;
+  bool opens_accounts = false, only_checks = false, ids_as_written = false;
 };
 
 // Rows are dealt by debit account, so that each payer's rows are sent in their order; rows of
-// different payers overtake one another. Errors: bad_argument for a header that lacks a column or
-// has one that is unknown, and for a quote that is never closed: the rows cannot be told apart.
-// Anything wrong with a single row is a reject.
+// different payers overtake one another. One worker gets all of a file with holds, refunds, lists
+// or several postings.
 //
-// A last row that may be cut is a reject: one with fewer fields, and one without a line end, unless
-// its last field is an amount with as many decimals as those above, at least one, or a ledger that
-// stands above and that no longer name of a ledger begins with.
-Result<Plan> make_plan(std::string_view text, std::vector<LedgerInfo> ledgers, uint32_t workers);
+// Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
+// RowJudge and ChangedIds; bad_argument: the rows of a list stand apart; book_full.
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book);
 
 }  // namespace casbook::cli

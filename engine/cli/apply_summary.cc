@@ -1,5 +1,9 @@
 #include "cli/apply_summary.h"
 
+#include <cstring>
+
+#include "cli/apply_board.h"
+
 namespace casbook::cli {
 
 namespace {
@@ -13,40 +17,27 @@ Error why_left(const Plan& plan, const ApplyBoard& board, const std::string& lea
   return {.code = Code::not_leader, .detail = leader};
 }
 
-class Count {
+// The refusals of one worker, in the order of its steps.
+class RefusalReader {
  public:
-  Count(ApplySummary& summary, RejectsFile& rejects) : summary_(summary), rejects_(rejects) {}
+  RefusalReader(const ScratchFile& file, uint64_t bytes) : reader_(file, 0, bytes) {}
 
-  void add(const PlannedOrder& planned, const RowAnswer& row, const Error& left) {
-    switch (row.answer()) {
-      case Answer::executed:
-        ++summary_.executed;
-        return;
-      case Answer::replayed:
-        ++summary_.replayed;
-        return;
-      case Answer::refused:
-        ++summary_.refused;
-        return put(planned.line, planned.order.id.value.text(),
-                   {.code = row.code(), .detail = row.detail()});
-      case Answer::none:
-        ++(left.code == Code::not_leader ? summary_.refused : summary_.unanswered);
-        return put(planned.line, planned.order.id.value.text(), left);
+  // Returns null for a step that was paid.
+  Result<const Error*> find(uint64_t step_end) {
+    if (head_.step_end < step_end && !reader_.is_at_end()) {
+      const auto item = reader_.next();
+      if (!item) return item.error();
+      std::memcpy(&head_, item->data(), sizeof head_);
+      error_ = {.code = static_cast<Code>(head_.code),
+                .detail = std::string(item->substr(sizeof head_))};
     }
-  }
-  void add(const Reject& reject) {
-    ++summary_.rejected;
-    put(reject.line, reject.payment_id, reject.error);
+    return head_.step_end == step_end ? &std::as_const(error_) : nullptr;
   }
 
  private:
-  void put(uint64_t line, const std::string& payment_id, const Error& why) {
-    ++summary_.reasons[code_name(why.code)];
-    rejects_.add(line, payment_id, why);
-  }
-
-  ApplySummary& summary_;
-  RejectsFile& rejects_;
+  SpoolReader reader_;
+  RefusalHead head_{};
+  Error error_{};
 };
 
 }  // namespace
@@ -56,39 +47,56 @@ ExitCode ApplySummary::exit_code() const {
   return refused + rejected > 0 ? ExitCode::refused : ExitCode::done;
 }
 
-ApplySummary sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
-                    RejectsFile& rejects) {
-  const Error left = why_left(plan, board, leader);
-  ApplySummary summary;
-  summary.rows = plan.rows();
-  summary.is_cut = plan.cut_line != 0;
-  Count count(summary, rejects);
-  auto reject = plan.rejects.begin();
-  for (size_t i = 0; i < plan.orders.size(); ++i) {
-    for (; reject != plan.rejects.end() && reject->line < plan.orders[i].line; ++reject)
-      count.add(*reject);
-    count.add(plan.orders[i], board.answers[i], left);
+void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& why,
+                              RejectsFile& rejects) {
+  constexpr size_t kReasonsShown = 5;
+  const bool is_reject = step.worker == Step::kRejected;
+  (is_reject                           ? rejected
+   : why.code == Code::outcome_unknown ? unanswered
+                                       : refused) += step.rows.size();
+  for (const PlannedRow& row : step.rows) {
+    const Error error = is_reject ? Error{.code = row.reject, .detail = row.detail} : why;
+    ++reasons[code_name(error.code)];
+    rejects.add(plan.form.header, row, error);
+    // The command says once what holds for all rows that were left.
+    if (first_reasons.size() < kReasonsShown && error.code != Code::outcome_unknown &&
+        error.code != Code::not_leader)
+      first_reasons.push_back("line " + std::to_string(row.line) + ": " + code_name(error.code) +
+                              ": " + (error.detail.empty() ? code_text(error.code) : error.detail));
   }
-  for (; reject != plan.rejects.end(); ++reject) count.add(*reject);
-  return summary;
 }
 
-Json summary_json(const ApplySummary& summary, const CrewReport& crew) {
-  const double seconds = crew.duration.count();
-  const double sent = static_cast<double>(summary.executed + summary.replayed + summary.refused);
-  Json object = {{"rows", summary.rows},
-                 {"executed", summary.executed},
-                 {"replayed", summary.replayed},
-                 {"refused", summary.refused},
-                 {"rejected", summary.rejected},
-                 {"unanswered", summary.unanswered},
-                 {"cut", summary.is_cut},
-                 {"reasons", Json::object()},
-                 {"workers_killed", crew.killed},
-                 {"seconds", seconds},
-                 {"payments_per_second", seconds > 0 ? static_cast<uint64_t>(sent / seconds) : 0}};
-  for (const auto& [reason, count] : summary.reasons) object["reasons"][reason] = count;
-  return object;
+Json ApplySummary::json(const Plan& plan) const {
+  return {{"rows", plan.rows},         {"executed", executed}, {"replayed", replayed},
+          {"refused", refused},        {"rejected", rejected}, {"unanswered", unanswered},
+          {"cut", plan.cut_line != 0}, {"reasons", reasons}};
+}
+
+Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
+                            RejectsFile& rejects) {
+  const Error left = why_left(plan, board, leader);
+  ApplySummary summary;
+  std::vector<RefusalReader> refusals;
+  for (size_t i = 0; i < plan.shares.size(); ++i) {
+    const ShareProgress progress = board.workers[i].progress();
+    summary.executed += progress.executed, summary.replayed += progress.replayed;
+    refusals.emplace_back(board.refusals[i], progress.refusal_bytes);
+  }
+  Step step;
+  SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes());
+  while (!steps.is_at_end() && summary.executed + summary.replayed + summary.unpaid() < plan.rows) {
+    const auto bytes = steps.next();
+    if (!bytes) return bytes.error();
+    const uint32_t worker = Step::worker_of(*bytes);
+    const bool is_answered =
+        worker != Step::kRejected && steps.offset() <= board.workers[worker].progress().offset;
+    const auto why = is_answered ? refusals[worker].find(steps.offset()) : &left;
+    if (!why) return why.error();
+    if (!*why) continue;
+    step.decode(*bytes);
+    summary.add_unpaid(plan, step, **why, rejects);
+  }
+  return summary;
 }
 
 }  // namespace casbook::cli

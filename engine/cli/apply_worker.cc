@@ -20,11 +20,13 @@ using std::chrono::steady_clock;
 constexpr milliseconds kBackpressureWaitMax{10'000};
 constexpr milliseconds kBackpressurePause{1};
 
-constexpr size_t kUnconfirmedRowsMax = 4096;
+constexpr size_t kUnconfirmedStepsMax = 4096;
+
+enum class Answer { executed, replayed, refused };
 
 // In a group an answer counts only when a majority has it: the next leader may lack it otherwise.
-struct UnconfirmedRow {
-  uint32_t place;
+struct UnconfirmedStep {
+  uint64_t end, rows;  // end: in the spool
   Position position;  // {}: there is nothing to wait for
   Answer answer;
   Code code{};
@@ -41,11 +43,12 @@ class Worker {
       : plan_(setting.plan),
         board_(setting.board),
         mine_(setting.board.workers[worker]),
-        share_(setting.plan.shares[worker]),
+        worker_(worker),
         patience_(setting.patience),
         book_(book),
         session_(std::move(session)),
-        handles_(setting.plan.accounts.size()) {}
+        finder_(book, setting.book, setting.directory),
+        sender_(book, session_, finder_) {}
 
   // Progress: each round confirms a row, or uses up patience.
   Result<void> run() {
@@ -63,59 +66,78 @@ class Worker {
 
  private:
   Result<void> send_share() {
-    for (const uint32_t place : share_) {
-      if (board_.control[0].stopping.load_relaxed()) return {};
-      if (board_.answers[place].answer() != Answer::none) continue;
-      if (auto sent = send(place); !sent) return sent;
-      if (unconfirmed_.size() < kUnconfirmedRowsMax) continue;
+    SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
+    while (!steps.is_at_end() && !board_.control[0].stopping.load_relaxed()) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      if (Step::worker_of(*bytes) != worker_) continue;
+      step_.decode(*bytes);
+      if (auto sent = send(steps.offset()); !sent) return sent;
+      if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
       if (auto confirmed = confirm(); !confirmed) return confirmed;
     }
     return {};
   }
 
-  Result<void> send(uint32_t place) {
-    const PlannedOrder& planned = plan_.orders[place];
-    const LedgerInfo& ledger = plan_.ledgers[planned.ledger];
-    const Result<Account> accounts[] = {find(planned.debit), find(planned.credit)};
-    for (const Result<Account>& account : accounts)
-      if (!account && is_of_a_change_of_leader(account.error().code)) return account.error();
+  Result<void> send(uint64_t end) {
+    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
+    if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
+      return made;
     if (is_in_group_ && unconfirmed_.empty()) durable_before_ = book_.durable_position();
-    const auto receipt = pay(
-        payment_of(planned.order, handle_of(accounts[0], ledger), handle_of(accounts[1], ledger)));
-    if (receipt) {
-      note({place, receipt->position, receipt->replayed ? Answer::replayed : Answer::executed});
-      return {};
-    }
+    const auto receipt = pay();
+    const size_t rows = step_.rows.size();
+    if (receipt)
+      return note(
+          {end, rows, receipt->position, receipt->replayed ? Answer::replayed : Answer::executed});
     const Error& error = receipt.error();
-    if (error.code == Code::not_leader || exit_code_of(error.code) == ExitCode::environment)
+    // format_older is about the row: it asks for what the book's format lacks.
+    if (is_of_a_change_of_leader(error.code) ||
+        (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older))
       return error;
-    note({place, {error.position}, Answer::refused, error.code, detail_of(error)});
+    return note({end,
+                 rows,
+                 {error.position},
+                 Answer::refused,
+                 error.code,
+                 describe_refusal(error, requests_)});
+  }
+
+  Result<void> note(UnconfirmedStep&& step) {
+    mine_.has_sent.store_relaxed(1);
+    if (!is_in_group_) return put(step);
+    unconfirmed_.push_back(std::move(step));
     return {};
   }
 
-  void note(UnconfirmedRow&& row) {
-    mine_.has_sent.store_relaxed(1);
-    if (is_in_group_)
-      unconfirmed_.push_back(std::move(row));
-    else
-      put(row);
-  }
-
-  void put(const UnconfirmedRow& row) {
-    board_.answers[row.place].put(row.answer, row.code, row.detail);
-    mine_.answered.store_relaxed(mine_.answered.load_relaxed() + 1);
+  Result<void> put(const UnconfirmedStep& step) {
+    ShareProgress progress = mine_.progress();
+    progress.offset = step.end;
+    if (step.answer == Answer::refused) {
+      const RefusalHead head{step.end, static_cast<uint64_t>(step.code)};
+      std::string item;
+      Spool::frame(std::string(reinterpret_cast<const char*>(&head), sizeof head) + step.detail,
+                   item);
+      auto written =
+          board_.refusals[worker_].write(progress.refusal_bytes, std::as_bytes(std::span(item)));
+      if (!written) return written;
+      progress.refusal_bytes += item.size(), progress.refused += step.rows;
+    } else {
+      (step.answer == Answer::executed ? progress.executed : progress.replayed) += step.rows;
+    }
+    mine_.note(progress);
     deadline_.reset();
+    return {};
   }
 
   // Puts the answers that a majority has on the board. The other rows are as if never sent.
   Result<void> confirm() {
-    for (const UnconfirmedRow& row : std::exchange(unconfirmed_, {})) {
+    for (const UnconfirmedStep& step : std::exchange(unconfirmed_, {})) {
       // An answer that is replayed may be of a term that wait() no longer knows.
-      if (row.position > durable_before_) {
+      if (step.position > durable_before_) {
         const auto left = std::chrono::ceil<milliseconds>(deadline() - steady_clock::now());
-        if (auto reached = book_.wait(row.position, Level::quorum, left); !reached) return reached;
+        if (auto reached = book_.wait(step.position, Level::quorum, left); !reached) return reached;
       }
-      put(row);
+      if (auto noted = put(step); !noted) return noted;
     }
     return {};
   }
@@ -126,9 +148,9 @@ class Worker {
     return *deadline_;
   }
 
-  Result<Receipt> pay(const Payment& payment) {
+  Result<Receipt> pay() {
     for (;;) {
-      auto receipt = session_.pay(payment);
+      auto receipt = requests_.size() == 1 ? sender_.send(requests_[0]) : pay_list();
       const bool is_held_up = !receipt && receipt.error().code == Code::backpressure;
       if (!is_held_up || waited_ >= kBackpressureWaitMax) return receipt;
       std::this_thread::sleep_for(kBackpressurePause);
@@ -136,31 +158,26 @@ class Worker {
     }
   }
 
-  // Only what was found is remembered: an account that is missing may be opened by others.
-  Result<Account> find(uint32_t place) {
-    Account& known = handles_[place];
-    if (known != Account{}) return known;
-    auto found = book_.find_account(plan_.accounts[place].id);
-    if (found) known = *found;
-    return found;
-  }
-
-  static std::string detail_of(const Error& error) {
-    if (error.code != Code::account_missing || !error.posting) return error.detail;
-    return *error.posting == 0 ? "debit account" : "credit account";
+  Result<Receipt> pay_list() {
+    const auto receipts = sender_.send_linked(requests_);
+    if (!receipts) return receipts.error();
+    return receipts->front();
   }
 
   const Plan& plan_;
   const ApplyBoard& board_;
   WorkerBoard& mine_;
-  const std::vector<uint32_t>& share_;
+  const uint32_t worker_;
   const milliseconds patience_;
   const Book& book_;
   Session session_;
-  std::vector<Account> handles_;  // by place in the plan; no account: not found yet
+  PaymentFinder finder_;
+  Sender sender_;
+  Step step_;
+  std::vector<Request> requests_;
   milliseconds waited_{0};
   bool is_in_group_ = false;
-  std::vector<UnconfirmedRow> unconfirmed_;
+  std::vector<UnconfirmedStep> unconfirmed_;
   Position durable_before_{};  // the first of them was sent
   std::optional<steady_clock::time_point> deadline_;
 };

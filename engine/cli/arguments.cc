@@ -66,6 +66,10 @@ void add_on_book(Menu& menu, const CommandText& text,
   add_book(command, *book);
 }
 
+void add_csv(CLI::App& command, bool& as_csv) {
+  command.add_flag("--csv", as_csv, "Comma-separated, with a header")->excludes("--json");
+}
+
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose) {
   return command.add_option(name, id, purpose)->type_name("ID")->check(check_id, "", "");

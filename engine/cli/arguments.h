@@ -20,6 +20,17 @@ void add_book(CLI::App& command, std::string& book);
 // A subcommand whose one argument is BOOK.
 void add_on_book(Menu& menu, const CommandText& text,
                  ExitCode (*run)(const std::string& book, const Common& common));
+// A subcommand whose first argument is BOOK, in `arguments->book`.
+template <class Arguments>
+CLI::App& add_with_book(Menu& menu, CLI::App& parent, const CommandText& text,
+                        const std::shared_ptr<Arguments>& arguments,
+                        ExitCode (*run)(const Arguments&, const Common&)) {
+  CLI::App& command = menu.command(
+      parent, text, [arguments, run](const Common& common) { return run(*arguments, common); });
+  add_book(command, arguments->book);
+  return command;
+}
+void add_csv(CLI::App& command, bool& as_csv);
 // An account or payment id: 1 to 40 bytes. Positional unless `name` begins with dashes.
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose);

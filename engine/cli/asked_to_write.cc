@@ -3,7 +3,9 @@
 namespace casbook::cli {
 
 Error asked_to_write(const Book& book, const Error& error) {
-  if (error.code != Code::ledger_missing && error.code != Code::account_missing) return error;
+  if (error.code != Code::ledger_missing && error.code != Code::account_missing &&
+      error.code != Code::hold_missing && error.code != Code::payment_missing)
+    return error;
   const ClusterStatus cluster = book.status().cluster;
   if (!cluster.clustered || cluster.leads) return error;
   const bool is_known = cluster.leader != 0 && cluster.leader != cluster.node;

@@ -8,6 +8,7 @@
 #include "cli/time_text.h"
 #include "daemon/point_in_time.h"
 #include "journal/directory_storage.h"
+#include "past/archive.h"
 
 namespace casbook::cli {
 
@@ -27,6 +28,7 @@ constexpr CommandText kCheckpointText{
 constexpr CommandText kBackupText{
     "backup", "Copy a whole book, as it is now, while it is served",
     "Takes a checkpoint, copies it to DIR, which must be new or empty, and reads the copy whole.\n"
+    "An archive goes with it, and comes back with casbook restore.\n"
     "\n"
     "Examples:\n"
     "  casbook backup demo /backup/demo-2026-11-26\n"
@@ -54,6 +56,7 @@ constexpr uint32_t kCopyTriesMax = 3;  // the daemon may remove the one that is 
 struct BackupArguments {
   std::string book, target;
   milliseconds timeout = std::chrono::minutes(10);
+  bool without_archive = false;
 };
 
 Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
@@ -62,6 +65,13 @@ Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
           {"bytes", checkpoint.bytes},
           {"cells", checkpoint.cells},
           {"records", checkpoint.records}};
+}
+
+Result<void> bring_archive(const std::string& from, const std::string& to, Position last) {
+  const auto copied = past::copy_archive(from, to, last);
+  if (copied) return {};
+  return base::error_of(copied.error().code, "the book is whole in " + to +
+                                                 ", its archive is not: " + copied.error().detail);
 }
 
 ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common) {
@@ -91,6 +101,10 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     const auto copied = back_up(*book, *position, arguments.target);
     if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
     if (!copied) return refuse(common, copied.error());
+    if (!arguments.without_archive)
+      if (auto kept = bring_archive(book->status().journal.directory, arguments.target, *position);
+          !kept)
+        return refuse(common, kept.error());
     print_object(checkpoint_json(*copied), common.json);
     return ExitCode::done;
   }
@@ -127,16 +141,22 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   if (!to) return to.error();
   const journal::RestoreRequest request{.book = arguments.book,
                                         .checkpoint = is_file ? path.filename().string() : ""};
+  const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
+    const auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
+    return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
+  };
   if (!arguments.until) {
     const auto restored = journal::restore(**from, **to, request);
-    return restored ? Result<Json>(checkpoint_json(*restored)) : restored.error();
+    return restored ? finish(*restored) : restored.error();
   }
   const auto restored = daemon::restore_until(
       **from, **to, request, *until_ms, arguments.shm.empty() ? common.directory : arguments.shm);
   if (!restored) return restored.error();
-  Json said = checkpoint_json(restored->checkpoint);
-  said["last_record"] = restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
-  said["source_ends_earlier"] = !restored->is_cut;
+  auto said = finish(restored->checkpoint);
+  if (!said) return said;
+  (*said)["last_record"] =
+      restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
+  (*said)["source_ends_earlier"] = !restored->is_cut;
   return said;
 }
 
@@ -191,6 +211,7 @@ void add_backup_commands(Menu& menu) {
       ->required()
       ->type_name("");
   add_timeout(backup, *arguments);
+  backup.add_flag("--without-archive", arguments->without_archive, "The book alone, not its past");
   add_restore(menu);
 }
 

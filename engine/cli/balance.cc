@@ -1,6 +1,6 @@
 // balance: what one account holds.
 #include "cli/answers.h"
-#include "cli/arguments.h"
+#include "cli/asked_past.h"
 #include "cli/balance_json.h"
 
 namespace casbook::cli {
@@ -16,12 +16,12 @@ constexpr CommandText kBalanceText{
     "\n"
     "Examples:\n"
     "  casbook balance demo alice\n"
-    "  casbook balance demo alice --json\n"
+    "  casbook balance demo alice --at 2026-12-31 --json\n"
     "  casbook balance demo alice --at 281474976710700"};
 
 struct BalanceArguments {
   std::string book, account;
-  Position at;
+  AskedMoment at;
   bool is_linearizable = false;
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
 };
@@ -33,11 +33,19 @@ Result<Balance> read_balance(const Book& book, Account account, Position at) {
   return balances->front();
 }
 
+Result<Balance> read_old_balance(const BalanceArguments& arguments, const Common& common,
+                                 Account account) {
+  const auto then = read_past_balances(arguments.book, common, {&account, 1}, arguments.at);
+  if (!then) return then.error();
+  if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
+  return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
+}
+
 ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
   auto book = arguments.is_linearizable ? Book::attach(arguments.book, common.directory)
                                         : Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  Position at = arguments.at;
+  Position at = arguments.at.position;
   if (arguments.is_linearizable) {
     auto confirmed = book->confirm_leading(arguments.timeout);
     if (!confirmed) return refuse(common, confirmed.error());
@@ -46,6 +54,9 @@ ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
   auto account = book->find_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
   auto balance = read_balance(*book, *account, at);
+  const bool has_left_ring = !balance && balance.error().code == Code::overrun;
+  if (arguments.at.before_ms || (has_left_ring && !arguments.at.is_now()))
+    balance = read_old_balance(arguments, common, *account);
   if (!balance) return refuse(common, balance.error());
   print_object(balance_json(Names(*book).of(*account), *balance), common.json);
   return ExitCode::done;
@@ -67,6 +78,11 @@ Json balance_json(const Names::Known& account, const Balance& balance) {
           {"position", std::to_string(balance.position.value)}};
 }
 
+Json frozen_json(Frozen frozen) {
+  if (frozen == Frozen::no) return {};
+  return frozen == Frozen::both ? "both" : frozen == Frozen::debits ? "debits" : "credits";
+}
+
 void add_balance_command(Menu& menu) {
   auto arguments = std::make_shared<BalanceArguments>();
   CLI::App& command = menu.command(menu.root(), kBalanceText, [arguments](const Common& common) {
@@ -74,8 +90,7 @@ void add_balance_command(Menu& menu) {
   });
   add_book(command, arguments->book);
   add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
-  CLI::Option* at = add_position(command, "--at", arguments->at,
-                                 "As of an earlier position, while the ring holds it");
+  CLI::Option* at = add_moment(command, arguments->at);
   CLI::Option* linearizable =
       command
           .add_flag("--linearizable", arguments->is_linearizable,

@@ -7,6 +7,8 @@
 namespace casbook::cli {
 
 Json balance_json(const Names::Known& account, const Balance& balance);
+// Returns null, "debits", "credits" or "both".
+Json frozen_json(Frozen frozen);
 extern const std::vector<Column> kBalanceColumns;
 
 }  // namespace casbook::cli

@@ -1,4 +1,4 @@
-// create, destroy, ledger open.
+// create, destroy.
 #include "base/file_rights.h"
 #include "base/quote.h"
 #include "cli/answers.h"
@@ -37,13 +37,6 @@ constexpr CommandText kDestroyText{
     "\n"
     "Example:\n"
     "  casbook destroy demo"};
-
-constexpr CommandText kLedgerOpenText{"open", "Open a ledger: one currency or unit",
-                                      "Opening it again with the same scale changes nothing.\n"
-                                      "\n"
-                                      "Examples:\n"
-                                      "  casbook ledger open demo CZK --scale 2\n"
-                                      "  casbook ledger open demo points --scale 0"};
 
 Error unknown(const char* option, const std::string& text, const char* wanted) {
   return {.code = Code::bad_argument,
@@ -85,21 +78,6 @@ ExitCode destroy(const std::string& book, const Common& common) {
   return ExitCode::done;
 }
 
-struct LedgerArguments {
-  std::string book, ledger;
-  uint64_t scale = 0;
-};
-
-ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
-  auto ledger = writer->session.open_ledger(arguments.ledger, scale);
-  if (!ledger) return refuse(common, ledger.error());
-  print_object({{"ledger", ledger->name}, {"scale", ledger->scale}}, common.json);
-  return ExitCode::done;
-}
-
 void add_create(Menu& menu) {
   auto arguments = std::make_shared<CreateArguments>();
   CLI::App& command = menu.command(menu.root(), kCreateText, [arguments](const Common& common) {
@@ -119,6 +97,7 @@ void add_create(Menu& menu) {
   add_duration(command, "--window", options.window, "How long a payment id keeps its answer")
       ->default_str("24h");
   add_limit("--leases", options.leases, "Leases held at one time");
+  add_limit("--holds", options.holds, "Holds and refunded payments; 0: one for 40 payments");
   add_limit("--sessions", arguments->sessions, "Sessions at one time, over all processes");
   add_limit("--records", options.records, "Records kept in the ring, at least");
   add_limit("--ledgers", options.ledgers, "Ledgers it can hold");
@@ -136,26 +115,11 @@ void add_destroy(Menu& menu) {
   add_book(command, *book);
 }
 
-void add_ledger(Menu& menu) {
-  auto arguments = std::make_shared<LedgerArguments>();
-  CLI::App& ledger = menu.group("ledger", "Ledgers: one currency or unit each");
-  CLI::App& command = menu.command(ledger, kLedgerOpenText, [arguments](const Common& common) {
-    return open_ledger(*arguments, common);
-  });
-  add_book(command, arguments->book);
-  command.add_option("LEDGER", arguments->ledger, "Its name, 1 to 16 bytes")
-      ->required()
-      ->type_name("");
-  add_whole_number(command, "--scale", arguments->scale, "Decimals of an amount, 0 to 18")
-      ->required();
-}
-
 }  // namespace
 
 void add_book_commands(Menu& menu) {
   add_create(menu);
   add_destroy(menu);
-  add_ledger(menu);
 }
 
 }  // namespace casbook::cli

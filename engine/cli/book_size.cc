@@ -1,6 +1,7 @@
 #include "cli/book_size.h"
 
 #include "base/duration.h"
+#include "cli/time_text.h"
 
 namespace casbook::cli {
 
@@ -23,6 +24,7 @@ Json limits_of(const BookStatus& status, bool as_json) {
             {"accounts", status.accounts_max},
             {"payments", payments_text(status)},
             {"leases", status.leases_max},
+            {"holds", status.holds_max},
             {"sessions", status.sessions_max},
             {"records", status.records_max},
             {"ledgers", status.ledgers_max}};
@@ -33,6 +35,8 @@ Json limits_of(const BookStatus& status, bool as_json) {
           {"payments", status.payments_max},
           {"payments_long_ids", status.payments_max_long_ids},
           {"window", base::format_duration(status.window)},
+          {"window_seconds", in_seconds(status.window)},
+          {"holds", status.holds_max},
           {"payments_per_second_sustained", status.payments_per_second_sustained},
           {"leases", status.leases_max},
           {"sessions", status.sessions_max},

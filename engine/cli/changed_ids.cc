@@ -86,36 +86,6 @@ Look look_at_number(std::string_view digits) {
   return digits[kDigitsKept - 1] == '0' ? Look::ordinary : Look::cut_to_zeros;
 }
 
-// The ids of one kind: payments, or accounts.
-class IdColumn {
- public:
-  // Each id counts for so many of its zeros. Six of them, in all, are no chance: one in a million.
-  explicit IdColumn(size_t zeros_per_id) : zeros_per_id_(zeros_per_id) {}
-
-  void add(size_t place, const ExternalId& id, Look look) {
-    const auto kind = static_cast<size_t>(look);
-    if (counts_[kind]++ == 0) first_[kind] = place;
-    if (look == Look::cut_to_zeros)
-      zeros_ += std::min(id.text().size() - kDigitsKept, zeros_per_id_);
-  }
-  // How the ids were changed; Look::ordinary: they were not.
-  Look judge() const {
-    constexpr size_t kZerosMin = 6;
-    if (has(Look::error_value)) return Look::error_value;
-    if (has(Look::shortened)) return Look::shortened;
-    if (has(Look::with_zero_decimals) && !has(Look::with_decimals)) return Look::with_zero_decimals;
-    if (zeros_ >= kZerosMin && !has(Look::long_number)) return Look::cut_to_zeros;
-    return Look::ordinary;
-  }
-  size_t first(Look look) const { return first_[static_cast<size_t>(look)]; }
-
- private:
-  bool has(Look look) const { return counts_[static_cast<size_t>(look)] > 0; }
-
-  size_t zeros_per_id_, zeros_ = 0;
-  std::array<size_t, kLooks> counts_{}, first_{};
-};
-
 Look look_at(const ExternalId& id) {
   if (id.kind() == ExternalId::Kind::text) return look_at_text(id.text());
   return id.kind() == ExternalId::Kind::number ? look_at_number(id.text()) : Look::ordinary;
@@ -131,37 +101,74 @@ Error changed(uint64_t line, const char* column, const ExternalId& id, Look look
                 "with --ids-as-written"};
 }
 
-Error changed_account(const Plan& plan, size_t place, Look look) {
-  const auto names_it = [&](const PlannedOrder& planned) {
-    return planned.debit == place || planned.credit == place;
-  };
-  const auto row = std::find_if(plan.orders.begin(), plan.orders.end(), names_it);
-  return changed(row->line, row->debit == place ? "debit_account" : "credit_account",
-                 plan.accounts[place].id.value, look);
-}
-
 }  // namespace
 
-Result<void> check_for_changed_ids(const Plan& plan, const Book& book) {
-  IdColumn payments(3);
-  for (size_t i = 0; i < plan.orders.size(); ++i) {
-    const ExternalId& id = plan.orders[i].order.id.value;
-    payments.add(i, id, look_at(id));
+// The ids of one kind: payments, or accounts.
+class ChangedIds::IdColumn {
+ public:
+  // Each id counts for so many of its zeros. Six of them, in all, are no chance: one in a million.
+  explicit IdColumn(size_t zeros_per_id) : zeros_per_id_(zeros_per_id) {}
+
+  void add(uint64_t line, const char* column, const ExternalId& id, Look look) {
+    if (!has(look)) first_[static_cast<size_t>(look)] = {line, column, id};
+    if (look != Look::cut_to_zeros || zeros_ >= kZerosMin) return;
+    zeros_ += std::min(id.text().size() - kDigitsKept, zeros_per_id_);
+    counted_.push_back(id);
   }
-  if (const Look look = payments.judge(); look != Look::ordinary) {
-    const PlannedOrder& first = plan.orders[payments.first(look)];
-    return changed(first.line, "payment_id", first.order.id.value, look);
+  bool has_counted(const ExternalId& id) const { return std::ranges::count(counted_, id) != 0; }
+  Result<void> check() const {
+    const Look look = judge();
+    if (look == Look::ordinary) return {};
+    const First& first = first_[static_cast<size_t>(look)];
+    return changed(first.line, first.column, first.id, look);
   }
-  IdColumn accounts(1);  // many account numbers are filled with zeros at their end
-  for (size_t i = 0; i < plan.accounts.size(); ++i) {
-    const AccountId& id = plan.accounts[i].id;
+
+ private:
+  static constexpr size_t kZerosMin = 6;
+  struct First {
+    uint64_t line = 0;
+    const char* column = nullptr;
+    ExternalId id;
+  };
+
+  // How the ids were changed; Look::ordinary: they were not.
+  Look judge() const {
+    if (has(Look::error_value)) return Look::error_value;
+    if (has(Look::shortened)) return Look::shortened;
+    if (has(Look::with_zero_decimals) && !has(Look::with_decimals)) return Look::with_zero_decimals;
+    if (zeros_ >= kZerosMin && !has(Look::long_number)) return Look::cut_to_zeros;
+    return Look::ordinary;
+  }
+  bool has(Look look) const { return first_[static_cast<size_t>(look)].column; }
+
+  size_t zeros_per_id_, zeros_ = 0;
+  std::array<First, kLooks> first_{};
+  std::vector<ExternalId> counted_;
+};
+
+// Many account numbers are filled with zeros at their end.
+ChangedIds::ChangedIds(const Book& book)
+    : book_(book),
+      payments_(std::make_unique<IdColumn>(3)),
+      accounts_(std::make_unique<IdColumn>(1)) {}
+ChangedIds::~ChangedIds() = default;
+
+void ChangedIds::add(uint64_t line, const Order& order) {
+  payments_->add(line, "payment_id", order.id.value, look_at(order.id.value));
+  for (const auto* account : {&order.debit, &order.credit}) {
+    if (!*account) continue;
+    const AccountId& id = **account;
     const Look look = look_at(id.value);
-    const bool is_meant = look <= Look::cut_to_zeros && book.find_account(id);
-    if (!is_meant) accounts.add(i, id.value, look);
+    if (look <= Look::cut_to_zeros && (accounts_->has_counted(id.value) || book_.find_account(id)))
+      continue;
+    accounts_->add(line, account == &order.debit ? "debit_account" : "credit_account", id.value,
+                   look);
   }
-  if (const Look look = accounts.judge(); look != Look::ordinary)
-    return changed_account(plan, accounts.first(look), look);
-  return {};
+}
+
+Result<void> ChangedIds::check() const {
+  if (auto unchanged = payments_->check(); !unchanged) return unchanged;
+  return accounts_->check();
 }
 
 }  // namespace casbook::cli

@@ -4,7 +4,7 @@
 
 #include <casbook/book.h>
 
-#include "cli/apply_plan.h"
+#include "cli/order.h"
 
 namespace casbook::cli {
 
@@ -16,6 +16,18 @@ namespace casbook::cli {
 //  730048123456789000  where all long numbers end in zeros behind the 15th digit
 //
 // Only rows that would be sent are looked at. An account that `book` has under that name is meant.
-Result<void> check_for_changed_ids(const Plan& plan, const Book& book);
+class ChangedIds {
+ public:
+  explicit ChangedIds(const Book& book);
+  ~ChangedIds();
+  void add(uint64_t line, const Order& order);
+  Result<void> check() const;
+
+ private:
+  class IdColumn;
+
+  const Book& book_;
+  const std::unique_ptr<IdColumn> payments_, accounts_;
+};
 
 }  // namespace casbook::cli

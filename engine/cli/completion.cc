@@ -63,7 +63,7 @@ _casbook() {
   elif [[ $words == BOOK ]]; then
     words=
     if [[ $command == *" ${COMP_WORDS[COMP_CWORD - 1]}" ]]; then
-      for i in /dev/shm/casbook.*; do [[ -f $i ]] && words+=" ${i#/dev/shm/casbook.}"; done
+      for i in "${CASBOOK_DIR:-/dev/shm}"/casbook.*; do [[ -f $i ]] && words+=" ${i##*/casbook.}"; done
     fi
   fi
   COMPREPLY=($(compgen -W "$words" -- "$word"))
@@ -88,7 +88,7 @@ _casbook() {
   elif (( $#subcommands )); then
     _describe subcommand subcommands
   elif (( $#books )) && [[ $command == *" ${words[CURRENT-1]}" ]]; then
-    books=(/dev/shm/casbook.*(.N:t))
+    books=(${CASBOOK_DIR:-/dev/shm}/casbook.*(.N:t))
     compadd -- ${books#casbook.}
   else
     _files

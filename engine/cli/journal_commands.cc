@@ -12,6 +12,7 @@
 #include "journal/state_file.h"
 #include "journal/tail_cut.h"
 #include "log/record.h"
+#include "past/archive.h"
 
 namespace casbook::cli {
 
@@ -21,7 +22,7 @@ using journal::DirectoryStorage;
 using journal::Storage;
 
 constexpr CommandText kVerifyText{
-    "verify", "Read a journal and its checkpoints whole, and check all of it",
+    "verify", "Read a journal, its checkpoints and its archive whole, and check all of it",
     "A torn tail, which a crash leaves, is no damage; anything else ends with 3 and its exact\n"
     "place. May run while the book is served; what is written meanwhile may look like a tail.\n"
     "\n"
@@ -111,14 +112,25 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
                                           " entries do not hold the records that they name"});
   const auto checkpoints = verify_checkpoints(**storage);
   if (!checkpoints) return refuse(common, checkpoints.error());
-  print_object({{"ok", true},
-                {"segments", walked->segments},
-                {"entries", walked->entries},
-                {"records", walked->records},
-                {"position", position_value(walked->end.position())},
-                {"torn_tail", walked->was_torn},
-                {"checkpoints", *checkpoints}},
-               common.json);
+  Json object = {{"ok", true},
+                 {"segments", walked->segments},
+                 {"entries", walked->entries},
+                 {"records", walked->records},
+                 {"position", position_value(walked->end.position())},
+                 {"torn_tail", walked->was_torn},
+                 {"checkpoints", *checkpoints}};
+  if (past::has_archive(arguments.directory)) {
+    const auto archive = past::verify_archive(arguments.directory, walked->end.position());
+    if (!archive) return refuse(common, archive.error());
+    object["archive"] = {{"files", archive->files},
+                         {"records", archive->records},
+                         {"bytes", archive->bytes},
+                         {"unpacked_bytes", archive->record_bytes}};
+    object["gaps"] = Json::array();
+    for (const past::Range& gap : archive->gaps)
+      object["gaps"].push_back({{"first_lsn", gap.first}, {"last_lsn", gap.last}});
+  }
+  print_object(object, common.json);
   return ExitCode::done;
 }
 

@@ -1,6 +1,10 @@
 // log, history: what happened, in order.
+#include <algorithm>
+
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/payment_export.h"
+#include "cli/payment_finder.h"
 #include "cli/payment_json.h"
 #include "cli/stop_signals.h"
 #include "cli/time_text.h"
@@ -17,6 +21,7 @@ constexpr CommandText kLogText{
     "--follow it waits for more, until SIGINT. It delays nobody: records that leave the ring\n"
     "before they are read are skipped, and that is said on stderr. Of a book with a journal the\n"
     "log ends with what is on disk; --undurable shows what a recovery may undo yet.\n"
+    "--csv writes the executed payments and holds as casbook apply reads them.\n"
     "\n"
     "Examples:\n"
     "  casbook log demo\n"
@@ -24,7 +29,8 @@ constexpr CommandText kLogText{
 
 constexpr CommandText kHistoryText{
     "history", "The payments of an account, oldest first",
-    "Those that the ring still holds.\n"
+    "Those that the ring still holds; casbook statement goes further back. --csv writes them\n"
+    "as casbook apply reads them.\n"
     "\n"
     "Examples:\n"
     "  casbook history demo alice\n"
@@ -37,12 +43,8 @@ constexpr uint32_t kHistoryTriesMax = 10;  // a ring that turns over meanwhile o
 struct LogArguments {
   std::string book;
   Position from;
-  bool follow = false, undurable = false;
+  bool follow = false, undurable = false, as_csv = false;
 };
-
-bool is_of_payment(const LogRecord& record) {
-  return record.kind == RecordKind::payment || record.kind == RecordKind::refusal;
-}
 
 Json guards_json(const LogRecord& record) {
   Json list = Json::array();
@@ -54,10 +56,10 @@ Json record_json(const LogRecord& record, Names& names) {
   Json object = {{"position", std::to_string(record.position.value)},
                  {"time", format_time(record.time_ms)},
                  {"kind", record_kind_name(record.kind)}};
-  if (is_of_payment(record)) {
-    object["payment"] = payment_json(record.payment, names);
-    object["guard_tokens"] = guards_json(record);
-  }
+  if (record.payment.record_held) object["payment"] = payment_json(record.payment, names);
+  for (const PaymentInfo& payment : record.linked)
+    object["payments"].push_back(payment_json(payment, names));
+  if (!payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
   if (record.account != Account{}) object["account"] = names.of(record.account).id;
   if (!record.name.empty()) object["lease"] = record.name;
   if (!record.value.empty()) object["value"] = record.value;
@@ -67,14 +69,19 @@ Json record_json(const LogRecord& record, Names& names) {
 std::string record_text(const LogRecord& record, Names& names) {
   std::string text = std::to_string(record.position.value) + "  " + format_time(record.time_ms) +
                      "  " + record_kind_name(record.kind);
-  const PaymentInfo& payment = record.payment;
-  if (is_of_payment(record)) text += "  " + payment.id.value.text();
-  if (record.kind == RecordKind::refusal) text += std::string("  ") + code_name(payment.refusal);
-  if (is_of_payment(record)) text += "  " + postings_text(payment, names);
+  for (const PaymentInfo& payment : payments_of(record)) {
+    text += "  " + payment.id.value.text();
+    if (!payment.executed) text += std::string("  ") + code_name(payment.refusal);
+    text += "  " + postings_text(payment, names);
+    if (payment.related != PaymentId{})
+      text += std::string("  ") + payment_kind_name(payment.kind) + " of " +
+              payment.related.value.text();
+    if (!payment.reference().empty()) text.append("  \"").append(payment.reference()) += '"';
+  }
   for (const Lease& guard : record.guards) text += "  token " + std::to_string(guard.token.value);
   if (record.account != Account{}) text += "  " + names.of(record.account).id;
   if (!record.name.empty()) text += "  " + record.name;
-  return text + "\n";
+  return plain_text(text) + "\n";
 }
 
 // Prints records until the end, the wish to stop, or the reader's going away.
@@ -86,7 +93,9 @@ class LogPrinter {
         reader_(std::move(reader)),
         end_(book.position()),  // without --follow: others may write faster than we print
         follow_(arguments.follow),
-        common_(common) {}
+        common_(common) {
+    if (arguments.as_csv) csv_.emplace(book);
+  }
 
   ExitCode run() {
     for (uint32_t count = 1;; ++count) {
@@ -108,8 +117,10 @@ class LogPrinter {
  private:
   // False when nothing is to follow.
   bool put(const LogRecord& record) {
-    const bool is_open =
-        print(common_.json ? json_line(record_json(record, names_)) : record_text(record, names_));
+    const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
+    const bool is_open = csv_ ? std::ranges::all_of(payments_of(record), add_row)
+                              : print(common_.json ? json_line(record_json(record, names_))
+                                                   : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);
   }
   void skip() {
@@ -119,6 +130,7 @@ class LogPrinter {
   bool is_stopped(milliseconds pause) { return signals_.wait(pause) == StopSignals::Woken::stop; }
 
   Names names_;
+  std::optional<PaymentExport> csv_;
   LogReader reader_;
   StopSignals signals_;
   Position end_;
@@ -126,12 +138,20 @@ class LogPrinter {
   const Common& common_;
 };
 
+// An export is taken for whole unless it says otherwise.
+void warn_of_older_records(const Book& book, Position from) {
+  const BookActivity now = book.activity();
+  if (now.records_held + std::max<uint64_t>(from.lsn(), 1) <= now.position.lsn())
+    print_error("older records have left the ring: casbook payment search --csv reads the journal");
+}
+
 ExitCode print_log(const LogArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
   auto reader = arguments.undurable ? book->read_log(arguments.from, Level::memory)
                                     : book->read_log(arguments.from);
   if (!reader) return refuse(common, reader.error());
+  if (arguments.as_csv) warn_of_older_records(*book, arguments.from);
   return LogPrinter(*book, std::move(*reader), arguments, common).run();
 }
 
@@ -139,27 +159,22 @@ struct HistoryArguments {
   std::string book, account;
   Position from;
   uint64_t limit = 1000;
+  bool as_csv = false;
 };
 
-Json others_json(const HistoryLine& line, Account account, Names& names) {
-  Json others = Json::array();
-  for (uint32_t i = 0; i < line.payment.posting_count; ++i) {
-    const Account other = line.payment.postings[i].account;
-    if (other.index != account.index) others.push_back(names.of(other).id);
-  }
-  return others;
-}
-
 Json history_json(const HistoryLine& line, Account account, Names& names) {
-  return {{"account", names.of(account).id},
-          {"ledger", names.of(account).ledger},
-          {"position", std::to_string(line.payment.position.value)},
-          {"time", format_time(line.payment.time_ms)},
-          {"payment", line.payment.id.value.text()},
-          {"change", names.amount(account, line.change)},
-          {"available", names.amount(account, line.available_after)},
-          {"code", line.payment.code},
-          {"with", others_json(line, account, names)}};
+  Json object = {{"account", names.of(account).id},
+                 {"ledger", names.of(account).ledger},
+                 {"position", std::to_string(line.payment.position.value)},
+                 {"time", format_time(line.payment.time_ms)},
+                 {"payment", line.payment.id.value.text()},
+                 {"change", names.amount(account, line.change)},
+                 {"available", names.amount(account, line.available_after)},
+                 {"code", line.payment.code},
+                 {"with", others_json(line.payment, account, names)}};
+  if (line.held_change != 0) object["held_change"] = names.amount(account, line.held_change);
+  add_particulars(line.payment, object);
+  return object;
 }
 
 Result<std::vector<HistoryLine>> read_history(const Book& book, Account account,
@@ -185,13 +200,19 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
                {"payment"},
                {"change", Align::right},
                {"available", Align::right},
-               {"with"}},
+               {"with"},
+               {"kind", Align::left, ""},
+               {"held_change", Align::right, ""},
+               {"reference", Align::left, ""}},
               common.json);
   Names names(*book);
+  std::optional<PaymentExport> csv;
+  if (arguments.as_csv) csv.emplace(*book);
+  if (csv) warn_of_older_records(*book, arguments.from);
   for (const HistoryLine& line : *lines)
-    if (!table.add(history_json(line, *account, names))) break;
+    if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
   table.finish();
-  if (!lines->empty() && lines->size() == arguments.limit)
+  if (!lines->empty() && lines->size() >= arguments.limit)
     print_error("there may be more: go on with --from " +
                 std::to_string(lines->back().payment.position.value + 1));
   return ExitCode::done;
@@ -204,6 +225,7 @@ void add_log(Menu& menu) {
   });
   add_book(command, arguments->book);
   add_position(command, "--from", arguments->from, "The first record to show");
+  add_csv(command, arguments->as_csv);
   command.add_flag("--follow", arguments->follow, "Wait for more, until SIGINT");
   command.add_flag("--undurable", arguments->undurable, "Also what is not on disk yet");
 }
@@ -216,6 +238,7 @@ void add_history(Menu& menu) {
   add_book(command, arguments->book);
   add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
   add_position(command, "--from", arguments->from, "Not before this position");
+  add_csv(command, arguments->as_csv);
   add_whole_number(command, "--limit", arguments->limit, "At most so many payments")
       ->default_str("1000");
 }

@@ -30,14 +30,18 @@ int main(int argc, char** argv) {
   });
   Menu menu;
   add_book_commands(menu);
+  add_health_commands(menu);
   add_resize_commands(menu);
   add_status_commands(menu);
   add_top_command(menu);
   add_care_commands(menu);
+  add_ledger_commands(menu);
   add_account_commands(menu);
   add_balance_command(menu);
   add_payment_commands(menu);
+  add_hold_commands(menu);
   add_apply_command(menu);
+  add_statement_command(menu);
   add_log_commands(menu);
   add_lease_commands(menu);
   add_serve_command(menu);
@@ -45,6 +49,7 @@ int main(int argc, char** argv) {
   add_journal_commands(menu);
   add_cluster_commands(menu);
   add_demo_command(menu);
+  add_help_commands(menu);
   add_document_commands(menu);
   const ExitCode code = menu.run(argc, argv);
   if (!finish_output() && code == ExitCode::done) return static_cast<int>(ExitCode::environment);

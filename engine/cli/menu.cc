@@ -1,7 +1,9 @@
 #include "cli/menu.h"
 
-#include "base/quote.h"
+#include <algorithm>
+
 #include "cli/command_tree.h"
+#include "cli/mistyped.h"
 #include "cli/output.h"
 #include "daemon/resize.h"
 
@@ -12,6 +14,7 @@ namespace {
 constexpr const char* kRootFooter =
     "Exit codes: 0 done or replayed, 1 refused by the book, 2 bad usage, 3 environment,\n"
     "4 outcome unknown (send the same id again).\n"
+    "CASBOOK_DIR is the directory of the books where no --dir says it; never that of a journal.\n"
     "\n"
     "Example:\n"
     "  casbook create demo --accounts 1000 --payments 100000 --leases 16 --window 24h\n"
@@ -43,10 +46,29 @@ void tell_of_former_format(const CLI::App& command, const Common& common) {
               (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
 }
 
+ExitCode print_help(const CLI::App& root, const std::vector<std::string>& words) {
+  const CLI::App* command = &root;
+  for (const std::string& word : words) {
+    const auto below = list_subcommands(*command);
+    const auto found = std::ranges::find(below, word, &CLI::App::get_name);
+    if (found == below.end()) {
+      print_error(explain_unknown_word(*command, word));
+      return ExitCode::usage;
+    }
+    command = *found;
+  }
+  print(command->get_formatter()->make_help(command, full_name(*command),
+                                            CLI::AppFormatMode::Normal));
+  return ExitCode::done;
+}
+
 }  // namespace
 
 Menu::Menu() : app_("casbook: payments in a shared-memory book, exactly once", "casbook") {
+  if (const char* directory = std::getenv("CASBOOK_DIR"); directory && *directory)
+    common_.directory = directory;
   app_.require_subcommand(1);
+  app_.add_flag("--json", common_.json, "One JSON object per line");
   app_.footer(kRootFooter);
   app_.set_version_flag("--version", CASBOOK_VERSION);
   app_.add_option("--dir", common_.directory, "Directory of the books")
@@ -59,6 +81,7 @@ CLI::App& Menu::group(const char* name, const char* purpose) {
   CLI::App* added = app_.add_subcommand(name, purpose);
   added->require_subcommand(1);
   added->footer("");
+  added->add_flag("--json", common_.json)->group("");
   return *added;
 }
 
@@ -84,12 +107,12 @@ ExitCode Menu::explain(const CLI::ParseError& error) {
     return ExitCode::done;
   }
   const CLI::App* app = innermost(&app_);
-  // CLI11 reports the subcommand that is missing before the word that is none.
-  const std::vector<std::string> unknown = app->remaining();
-  if (dynamic_cast<const CLI::RequiredError*>(&error) && !unknown.empty())
-    print_error(base::quoted(unknown.front()) + ": expected a subcommand");
-  else
-    print_error(error.what());
+  // CLI11 reports what is missing before the mistyped word that was meant for it.
+  std::string message = error.what();
+  for (const CLI::App* level = app; level; level = level->get_parent())
+    if (const auto unknown = level->remaining(); !unknown.empty() && unknown.front() != "--")
+      message = explain_unknown_word(*level, unknown.front());
+  print_error(message);
   print_error("see " + full_name(*app) + " --help");
   return full_name(*app) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
 }
@@ -104,6 +127,22 @@ ExitCode Menu::run(int argc, const char* const* argv) {
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
   if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
   return chosen_(common_);
+}
+
+void add_help_commands(Menu& menu) {
+  constexpr CommandText kVersion{"version", "The release of this program",
+                                 "Example:\n  casbook version --json"};
+  constexpr CommandText kHelp{"help", "What a subcommand does",
+                              "Example:\n  casbook help account open"};
+  menu.plain_command(menu.root(), kVersion, [](const Common& common) {
+    print(common.json ? json_line({{"version", CASBOOK_VERSION}}) : CASBOOK_VERSION "\n");
+    return ExitCode::done;
+  });
+  auto words = std::make_shared<std::vector<std::string>>();
+  menu.plain_command(menu.root(), kHelp,
+                     [&menu, words](const Common&) { return print_help(menu.root(), *words); })
+      .add_option("SUBCOMMAND", *words, "Its words")
+      ->type_name("");
 }
 
 }  // namespace casbook::cli

@@ -52,6 +52,7 @@ class Menu {
 };
 
 // Each file of subcommands brings one of these.
+void add_help_commands(Menu& menu);
 void add_book_commands(Menu& menu);
 void add_resize_commands(Menu& menu);
 void add_status_commands(Menu& menu);
@@ -60,6 +61,12 @@ void add_care_commands(Menu& menu);
 void add_account_commands(Menu& menu);
 void add_balance_command(Menu& menu);
 void add_payment_commands(Menu& menu);
+void add_pay_commands(Menu& menu, CLI::App& payment_group);
+void add_account_list(Menu& menu, CLI::App& account_group);
+void add_ledger_commands(Menu& menu);
+void add_hold_commands(Menu& menu);
+void add_statement_command(Menu& menu);
+void add_health_commands(Menu& menu);
 void add_log_commands(Menu& menu);
 void add_lease_commands(Menu& menu);
 void add_apply_command(Menu& menu);

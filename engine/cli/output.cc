@@ -5,6 +5,9 @@
 #include <cstdio>
 #include <cstring>
 
+#include "base/visible_text.h"
+#include "cli/csv_cell.h"
+
 namespace casbook::cli {
 
 namespace {
@@ -60,15 +63,15 @@ bool finish_output() {
 }
 
 void print_error(std::string_view text) {
-  std::fprintf(stderr, "casbook: %.*s\n", static_cast<int>(text.size()), text.data());
+  std::fprintf(stderr, "casbook: %s\n", base::visible(text).c_str());
 }
 
 std::string json_line(const Json& object) {
-  return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return base::visible(object.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n";
 }
 
 std::string plain_text(const Json& value) {
-  if (value.is_string()) return value.get_ref<const std::string&>();
+  if (value.is_string()) return base::visible(value.get_ref<const std::string&>(), {}, true);
   if (value.is_boolean()) return value.get<bool>() ? "yes" : "no";
   if (value.is_null()) return "-";
   if (!value.is_structured()) return value.dump();
@@ -97,10 +100,37 @@ void print_object(const Json& object, bool as_json) {
   }
 }
 
-Table::Table(std::vector<Column> columns, bool as_json)
-    : columns_(std::move(columns)), as_json_(as_json) {}
+Table::Table(std::vector<Column> columns, bool as_json, bool as_csv)
+    : columns_(std::move(columns)), as_json_(as_json), as_csv_(as_csv) {
+  Json heading;
+  for (const Column& column : columns_) heading[column.key] = column.key;
+  if (as_csv_) print_csv_row(heading);
+}
+
+bool Table::print_csv_row(const Json& object) const {
+  std::string row;
+  for (const Column& column : columns_) {
+    if (const auto value = object.find(column.key); value != object.end() && !value->empty()) {
+      const std::string text = value->is_string() ? value->get<std::string>() : plain_text(*value);
+      row += column.align == Align::right ? text : csv_cell(text);
+    }
+    row += &column == &columns_.back() ? '\n' : ',';
+  }
+  return print(row);
+}
+
+void Table::drop_usual_columns() {
+  for (auto i = std::ssize(columns_); i-- > 0;) {
+    const char* const usual = columns_[i].usual;
+    const auto is_usual = [&](const auto& row) { return row[i].empty() || row[i] == usual; };
+    if (!usual || !std::ranges::all_of(rows_, is_usual)) continue;
+    columns_.erase(columns_.begin() + i);
+    for (auto& row : rows_) row.erase(row.begin() + i);
+  }
+}
 
 bool Table::add(const Json& object) {
+  if (as_csv_) return print_csv_row(object);
   if (as_json_) return print(json_line(object));
   std::vector<std::string> row;
   for (const Column& column : columns_) {
@@ -113,6 +143,7 @@ bool Table::add(const Json& object) {
 
 void Table::finish() {
   if (rows_.empty()) return;
+  drop_usual_columns();
   std::vector<std::string> heading;
   std::vector<size_t> widths;
   for (const Column& column : columns_) {

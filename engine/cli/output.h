@@ -3,6 +3,7 @@
 // Both come from the same objects, so neither says what the other does not. Amounts, positions and
 // ids are strings in them. One thread. A reader that went away (a broken pipe) is no error: what
 // was to be done is done, and the exit code says how it went.
+// Control characters, and those that turn the direction of writing, are escaped everywhere.
 #pragma once
 
 #include <string>
@@ -36,22 +37,26 @@ enum class Align { left, right };
 
 struct Column {
   const char* key;
-  Align align = Align::left;
+  Align align = Align::left;    // right: numbers
+  const char* usual = nullptr;  // people are not shown a column that has only this, or nothing
 };
 
-// Many objects: a JSON line each, printed at once; or a table of some of their keys, printed by
-// finish(), when all widths are known.
+// Many objects: a JSON line or a CSV row each, printed at once; or a table of some of their keys,
+// printed by finish(), when all widths are known.
 class Table {
  public:
-  Table(std::vector<Column> columns, bool as_json);
+  Table(std::vector<Column> columns, bool as_json, bool as_csv = false);
   // False: nobody reads any more.
   bool add(const Json& object);
   void finish();
 
  private:
+  bool print_csv_row(const Json& object) const;
+  void drop_usual_columns();
+
   std::vector<Column> columns_;
   std::vector<std::vector<std::string>> rows_;
-  bool as_json_;
+  bool as_json_, as_csv_;
 };
 
 }  // namespace casbook::cli

@@ -1,140 +1,177 @@
-// pay, payment show.
+// payment show, search, forget-refunds: payments that were made.
+#include <algorithm>
+#include <clocale>
+#include <cwctype>
+
+#include "base/visible_text.h"
 #include "cli/answers.h"
-#include "cli/arguments.h"
-#include "cli/asked_to_write.h"
-#include "cli/lease_name.h"
-#include "cli/order.h"
+#include "cli/asked_past.h"
+#include "cli/payment_export.h"
+#include "cli/payment_finder.h"
 #include "cli/payment_json.h"
 
 namespace casbook::cli {
 
 namespace {
 
-constexpr CommandText kPayText{
-    "pay", "Move an amount from one account to another, once",
-    "The payment id makes it safe to send again: the same id with the same content gets the first\n"
-    "answer. Unless the id carries its time (ULID, UUIDv7), that promise lasts as long as the\n"
-    "book's window. Refusals for want of money are final for the id; others are not recorded.\n"
-    "With --durable it ends with 0 only when the answer is on disk, with 4 when the time is over:\n"
-    "send the same id again then. That needs a daemon (casbook serve). With --quorum the memory of\n"
-    "a majority of the cluster is enough; there --durable means the disks of a majority.\n"
+constexpr CommandText kShowPaymentText{
+    "show", "What became of a payment id",
+    "With accounts, amounts, reference, leases and what was refunded. What has left the ring is\n"
+    "read from the journal and its archive. Of an id that was used again after the window this\n"
+    "is the last use; casbook payment search --id lists all.\n"
     "\n"
     "Examples:\n"
-    "  casbook pay demo --id 4710 --debit bank --credit alice --amount 1 --ledger CZK --durable\n"
-    "  casbook pay demo --id 4711 --debit bank --credit alice --amount 100.50 --ledger CZK\n"
-    "  casbook pay demo --id 4712 --debit alice --credit bob --amount 3 --ledger CZK \\\n"
-    "      --lease settlement --token 281474976710700 --json"};
+    "  casbook payment show demo 4711\n"
+    "  casbook payment show demo 4711 --json"};
 
-constexpr CommandText kShowPaymentText{"show", "What became of a payment id",
-                                       "Examples:\n"
-                                       "  casbook payment show demo 4711\n"
-                                       "  casbook payment show demo 4711 --json"};
+constexpr CommandText kSearchText{
+    "search", "Find and export payments of any time",
+    "Executed payments, holds and refunds, oldest first, from the journal and its archive. What\n"
+    "--csv writes can be applied to another book.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook payment search demo --reference 'invoice 2026-17'\n"
+    "  casbook payment search demo --from 2026-01-01 --to 2026-12-31 --csv > 2026.csv"};
 
-struct PayArguments {
-  std::string book, id, debit, credit, amount, ledger, code, time, lease;
-  Position token;
-  bool is_durable = false, is_quorum = false;
-  std::chrono::milliseconds timeout = std::chrono::seconds(5);
+constexpr CommandText kForgetText{
+    "forget-refunds", "Give up refunds of old payments, and free their room",
+    "The book keeps how much of a payment was refunded. This frees that room for the payments\n"
+    "before a position, which can never be refunded afterwards. Use it when you remove the oldest\n"
+    "files of the archive: the position is the first number in the name of the oldest one left.\n"
+    "\n"
+    "Example:\n"
+    "  casbook payment forget-refunds demo --before 281474976710700"};
+
+struct SearchArguments {
+  std::string book, id, account, reference;
+  std::optional<uint64_t> code;
+  AskedPeriod period;
+  Position before;
+  bool as_csv = false, is_recent = false;
 };
 
-OrderText order_text(const PayArguments& arguments) {
-  return {arguments.id,     arguments.debit, arguments.credit, arguments.amount,
-          arguments.ledger, arguments.code,  arguments.time};
+void add_refunded(const Book& book, const PaymentInfo& payment, Names& names, Json& object) {
+  if (!payment.executed || payment.kind > PaymentKind::capture) return;
+  const auto refunded = book.refunded(payment);
+  for (uint32_t i = 0; refunded && i < payment.posting_count; ++i)
+    if ((*refunded)[i] != 0)
+      object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, (*refunded)[i]);
 }
 
-// The payment id, and the account that was the cause.
-Json subject_of(const PayArguments& arguments, const Error& error) {
-  Json subject = {{"id", arguments.id}};
-  if (error.posting) subject["account"] = *error.posting == 0 ? arguments.debit : arguments.credit;
-  return subject;
-}
-
-ExitCode pay(const PayArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  Book& book = writer->book;
-  auto ledger = book.find_ledger(arguments.ledger);
-  if (!ledger) return refuse(common, asked_to_write(book, ledger.error()));
-  auto order = parse_order(order_text(arguments), *ledger);
-  if (!order) return refuse(common, order.error());
-  Payment payment = payment_of(*order, handle_of(book.find_account(order->debit), *ledger),
-                               handle_of(book.find_account(order->credit), *ledger));
-  if (!arguments.lease.empty())
-    payment.guard(lease_by_name(book, arguments.lease, arguments.token));
-  const Level level = arguments.is_durable  ? Level::durable
-                      : arguments.is_quorum ? Level::quorum
-                                            : Level::memory;
-  auto receipt = writer->session.pay(payment, level, arguments.timeout);
-  if (!receipt)
-    return refuse(common, asked_to_write(book, receipt.error()),
-                  subject_of(arguments, receipt.error()));
-  Names names(book);
-  print_object(receipt_json(payment, *receipt, level, names), common.json);
-  return ExitCode::done;
-}
-
-struct ShowArguments {
-  std::string book, id;
-};
-
-ExitCode show_payment(const ShowArguments& arguments, const Common& common) {
+ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  auto payment = book->lookup(payment_id(arguments.id));
-  if (!payment) return refuse(common, payment.error());
+  if (arguments.is_recent)
+    if (const auto known = book->lookup(payment_id(arguments.id)); !known)
+      return refuse(common, known.error());
+  PaymentFinder finder(*book, arguments.book, common.directory);
+  const auto found = finder.find(payment_id(arguments.id));
+  if (!found) return refuse(common, found.error());
   Names names(*book);
-  print_object(payment_json(*payment, names), common.json);
+  Json object = payment_json(found->payment, names);
+  if (found->payment.record_held)
+    add_refunded(*book, found->payment, names, object);
+  else
+    object["record_missing"] = found->why_no_record;
+  for (const Lease& guard : found->guards) {
+    const auto name = finder.find_lease_name(guard);
+    object["leases"].push_back(
+        {{"lease", name ? Json(*name) : Json()}, {"token", std::to_string(guard.token.value)}});
+  }
+  print_object(object, common.json);
   return ExitCode::done;
 }
 
-void add_pay(Menu& menu) {
-  auto arguments = std::make_shared<PayArguments>();
-  CLI::App& command = menu.command(
-      menu.root(), kPayText, [arguments](const Common& common) { return pay(*arguments, common); });
-  add_book(command, arguments->book);
-  add_id(command, "--id", arguments->id, "Payment id: the idempotency key")->required();
-  add_id(command, "--debit", arguments->debit, "Account that pays")->required();
-  add_id(command, "--credit", arguments->credit, "Account that is paid")->required();
-  add_amount(command, "--amount", arguments->amount, "Decimal, at most as fine as the ledger")
-      ->required();
-  command.add_option("--ledger", arguments->ledger, "Ledger of both accounts")
-      ->required()
-      ->type_name("LEDGER");
-  command.add_option("--code", arguments->code, "For reconciliation: stored and shown")
-      ->type_name("N");
-  command.add_option("--time", arguments->time, "When it was ordered; stored as user data")
-      ->type_name("TIME");
-  CLI::Option* lease =
-      command.add_option("--lease", arguments->lease, "Pay only while this lease has the token")
-          ->type_name("NAME");
-  CLI::Option* token = add_position(command, "--token", arguments->token, "Token of the lease");
-  token->type_name("TOKEN")->needs(lease);
-  lease->needs(token);
-  CLI::Option* durable = command.add_flag("--durable", arguments->is_durable,
-                                          "Answer when it is on disk, refusals too");
-  command
-      .add_flag("--quorum", arguments->is_quorum,
-                "Answer when a majority of the cluster has it in memory")
-      ->excludes(durable);
-  add_duration(command, "--timeout", arguments->timeout, "How long to wait for the level")
-      ->default_str("5s");
+std::u32string fold_case(std::string_view text) {
+  static const auto unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  std::u32string folded;
+  while (!text.empty()) {
+    const base::Character next = base::first_character(text);
+    const wint_t code = next.bytes ? next.code : static_cast<unsigned char>(text[0]);
+    folded += static_cast<char32_t>(unicode ? towlower_l(code, unicode) : std::towlower(code));
+    text.remove_prefix(std::max<size_t>(next.bytes, 1));
+  }
+  return folded;
 }
 
-void add_show(Menu& menu) {
-  auto arguments = std::make_shared<ShowArguments>();
-  CLI::App& group = menu.group("payment", "Payments: show");
-  CLI::App& command = menu.command(group, kShowPaymentText, [arguments](const Common& common) {
-    return show_payment(*arguments, common);
+struct PaymentFilter {
+  std::u32string reference;
+  std::optional<uint64_t> code;
+  std::optional<PaymentId> id{};
+  std::optional<Account> account{};
+
+  bool takes(const PaymentInfo& payment) const {
+    const auto is_of_account = [&](const Posting& one) {
+      return one.account.index == account->index;
+    };
+    return payment.executed && (!code || payment.code == *code) &&
+           (!id || payment.id == *id || payment.related == *id) &&
+           (!account || std::ranges::any_of(postings_of(payment), is_of_account)) &&
+           (reference.empty() || fold_case(payment.reference()).find(reference) != reference.npos);
+  }
+};
+
+ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
+  auto past = past::Past::open(arguments.book, common.directory);
+  if (!past) return refuse(common, past.error());
+  PaymentFilter filter{fold_case(arguments.reference), arguments.code};
+  if (!arguments.id.empty()) filter.id = payment_id(arguments.id);
+  if (!arguments.account.empty()) {
+    const auto account = past->book().find_account(account_id(arguments.account));
+    if (!account) return refuse(common, account.error());
+    filter.account = *account;
+  }
+  const auto period = find_period(*past, arguments.period);
+  if (!period) return refuse(common, period.error());
+  Names names(past->book());
+  std::optional<PaymentExport> csv;
+  if (arguments.as_csv) csv.emplace(past->book());
+  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}},
+              common.json);
+  const auto put = [&](const PaymentInfo& payment) {
+    if (!filter.takes(payment)) return true;
+    if (csv) return csv->add(payment);
+    Json object = payment_json(payment, names);
+    object["kind"] = payment_kind_name(payment.kind);
+    if (!common.json) object["postings"] = postings_text(payment, names);
+    return table.add(object);
+  };
+  const auto read = past->read_records(*period, [&](const LogRecord& record) {
+    return std::ranges::all_of(payments_of(record), put);
   });
-  add_book(command, arguments->book);
-  add_id(command, "ID", arguments->id, "Payment id")->required();
+  table.finish();
+  return read ? ExitCode::done : refuse(common, explain_past(*past, read.error()));
+}
+
+ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  if (auto done = writer->session.forget_refunds(arguments.before); !done)
+    return refuse(common, done.error());
+  print_object({{"no_refunds_before", std::to_string(arguments.before.value)}}, common.json);
+  return ExitCode::done;
 }
 
 }  // namespace
 
 void add_payment_commands(Menu& menu) {
-  add_pay(menu);
-  add_show(menu);
+  auto arguments = std::make_shared<SearchArguments>();
+  CLI::App& group = menu.group("payment", "Payments: show, search, link, forget-refunds");
+  CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
+  add_id(show, "ID", arguments->id, "Payment id")->required();
+  show.add_flag("--recent", arguments->is_recent, "Only an id of the window: no search");
+  CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);
+  search.add_option("--reference", arguments->reference, "A part of it, in any letter case")
+      ->type_name("TEXT");
+  add_id(search, "--account", arguments->account, "Those that debit or credit it");
+  add_id(search, "--id", arguments->id, "That payment or hold, with its refunds or its capture");
+  add_whole_number(search, "--code", arguments->code, "Those with this code");
+  add_period(search, arguments->period);
+  add_csv(search, arguments->as_csv);
+  add_pay_commands(menu, group);
+  CLI::App& forget = add_with_book(menu, group, kForgetText, arguments, forget_refunds);
+  add_position(forget, "--before", arguments->before, "The first that can still be refunded")
+      ->required();
 }
 
 }  // namespace casbook::cli

@@ -33,6 +33,20 @@ Json user_data_json(const std::array<uint64_t, 2>& user_data) {
 
 }  // namespace
 
+void add_particulars(const PaymentInfo& payment, Json& object) {
+  if (payment.kind != PaymentKind::payment) object["kind"] = payment_kind_name(payment.kind);
+  if (payment.related != PaymentId{}) object["related"] = payment.related.value.text();
+  if (payment.linked) object["linked"] = true;
+  if (!payment.reference().empty()) object["reference"] = payment.reference();
+}
+
+Json others_json(const PaymentInfo& payment, Account account, Names& names) {
+  Json others = Json::array();
+  for (const Posting& other : postings_of(payment))
+    if (other.account.index != account.index) others.push_back(names.of(other.account).id);
+  return others;
+}
+
 Json payment_json(const PaymentInfo& payment, Names& names) {
   Json object = {{"id", payment.id.value.text()},
                  {"outcome", payment.executed ? "executed" : code_name(payment.refusal)},
@@ -40,6 +54,7 @@ Json payment_json(const PaymentInfo& payment, Names& names) {
                  {"time", format_time(payment.time_ms)},
                  {"record_held", payment.record_held}};
   if (!payment.record_held) return object;
+  add_particulars(payment, object);
   object["code"] = payment.code;
   object["user_data"] = user_data_json(payment.user_data);
   const std::span postings(payment.postings.data(), payment.posting_count);
@@ -57,6 +72,7 @@ Json receipt_json(const Payment& payment, const Receipt& receipt, Level level, N
                  {"level", level == Level::durable  ? "durable"
                            : level == Level::quorum ? "quorum"
                                                     : "memory"}};
+  if (!payment.reference().empty()) object["reference"] = payment.reference();
   const std::span postings(payment.postings().data(), payment.posting_count());
   const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;
   object["postings"] = postings_json(postings, available, names);

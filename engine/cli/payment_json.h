@@ -8,7 +8,15 @@
 
 namespace casbook::cli {
 
-// id, outcome, position, time; code, user_data and postings while the ring holds the record.
+inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
+  return {payment.postings.data(), payment.posting_count};
+}
+
+// Adds kind, related, linked and reference, each where the payment has one.
+void add_particulars(const PaymentInfo& payment, Json& object);
+// Returns the ids of its other accounts.
+Json others_json(const PaymentInfo& payment, Account account, Names& names);
+// id, outcome, position, time; code, user_data and postings where its record is known.
 Json payment_json(const PaymentInfo& payment, Names& names);
 // The answer to a payment that was executed: once, or now again.
 Json receipt_json(const Payment& payment, const Receipt& receipt, Level level, Names& names);

@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#include "cli/csv.h"
+#include "cli/csv_cell.h"
 
 namespace casbook::cli {
 
@@ -35,20 +35,31 @@ Result<void> RejectsFile::open() {
   if (is_replaced) temporary_ = path_ + ".part" + std::to_string(getpid());
   file_ = std::fopen(is_replaced ? temporary_.c_str() : path_.c_str(), "we");
   if (!file_) return cannot_write(path_);
-  std::fputs("line,payment_id,reason,detail,final\n", file_);
+  std::fputs("line,payment_id,reason,detail,final", file_);  // the first row adds its columns
   if (std::fflush(file_) != 0) return cannot_write(path_);
   return {};
 }
 
-void RejectsFile::add(uint64_t line, const std::string& payment_id, const Error& why) {
-  const std::string detail = why.detail.empty() ? code_text(why.code) : why.detail;
-  const std::string row = std::to_string(line) + "," + csv_field(payment_id) + "," +
-                          code_name(why.code) + "," + csv_field(detail) + "," +
-                          (why.is_final() ? "true" : "false") + "\n";
-  std::fwrite(row.data(), 1, row.size(), file_);
+void RejectsFile::add(const FileHeader& header, const PlannedRow& row, const Error& why) {
+  if (!file_) return;
+  const size_t first = header.is_of_rejects ? std::size(kRejectColumns) : 0;
+  const size_t id = header.is_of_rejects ? 1 : header.find(&OrderText::payment_id);
+  std::string text;
+  for (size_t i = first; i < header.columns.size() && !has_rows_; ++i)
+    if (i != id) text += "," + csv_cell(header.columns[i].name);
+  has_rows_ = true;
+  text += "\n" + std::to_string(row.line) + "," +
+          (id < row.fields.size() ? csv_cell(row.fields[id]) : "") + "," + code_name(why.code) +
+          "," + csv_cell(why.detail.empty() ? code_text(why.code) : why.detail) +
+          (why.is_final() ? ",true" : ",false");
+  for (size_t i = first; i < row.fields.size(); ++i)
+    if (i != id) text += "," + csv_cell(row.fields[i]);
+  std::fwrite(text.data(), 1, text.size(), file_);
 }
 
 Result<void> RejectsFile::finish() {
+  if (!file_) return {};
+  std::fputc('\n', file_);
   const bool is_written = std::ferror(file_) == 0;
   const bool is_closed = std::fclose(std::exchange(file_, nullptr)) == 0;
   if (!is_written || !is_closed) return cannot_write(path_);

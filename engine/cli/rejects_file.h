@@ -5,14 +5,14 @@
 #include <cstdio>
 #include <string>
 
-#include <casbook/result.h>
+#include "cli/apply_step.h"
 
 namespace casbook::cli {
 
 // Columns: line (of the input), payment_id, reason (a code), detail, final (true: the same row will
-// get the same answer; false: it may be sent again). Written beside its name and renamed at the
-// end, so that an older one stays whole until then; what is no file (a pipe, /dev/null) is written
-// to. Always written, if only with its header.
+// get the same answer; false: it may be sent again), then the row's other columns. Written beside
+// its name and renamed at the end, so that an older one stays whole until then; what is no file (a
+// pipe, /dev/null) is written to. Always written, if only with its header.
 class RejectsFile {
  public:
   explicit RejectsFile(std::string path);
@@ -22,12 +22,15 @@ class RejectsFile {
 
   // io_error, naming the path. Before anything is paid: a full disk is found early.
   Result<void> open();
-  void add(uint64_t line, const std::string& payment_id, const Error& why);
+  // Does nothing unless it is open.
+  void add(const FileHeader& header, const PlannedRow& row, const Error& why);
   Result<void> finish();
+  const std::string& path() const { return path_; }
 
  private:
   std::string path_, temporary_;  // no temporary one: nothing is to be renamed or removed
   std::FILE* file_ = nullptr;
+  bool has_rows_ = false;
 };
 
 }  // namespace casbook::cli

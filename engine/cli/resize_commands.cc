@@ -85,6 +85,7 @@ void add_resize_commands(Menu& menu) {
       ->excludes(payments);
   add_duration(command, "--window", arguments->window, "How long a payment id keeps its answer");
   add_whole_number(command, "--leases", limits.leases, "Leases held at one time");
+  add_whole_number(command, "--holds", limits.holds, "Holds and refunded payments");
   add_whole_number(command, "--sessions", limits.sessions,
                    "Sessions at one time, over all processes");
   add_whole_number(command, "--records", limits.records, "Records kept in the ring, at least");

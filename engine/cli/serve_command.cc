@@ -91,6 +91,8 @@ void add_serve_command(Menu& menu) {
           ->type_name("DIR"));
   add(command.add_flag("--in-memory", config.journal.in_memory,
                        "For tests: take a --dir in memory, where nothing is durable"));
+  add(command.add_flag("--archive", config.journal.archive,
+                       "Keep all records, compressed, in DIR/archive: for statements"));
   add(command.add_option("--shm", arguments->shm, "Directory of the book itself")
           ->type_name("DIR")
           ->default_str("/dev/shm"));
@@ -101,6 +103,7 @@ void add_serve_command(Menu& menu) {
   window->default_str("24h");
   add(window);
   add_limit("--leases", create.leases, "Leases held at one time");
+  add_limit("--holds", create.holds, "Holds and refunded payments; 0: one for 40 payments");
   add_limit("--records", create.records, "Records kept in the ring, at least");
   add_limit("--sessions", arguments->sessions, "Sessions at one time, over all processes");
 }

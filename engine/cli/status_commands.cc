@@ -82,6 +82,12 @@ Json status_json(const BookStatus& status) {
           {"ledgers", status.ledgers},
           {"ledgers_max", status.ledgers_max},
           {"window", base::format_duration(status.window)},
+          {"window_seconds", in_seconds(status.window)},
+          {"payments_full_in_seconds",
+           status.payments_full_in ? Json(in_seconds(*status.payments_full_in)) : Json()},
+          {"holds_open", status.holds_open},
+          {"holds_used", status.holds_used},
+          {"holds_max", status.holds_max},
           {"payments_max", status.payments_max},
           {"payments_max_long_ids", status.payments_max_long_ids},
           {"payment_entries", status.payment_entries},
@@ -103,6 +109,7 @@ Json status_json(const BookStatus& status) {
           {"payments_sampled", status.payments_sampled},
           {"takeovers", status.takeovers},
           {"clock_ahead_ms", status.clock_ahead.count()},
+          {"clock_ahead_seconds", in_seconds(status.clock_ahead)},
           {"followers", followers_json(status)},
           {"journal", journal_json(status.journal)},
           {"cluster", cluster_json(status.cluster)}};
@@ -139,7 +146,7 @@ std::string checkpoint_text(const JournalStatus& journal) {
   if (journal.checkpoint_ms == 0) return "none yet";
   return position_text(journal.checkpoint) + ", " + format_time(journal.checkpoint_ms) + ", " +
          std::to_string(journal.checkpoint_bytes >> 20) + " MiB in " +
-         base::format_duration(journal.checkpoint_took);
+         in_words(journal.checkpoint_took);
 }
 
 void add_journal_for_people(const JournalStatus& journal, Json& object) {
@@ -166,9 +173,8 @@ void add_journal_for_people(const JournalStatus& journal, Json& object) {
 std::string clock_text(std::chrono::milliseconds ahead) {
   constexpr auto kTolerance = std::chrono::minutes(2);
   if (ahead <= kTolerance && ahead >= -kTolerance) return "as expected";
-  return base::format_duration(std::chrono::duration_cast<std::chrono::seconds>(
-             ahead > ahead.zero() ? ahead : -ahead)) +
-         (ahead > ahead.zero() ? " ahead" : " behind") + ": look at the time of this host";
+  return in_words(std::chrono::abs(ahead)) + (ahead > ahead.zero() ? " ahead" : " behind") +
+         ": look at the time of this host";
 }
 
 // Each filling beside its limit.
@@ -180,6 +186,8 @@ Json status_for_people(const BookStatus& status) {
       {"position", position_text(status.position)},
       {"accounts", of_at_most(status.accounts, status.accounts_max)},
       {"ledgers", of_at_most(status.ledgers, status.ledgers_max)},
+      {"holds", std::to_string(status.holds_open) + " open; with ended ones and refunds " +
+                    of_at_most(status.holds_used, status.holds_max)},
       {"payments", payments_text(status)},
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
       {"payment_window", window_text(status)},
@@ -194,6 +202,7 @@ Json status_for_people(const BookStatus& status) {
       {"takeovers", status.takeovers},
       {"clock", clock_text(status.clock_ahead)},
       {"followers", followers_json(status)}};
+  if (status.payments_full_in) object["payments_full_in"] = in_words(*status.payments_full_in);
   add_journal_for_people(status.journal, object);
   if (status.cluster.clustered) add_cluster_for_people(status.cluster, object);
   return object;

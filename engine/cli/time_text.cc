@@ -11,8 +11,6 @@ using std::chrono::days;
 using std::chrono::sys_days;
 using std::chrono::year_month_day;
 
-constexpr int64_t kDayMs = 24 * 3'600'000;
-
 // Takes text off the front, piece by piece; the first piece that does not fit spoils the rest.
 class Scanner {
  public:
@@ -34,6 +32,11 @@ class Scanner {
     if (rest_.empty() || any_of.find(rest_[0]) == std::string_view::npos) return false;
     taken_ = rest_[0];
     rest_.remove_prefix(1);
+    return true;
+  }
+  bool try_take_word(std::string_view word) {
+    if (!rest_.starts_with(word)) return false;
+    rest_.remove_prefix(word.size());
     return true;
   }
   void take(std::string_view any_of) { good_ = try_take(any_of) && good_; }
@@ -75,7 +78,35 @@ int64_t scan_fraction_ms(Scanner& scanner) {
   return ms;
 }
 
+// Returns how far the zone is ahead of UTC.
+int64_t scan_zone_ms(Scanner& scanner) {
+  scanner.try_take(" ");
+  if (scanner.try_take("Zz")) return 0;
+  if (!scanner.try_take_word("UTC")) scanner.try_take_word("GMT");
+  if (!scanner.try_take("+-")) return 0;
+  const int64_t minute_ms = scanner.taken() == '+' ? 60'000 : -60'000;
+  const int hours = scanner.number(2, 23);
+  const bool has_minutes = scanner.try_take(":") || scanner.is_digit_next();
+  return (hours * 60 + (has_minutes ? scanner.number(2, 59) : 0)) * minute_ms;
+}
+
 }  // namespace
+
+std::string in_words(std::chrono::milliseconds duration) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {
+      {kDayMs, " day"}, {3'600'000, " hour"}, {60'000, " minute"}, {1000, " second"}};
+  const int64_t ms = std::abs(duration.count());
+  const auto spell = [](int64_t count, const char* unit) {
+    return std::to_string(count) + unit + (count == 1 ? "" : "s");
+  };
+  for (size_t i = ms < 2 * kDayMs ? 1 : 0; i < std::size(kUnits); ++i) {
+    if (ms < kUnits[i].first) continue;
+    const int64_t rest = i + 1 < std::size(kUnits) ? ms % kUnits[i].first / kUnits[i + 1].first : 0;
+    return spell(duration.count() / kUnits[i].first, kUnits[i].second) +
+           (rest ? " " + spell(rest, kUnits[i + 1].second) : "");
+  }
+  return std::to_string(duration.count()) + " ms";
+}
 
 std::string format_time(int64_t time_ms) {
   const auto whole_days = std::chrono::floor<days>(std::chrono::milliseconds(time_ms));
@@ -94,16 +125,12 @@ std::optional<int64_t> parse_time(std::string_view text) {
   Scanner scanner(text);
   bool is_in_calendar = false;
   int64_t ms = scan_date_ms(scanner, is_in_calendar);
-  if (scanner.try_take("T ")) {
+  if (scanner.try_take("Tt ")) {
     ms += scan_minutes_ms(scanner);
     if (scanner.try_take(":")) ms += scanner.number(2, 59) * int64_t{1000};
-    if (scanner.try_take(".")) ms += scan_fraction_ms(scanner);
-    if (!scanner.try_take("Z") && scanner.try_take("+-")) {
-      const bool is_east = scanner.taken() == '+';
-      const int64_t offset_ms = scan_minutes_ms(scanner);
-      ms += is_east ? -offset_ms : offset_ms;
-    }
+    if (scanner.try_take(".,")) ms += scan_fraction_ms(scanner);
   }
+  ms -= scan_zone_ms(scanner);
   if (!scanner.is_whole() || !is_in_calendar || ms < 0) return std::nullopt;
   return ms;
 }

@@ -90,9 +90,9 @@ class Totals {
 
 Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
   if (expected.rows == kAnyRows && expected.totals.empty()) return {};
-  if (expected.rows != kAnyRows && expected.rows != plan.rows())
+  if (expected.rows != kAnyRows && expected.rows != plan.rows)
     return bad_expectation("--expect-rows", "expected " + plural(expected.rows) +
-                                                ", the file has " + std::to_string(plan.rows()) +
+                                                ", the file has " + std::to_string(plan.rows) +
                                                 kNothingPaid);
   if (plan.cut_line != 0)
     return Error{.code = Code::bad_argument, .detail = explain_cut(plan) + ". Nothing is paid"};

@@ -1,7 +1,8 @@
 # What `casbook demo` starts: it looks beside itself. Compiled once, linked with either engine.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 add_library(casbook_demo_objects OBJECT EXCLUDE_FROM_ALL)
-casbook_add_sources(casbook_demo_objects 20 ${sources} ${PROJECT_SOURCE_DIR}/engine/cli/output.cc)
+casbook_add_sources(casbook_demo_objects 20 ${sources} ${PROJECT_SOURCE_DIR}/engine/cli/output.cc
+  ${PROJECT_SOURCE_DIR}/engine/cli/csv_cell.cc)
 target_compile_definitions(casbook_demo_objects PRIVATE CASBOOK_UNPROBED=1)
 target_link_libraries(casbook_demo_objects PUBLIC casbook_workload nlohmann_json::nlohmann_json)
 

@@ -18,6 +18,7 @@
 #include "cli/demo_options.h"
 #include "cli/exit_code.h"
 #include "cli/output.h"
+#include "demo/card.h"
 #include "demo/economy.h"
 #include "demo/gateway.h"
 #include "demo/number_text.h"
@@ -183,13 +184,16 @@ ExitCode run_on(OwnBook& own, const DemoOptions& options, const SignalDelay& sig
   auto economy = set_up(own.book());
   if (!economy) return give_up(economy.error());
   const Setting setting{own.name(), options.directory, options.seed, *economy, records};
+  const Claim card = pay_by_card(own.book(), *economy);  // leaves every balance as it was
+  progress.say("a card payment: " + card.evidence);
   progress.say("a gateway, two settlement workers and a risk process attach to it");
   Run run(options, setting, own.book(), progress);
   run.assemble(signals);
   const Course course = run.course(signals);
   if (signals.has_signal()) return ExitCode::environment;
   progress.say("all have ended; comparing the book with every answer given");
-  const std::vector<Claim> claims = judge(setting, own.book(), course);
+  std::vector<Claim> claims = judge(setting, own.book(), course);
+  claims.insert(claims.begin(), card);
   print_report(setting, course, claims, options.json);
   const bool all_hold =
       std::all_of(claims.begin(), claims.end(), [](const Claim& claim) { return claim.holds; });

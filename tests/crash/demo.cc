@@ -29,7 +29,7 @@ TEST(Demo, EveryClaimHoldsAndTheBookIsGone) {
   const nlohmann::json report = ended.object();
   EXPECT_EQ(report["ok"], true) << ended.out;
   for (const auto& claim : report["claims"]) EXPECT_EQ(claim["ok"], true) << claim;
-  EXPECT_EQ(report["claims"].size(), 8);
+  EXPECT_EQ(report["claims"].size(), 9);
   for (const char* figure : {"orders", "payouts", "duplicates", "stale", "kills", "stops",
                              "snapshots", "p50_ns", "payments_per_second"})
     EXPECT_GT(report[figure], 0) << figure;

@@ -79,18 +79,20 @@ TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
                                                 {"ledger_missing", 1},
                                                 {"payment_conflict", 1}}));
   EXPECT_EQ(rejects(),
-            "line,payment_id,reason,detail,final\n"
-            "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 decimals\",true\n"
+            "line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
+            "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 "
+            "decimals\",true,alice,bob,0.005,CZK\n"
             "4,self,bad_argument,credit account: expected another account than the one debited,"
-            "true\n"
-            "5,none,account_missing,credit account,false\n"
-            "6,gold,ledger_missing,\"ledger \"\"XAU\"\"\",false\n"
-            "7,poor,insufficient_available,too little is available,true\n"
-            "8,less,bad_argument,\"expected 5 fields, got 4\",true\n"
-            "9,good,payment_conflict,differs in: posting 1: amount,true\n"
-            "10,\"st\"\"ay\",bad_argument,a quote inside a field that is not quoted,true\n"
+            "true,alice,alice,1,CZK\n"
+            "5,none,account_missing,credit account,false,alice,carol,1,CZK\n"
+            "6,gold,ledger_missing,\"ledger \"\"XAU\"\"\",false,alice,bob,1,XAU\n"
+            "7,poor,insufficient_available,too little is available,true,alice,bob,1000,CZK\n"
+            "8,less,bad_argument,\"expected 5 fields, got 4\",true,alice,bob,1\n"
+            "9,good,payment_conflict,differs in: posting 1: amount,true,alice,bob,11,CZK\n"
+            "10,\"st\"\"ay\",bad_argument,a quote inside a field that is not "
+            "quoted,true,alice,bob,1,CZK\n"
             "11,,bad_argument,\"payment id: id \"\"\"\": expected 1 to 40 bytes without control "
-            "characters\",true\n");
+            "characters\",true,alice,bob,1,CZK\n");
   EXPECT_EQ(available("bob"), "11.00");
 }
 
@@ -121,7 +123,6 @@ TEST_F(CommandApply, AFileThatCannotBeReadRightPaysNothing) {
       {"", "header"},
       {"payment_id,debit_account,credit_account,ledger\np,alice,bob,CZK\n",
        "\"amount\" is missing"},
-      {"payment_id,debit_account,credit_account,amount,ledger,memo\n", "\"memo\" is unknown"},
       {"payment_id,debit_account,credit_account,amount,ledger,code,code\n",
        "\"code\" occurs twice"},
       {std::string(kHeader) + "p,alice,bob,1,CZK\nq,\"alice,bob,1,CZK\n", "line 3"}};

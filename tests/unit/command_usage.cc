@@ -59,6 +59,35 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"apply", "b", "f", "--min-available", "0"}, {"--min-available", "--open-accounts"});
 }
 
+TEST_F(CommandUsage, AMistypedWordIsNamedWithTheNearest) {
+  expect_usage({"blaance", "b"}, {"did you mean casbook balance?"});
+  expect_usage({"freeze", "b"}, {"casbook account freeze?"});
+  expect_usage({"ledger", "open", "b", "EUR", "--sacle", "2"}, {"\"--sacle\"", "mean --scale?"});
+  expect_usage({"help", "hold", "viod"}, {"casbook hold void?"});
+}
+
+TEST_F(CommandUsage, BooksAreListedAndMayBeCalledLikeSubcommands) {
+  for (const char* name : {"demo", "list"}) {
+    const Ended made =
+        run({"--json", "create", name, "--payments", "9", "--records", "64", "--sessions", "2"});
+    EXPECT_EQ(made.object().at("window_seconds"), 86400);
+    EXPECT_EQ(run({"ledger", "--json", "open", name, "pay", "--scale", "0"}).object().at("ledger"),
+              "pay");
+  }
+  const auto books =
+      Started(bench_.program(), {"list", "--json"}, {"CASBOOK_DIR=" + bench_.directory()})
+          .wait()
+          .objects();
+  ASSERT_EQ(books.size(), 3u);
+  EXPECT_EQ(books[1].at("book"), "demo");
+  EXPECT_EQ(run({"health", "demo"}).exit_code, 0);
+  expect_done({"quarantine", "demo", "on"});
+  EXPECT_EQ(run({"health", "demo"}).exit_code, 1);
+  EXPECT_EQ(run({"health", "none"}).exit_code, 3);
+  EXPECT_EQ(run({"version"}).out, run({"--version"}).out);
+  EXPECT_EQ(run({"help", "hold", "void"}).out, run({"hold", "void", "--help"}).out);
+}
+
 TEST_F(CommandUsage, AWrongPaymentChangesNothing) {
   for (const std::string amount : {"1.234", "0", "1e2", "9223372036854775808"})
     EXPECT_EQ(pay("p", "alice", "bob", amount).exit_code, 2) << amount;

@@ -1,0 +1,110 @@
+#include "cli/files/input_file.h"
+
+#include <chrono>
+#include <cstring>
+#include <thread>
+
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "base/error.h"
+#include "base/quote.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr unsigned kPieceBytes = 256 << 10;
+
+Error cannot_read(const std::string& path, const char* why) {
+  return base::error_of(Code::io_error, "FILE: cannot read " + path + ": " + why);
+}
+
+// The kernel grants no lease on such a file. False also where it does not say.
+bool is_open_for_writing(int fd) {
+  fcntl(fd, F_SETSIG, SIGURG);  // ignored, should a writer come during the lease
+  if (fcntl(fd, F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+  fcntl(fd, F_SETLEASE, F_UNLCK);
+  return false;
+}
+
+// A file that was written a moment ago may not be finished: gives its writer time to go on.
+void wait_for_writer(int fd, const timespec& written) {
+  using std::chrono::nanoseconds;
+  const nanoseconds quiet = std::chrono::milliseconds(is_open_for_writing(fd) ? 600 : 30);
+  const nanoseconds age = std::chrono::system_clock::now().time_since_epoch() -
+                          std::chrono::seconds(written.tv_sec) - nanoseconds(written.tv_nsec);
+  if (age < quiet) std::this_thread::sleep_for(std::min(quiet, quiet - age));
+}
+
+}  // namespace
+
+void InputFile::Closer::operator()(gzFile_s* file) const { gzclose(file); }
+
+Result<InputFile> InputFile::open(const std::string& path, const std::string& encoding) {
+  InputFile input;
+  input.path_ = path == "-" ? "standard input" : path;
+  input.fd_ = path == "-" ? dup(STDIN_FILENO) : ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (input.fd_ >= 0) input.file_.reset(gzdopen(input.fd_, "r"));
+  if (!input.file_ || fstat(input.fd_, &input.at_first_) != 0)
+    return cannot_read(input.path_, std::strerror(errno));
+  if (S_ISDIR(input.at_first_.st_mode))
+    return cannot_read(input.path_, "it is a directory: name one file of that folder");
+  if (auto read = input.read_piece(); !read) return read.error();
+  input.encoding_ = encoding.empty() ? find_wide_encoding(input.raw_) : encoding;
+  if (!input.encoding_.empty() && !input.converter_.emplace(input.encoding_, "UTF-8").is_known())
+    return base::bad_argument(
+        "--encoding: expected one that iconv --list names, like "
+        "windows-1250, got " +
+        base::quoted(encoding));
+  if (auto converted = input.convert(); !converted) return converted.error();
+  while (input.text().starts_with(kByteOrderMark)) input.take(kByteOrderMark.size());
+  return input;
+}
+
+Result<void> InputFile::read_piece() {
+  const size_t before = raw_.size();
+  raw_.resize(before + kPieceBytes);
+  const int bytes = gzread(file_.get(), raw_.data() + before, kPieceBytes);
+  int failure = Z_OK;
+  gzerror(file_.get(), &failure);
+  if (failure == Z_ERRNO) return cannot_read(path_, std::strerror(errno));
+  if (failure != Z_OK || bytes < 0)
+    return base::bad_argument(
+        "FILE: it is compressed by gzip, and cut or damaged. Nothing is paid");
+  raw_.resize(before + static_cast<size_t>(bytes));
+  is_at_end_ = static_cast<unsigned>(bytes) < kPieceBytes;
+  return expect_unchanged();
+}
+
+Result<void> InputFile::expect_unchanged() const {
+  if (!S_ISREG(at_first_.st_mode)) return {};
+  if (is_at_end_) wait_for_writer(fd_, at_first_.st_mtim);
+  struct stat now {};
+  if (fstat(fd_, &now) != 0) return cannot_read(path_, std::strerror(errno));
+  if (now.st_size == at_first_.st_size && now.st_mtim.tv_sec == at_first_.st_mtim.tv_sec &&
+      now.st_mtim.tv_nsec == at_first_.st_mtim.tv_nsec)
+    return {};
+  return base::bad_argument("FILE: " + path_ +
+                            " grows or changes while it is read. Nothing is "
+                            "paid: apply it when it is written whole");
+}
+
+Result<void> InputFile::convert() {
+  constexpr size_t kCharacterBytesMax = 4;  // fewer may be the beginning of one
+  text_.erase(0, std::exchange(taken_, 0));
+  if (!converter_) text_ += raw_;
+  raw_.erase(0, converter_ ? converter_->append(raw_, text_) : raw_.size());
+  if (raw_.empty() || (!is_at_end_ && raw_.size() < kCharacterBytesMax)) return {};
+  return base::bad_argument("FILE: it is cut, or no text in " + encoding_ + ", at the bytes " +
+                            base::quoted(raw_.substr(0, 16)) + ". Nothing is paid");
+}
+
+Result<void> InputFile::read_more() {
+  if (auto read = read_piece(); !read) return read;
+  return convert();
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,33 @@
+// A file of payments, whatever its form, as a header and rows of UTF-8. Memory does not grow with
+// it.
+#pragma once
+
+#include "cli/files/columns.h"
+#include "cli/files/csv.h"
+#include "cli/files/encoding.h"
+
+namespace casbook::cli {
+
+// What the caller says of the file. Empty: found out, or refused as ambiguous.
+struct FileOptions {
+  std::vector<std::string> columns;
+  std::string encoding, decimal, dates;
+};
+
+struct FileForm {
+  FileHeader header;
+  char separator = ',';               // 0: it is XML
+  char decimal_mark = 0;              // where the caller or the format says it
+  std::optional<CodePage> code_page;  // named, or from the first field on that is no UTF-8
+  std::string first_decoded;          // that field
+};
+
+// An error ends the reading.
+using RowSink = std::function<Result<void>(const CsvRecord&)>;
+
+// Fills `form`, and passes on each row that is not blank. Errors: io_error; bad_argument: the
+// file is of another kind, is being written, or its rows cannot be told apart.
+Result<void> read_payment_file(const std::string& path, const FileOptions& options, FileForm& form,
+                               const RowSink& sink);
+
+}  // namespace casbook::cli

@@ -1,0 +1,81 @@
+// ledger open, list.
+#include "base/error.h"
+#include "base/limits.h"
+#include "cli/answers.h"
+#include "cli/arguments.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kLedgerOpenText{
+    "open", "Open a ledger: one currency or unit",
+    "Opening it again with the same scale changes nothing. The scale never changes, and decides\n"
+    "the largest amount and balance: 92233720368547758.07 at 2 decimals, 9.22 at 18.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook ledger open demo CZK --scale 2\n"
+    "  casbook ledger open demo ETH --scale 9 --largest 1000000"};
+
+constexpr CommandText kLedgerListText{"list", "The ledgers of a book",
+                                      "Example:\n"
+                                      "  casbook ledger list demo"};
+
+struct LedgerArguments {
+  std::string book, ledger, largest;
+  uint64_t scale = 0;
+};
+
+Json ledger_json(const LedgerInfo& ledger) {
+  return {{"ledger", ledger.name},
+          {"scale", ledger.scale},
+          {"largest", format_amount(INT64_MAX, ledger.scale)}};
+}
+
+Result<void> expect_room_for(const std::string& largest, uint32_t scale) {
+  if (largest.empty() || scale > kScaleMax) return {};
+  const auto amount = parse_amount(largest, scale);
+  if (amount) return {};
+  std::string why = "--largest: " + amount.error().detail + " at --scale " + std::to_string(scale);
+  while (scale-- > 0)
+    if (parse_amount(largest, scale))
+      return base::bad_argument(why + "; --scale " + std::to_string(scale) + " holds it");
+  return base::bad_argument(std::move(why));
+}
+
+ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
+  const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
+  if (auto fits = expect_room_for(arguments.largest, scale); !fits)
+    return refuse(common, fits.error());
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  auto ledger = writer->session.open_ledger(arguments.ledger, scale);
+  if (!ledger) return refuse(common, ledger.error());
+  print_object(ledger_json(*ledger), common.json);
+  return ExitCode::done;
+}
+
+ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  Table table({{"ledger"}, {"scale", Align::right}, {"largest", Align::right}}, common.json);
+  for (const LedgerInfo& ledger : book->ledgers()) table.add(ledger_json(ledger));
+  table.finish();
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_ledger_commands(Menu& menu) {
+  auto arguments = std::make_shared<LedgerArguments>();
+  CLI::App& group = menu.group("ledger", "Ledgers: one currency or unit each");
+  CLI::App& open = add_with_book(menu, group, kLedgerOpenText, arguments, open_ledger);
+  open.add_option("LEDGER", arguments->ledger, "Its name, 1 to 16 bytes")
+      ->required()
+      ->type_name("");
+  add_whole_number(open, "--scale", arguments->scale, "Decimals of an amount, 0 to 18")->required();
+  add_amount(open, "--largest", arguments->largest, "Refuse a scale that cannot hold this balance");
+  add_with_book(menu, group, kLedgerListText, arguments, list_ledgers);
+}
+
+}  // namespace casbook::cli

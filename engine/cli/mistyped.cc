@@ -1,0 +1,63 @@
+#include "cli/mistyped.h"
+
+#include <algorithm>
+
+#include "base/quote.h"
+#include "cli/command_tree.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// Counts the letters that are missing, added, wrong, or swapped with their neighbour.
+size_t count_typos(std::string_view typed, std::string_view meant) {
+  std::vector cost(typed.size() + 1, std::vector<size_t>(meant.size() + 1));
+  for (size_t i = 0; i <= typed.size(); ++i)
+    for (size_t j = 0; j <= meant.size(); ++j) {
+      cost[i][j] = i + j;
+      if (i == 0 || j == 0) continue;
+      cost[i][j] = std::min({cost[i - 1][j] + 1, cost[i][j - 1] + 1,
+                             cost[i - 1][j - 1] + (typed[i - 1] != meant[j - 1])});
+      if (i > 1 && j > 1 && typed[i - 1] == meant[j - 2] && typed[i - 2] == meant[j - 1])
+        cost[i][j] = std::min(cost[i][j], cost[i - 2][j - 2] + 1);
+    }
+  return cost.back().back();
+}
+
+class NearestWord {
+ public:
+  explicit NearestWord(const std::string& typed)
+      : typed_(CLI::detail::to_lower(typed.substr(0, base::kQuoteBytesMax))),
+        typos_(typed_.size() / 3 + 2) {}
+
+  void offer(const std::string& word, const std::string& shown) {
+    size_t typos = count_typos(typed_, word);
+    if (typed_.size() >= 3 && word.starts_with(typed_)) typos = std::min<size_t>(typos, 1);
+    if (typos < typos_) typos_ = typos, hint_ = "; did you mean " + shown + "?";
+  }
+  const std::string& hint() const { return hint_; }
+
+ private:
+  std::string typed_, hint_;
+  size_t typos_;
+};
+
+}  // namespace
+
+std::string explain_unknown_word(const CLI::App& command, const std::string& word) {
+  if (const size_t dashes = word.find_first_not_of('-'); dashes != 0 && dashes != word.npos) {
+    const std::string option = word.substr(0, word.find('='));
+    NearestWord nearest(option.substr(dashes));
+    for (const CLI::Option* known : list_options(command))
+      for (const std::string& name : known->get_lnames()) nearest.offer(name, "--" + name);
+    return base::quoted(option) + ": no such option" + nearest.hint();
+  }
+  if (list_subcommands(command).empty()) return base::quoted(word) + ": an argument too many";
+  NearestWord nearest(word);
+  for (const auto& commands : {list_subcommands(command), list_commands(command)})
+    for (const CLI::App* known : commands)
+      if (known != &command) nearest.offer(known->get_name(), full_name(*known));
+  return base::quoted(word) + ": expected a subcommand" + nearest.hint();
+}
+
+}  // namespace casbook::cli

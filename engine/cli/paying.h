@@ -1,0 +1,48 @@
+// What the commands that move money have in common: their options, their postings, their answer.
+#pragma once
+
+#include "cli/answers.h"
+#include "cli/arguments.h"
+#include "cli/order.h"
+
+namespace casbook::cli {
+
+struct PayArguments {
+  std::string book, id, related, amount, ledger, code, time, reference, ttl, lease;
+  std::vector<std::string> debits, credits;
+  Position token;
+  bool is_durable = false, is_quorum = false;
+  std::chrono::milliseconds timeout = std::chrono::seconds(5);
+
+  Until until() const;
+};
+
+// --durable, --quorum, --timeout.
+void add_level_options(CLI::App& command, PayArguments& arguments);
+// Those, --lease and --token.
+void add_guard_options(CLI::App& command, PayArguments& arguments);
+// Those, --id, --code, --time and --reference.
+void add_payment_options(CLI::App& command, PayArguments& arguments);
+// --debit or --credit, once or several times.
+CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
+                      const char* purpose);
+
+// A request in the making.
+struct Draft {
+  const PayArguments& arguments;
+  const Book& book;
+  PaymentFinder& finder;
+  Request request;
+  std::vector<std::string> accounts{};  // of the postings, as they were typed
+
+  // Adds a posting in --ledger, or in the account's own.
+  Result<void> post(Side side, const std::string& account, const std::string& amount);
+  // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with --amount.
+  Result<void> post_all();
+};
+
+// Has `complete` add the postings, sends the request, and prints the answer.
+ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
+                     const std::function<Result<void>(Draft&)>& complete);
+
+}  // namespace casbook::cli

@@ -1,0 +1,75 @@
+#include "cli/payment_finder.h"
+
+#include "base/error.h"
+#include "cli/asked_past.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// The end of a hold has the hold's id, and is no use of it.
+const PaymentInfo* find_use(const LogRecord& record, const PaymentId& id) {
+  const PaymentInfo* found = nullptr;
+  for (const PaymentInfo& payment : payments_of(record))
+    if (payment.id == id && payment.kind <= PaymentKind::hold) found = &payment;
+  return found;
+}
+
+}  // namespace
+
+std::span<const PaymentInfo> payments_of(const LogRecord& record) {
+  if (!record.linked.empty() || !record.payment.record_held) return record.linked;
+  return {&record.payment, 1};
+}
+
+Result<void> PaymentFinder::open_past() {
+  if (past_) return {};
+  auto opened = past::Past::open(name_, directory_);
+  if (!opened) return opened.error();
+  past_.emplace(std::move(*opened));
+  return {};
+}
+
+Result<LogRecord> PaymentFinder::fetch(Position position) {
+  if (auto reader = book_.read_log(position, Level::memory))
+    if (const auto record = reader->next(); record && *record) return **record;
+  if (auto opened = open_past(); !opened) return opened.error();
+  auto record = past_->fetch(position);
+  if (!record) return explain_past(*past_, record.error());
+  return record;
+}
+
+Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
+  const auto known = book_.lookup(id);
+  if (known) {
+    const auto record = fetch(known->position);
+    if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
+    const PaymentInfo* const use = find_use(*record, id);
+    return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
+  }
+  if (known.error().code != Code::payment_missing) return known.error();
+  Error missing = known.error();
+  if (auto opened = open_past(); !opened) {
+    missing.detail = "the journal was not searched: " + opened.error().message();
+    return missing;
+  }
+  const auto found =
+      past_->find_last([&](const LogRecord& record) { return find_use(record, id); });
+  if (found && *found) return FoundPayment{*find_use(**found, id), (*found)->guards};
+  if (!found && found.error().code != Code::past_missing) return found.error();
+  if (const std::string gaps = describe_gaps(*past_); !gaps.empty())
+    missing.detail = "an older one may lie in a gap: " + gaps;
+  return missing;
+}
+
+std::optional<std::string> PaymentFinder::find_lease_name(const Lease& guard) {
+  const auto grant = fetch(guard.token);
+  if (!grant || grant->name.empty()) return {};
+  // A record that changes several leases has the name of the first only.
+  for (const WordChange& change : grant->changes)
+    if (grant->kind != RecordKind::lease_acquire && change.cell != grant->changes[0].cell)
+      return {};
+  return grant->name;
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,97 @@
+#include "cli/request.h"
+
+#include "base/error.h"
+#include "cli/order.h"
+
+namespace casbook::cli {
+
+std::string find_difference(const Payment& sent, const PaymentInfo& first) {
+  // A refund without postings takes them from its original.
+  if (sent.posting_count() != 0 && sent.posting_count() != first.posting_count)
+    return "number of postings";
+  for (uint32_t i = 0; i < sent.posting_count(); ++i) {
+    const Posting &now = sent.postings()[i], &then = first.postings[i];
+    const char* const field = now.account.index != then.account.index ? "account"
+                              : now.side != then.side                 ? "side"
+                              : now.amount != then.amount             ? "amount"
+                                                                      : nullptr;
+    if (field) return "posting " + std::to_string(i + 1) + ": " + field;
+  }
+  if (sent.code() != first.code) return "code";
+  if (sent.user_data() == first.user_data)
+    return sent.reference() == first.reference() ? "" : "reference";
+  const auto now = format_order_time(sent.user_data()), then = format_order_time(first.user_data);
+  if (!now || !then) return "user data";
+  return "time: first " + (then->empty() ? "none" : *then) + ", now " +
+         (now->empty() ? "none" : *now);
+}
+
+Error Sender::explain(Error error, const Payment& payment) {
+  if (error.code != Code::payment_conflict) return error;
+  if (error.detail.empty() ? searches_left_ == 0 : !error.detail.ends_with("user data"))
+    return error;
+  searches_left_ -= error.detail.empty();
+  const auto first = finder_.find(payment.id());
+  if (first && first->payment.record_held) {
+    if (const std::string field = find_difference(payment, first->payment); !field.empty())
+      error.detail = "differs in: " + field;
+  } else if (error.detail.empty()) {
+    error.detail = "its record is no longer kept: accounts, amount, code, time or reference differ";
+  }
+  return error;
+}
+
+Result<Receipt> Sender::refund(const Request& request) {
+  Refund refund{.of = request.related, .amount = request.amount};
+  auto receipt = session_.refund(refund, request.payment, until_);
+  if (receipt ||
+      (receipt.error().code != Code::payment_missing && receipt.error().code != Code::overrun))
+    return receipt;
+  const auto found = finder_.find(request.related);
+  if (!found) return found.error();
+  if (!found->payment.record_held) return base::error_of(Code::overrun, found->why_no_record);
+  refund.original = found->payment;
+  return session_.refund(refund, request.payment, until_);
+}
+
+Result<Receipt> Sender::void_hold(const PaymentId& id) {
+  const auto before = book_.hold(id);
+  const auto hold = session_.void_hold(id, until_);
+  if (!hold) return hold.error();
+  return Receipt{.position = hold->ended,
+                 .time_ms = hold->ended_ms,
+                 .replayed = before && before->state != HoldState::open};
+}
+
+Result<Receipt> Sender::dispatch(const Request& request) {
+  switch (request.kind) {
+    case PaymentKind::payment:
+      return session_.pay(request.payment, until_.level, until_.timeout);
+    case PaymentKind::capture:
+      return session_.capture(request.related, request.payment, until_);
+    case PaymentKind::refund:
+      return refund(request);
+    case PaymentKind::hold:
+      return session_.hold(request.payment, request.ttl, until_);
+    case PaymentKind::hold_void:
+    case PaymentKind::hold_expiry:
+      break;
+  }
+  return void_hold(request.payment.id());
+}
+
+Result<Receipt> Sender::send(const Request& request) {
+  auto receipt = dispatch(request);
+  if (!receipt) return explain(receipt.error(), request.payment);
+  return receipt;
+}
+
+Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> requests) {
+  std::vector<Payment> payments;
+  for (const Request& request : requests) payments.push_back(request.payment);
+  auto receipts = session_.pay_linked(payments, until_);
+  if (!receipts) return explain(receipts.error(), payments[receipts.error().payment.value_or(0)]);
+  return receipts;
+}
+
+}  // namespace casbook::cli

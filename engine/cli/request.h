@@ -1,0 +1,44 @@
+// What a command or a row asks of the book under one payment id, and how it is sent.
+#pragma once
+
+#include <casbook/session.h>
+
+#include "cli/payment_finder.h"
+
+namespace casbook::cli {
+
+struct Request {
+  Payment payment;
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};              // the hold of a capture, the payment of a refund
+  std::chrono::milliseconds ttl{};  // of a hold
+  std::optional<Amount> amount{};   // of a refund without postings
+};
+
+class Sender {
+ public:
+  Sender(const Book& book, Session& session, PaymentFinder& finder, Until until = {})
+      : book_(book), session_(session), finder_(finder), until_(until) {}
+
+  // A refund gets its original from the journal where the ring has lost it. A conflict in the
+  // time of the order names both times.
+  Result<Receipt> send(const Request& request);
+  Result<std::vector<Receipt>> send_linked(std::span<const Request> requests);
+
+ private:
+  Result<Receipt> dispatch(const Request& request);
+  Result<Receipt> refund(const Request& request);
+  Result<Receipt> void_hold(const PaymentId& id);
+  Error explain(Error error, const Payment& payment);
+
+  const Book& book_;
+  Session& session_;
+  PaymentFinder& finder_;
+  const Until until_;
+  uint32_t searches_left_ = 10;  // in the journal, to explain conflicts: each reads a segment
+};
+
+// Names the first field in which a payment differs from the first use of its id; empty: none.
+std::string find_difference(const Payment& sent, const PaymentInfo& first);
+
+}  // namespace casbook::cli

@@ -1,0 +1,55 @@
+// Every host of a group tells the same past, across resizes, while payers pay.
+#include "support/cluster_fixture.h"
+#include "support/command_lines.h"
+#include "support/places.h"
+
+namespace casbook::cluster_past_test {
+namespace {
+
+using namespace test_support;
+namespace fs = std::filesystem;
+
+class ClusterPast : public ClusterFaults {
+ protected:
+  Ended run_on(uint32_t host, const std::string& line) {
+    Ended ended =
+        start_on(run_->hosts(), host, instrumented_command_path(), split_words(line + " --json"))
+            ->wait();
+    EXPECT_EQ(ended.exit_code, 0) << line << " on " << host << ": " << ended.err;
+    return ended;
+  }
+  void lead(const std::string& line) { run_on(run_->await_leader(), line); }
+  std::string archive(uint32_t host) { return run_->hosts().disk(host) + "/journal/archive"; }
+  std::string statement(uint32_t host) {
+    EXPECT_TRUE(run_->await_caught_up(host));
+    return fields_of(run_on(host, "statement b till"), "payment balance");
+  }
+};
+
+TEST_F(ClusterPast, EveryHostHasItAcrossResizesAndTakesTheFilesOfAnother) {
+  begin(3);
+  if (IsSkipped() || HasFatalFailure()) return;
+  for (const uint32_t host : {1, 2}) fs::create_directory(archive(host));
+  lead("ledger open b PTS --scale 0");
+  for (const std::string id : {"mint", "till"}) lead("account open b " + id + " --ledger PTS");
+  // After three, no checkpoint has the layout between the first two.
+  for (const std::string round : {"1", "2", "3"}) {
+    lead("pay b --debit mint=5 --credit till=5 --durable --timeout 25s --id p" + round);
+    lead("resize b --accounts " + round + "000");
+    ASSERT_TRUE(run_->await_progress()) << run_->all_events();
+    for (const uint32_t host : {1, 2, 3}) ASSERT_TRUE(run_->await_caught_up(host));
+  }
+  const std::string whole = "0; p1 5; p2 10; p3 15; 15";
+  EXPECT_EQ(statement(1), whole);
+  run_->stop_payers();
+  run_on(2, "checkpoint b");
+  EXPECT_EQ(statement(2), whole);
+  fs::create_directory(archive(3) + ".new");
+  for (const auto& file : fs::directory_iterator(archive(2)))
+    if (file.path().extension().empty()) fs::copy(file, archive(3) + ".new");
+  fs::rename(archive(3) + ".new", archive(3));
+  EXPECT_EQ(statement(3), whole);
+}
+
+}  // namespace
+}  // namespace casbook::cluster_past_test

@@ -20,7 +20,7 @@ namespace {
 using arena::ReplicaRole;
 using arena::ReplicationLines;
 
-constexpr int64_t kSleepNsMax =
+constexpr int64_t kRoleSleepNsMax =
     10'000'000;  // a waker may be killed between the change and the wake
 constexpr std::chrono::seconds kOpeningWait{5};
 
@@ -181,7 +181,7 @@ Result<bool> wait_for_round(const Core& core, uint64_t round, int64_t until) {
     const int64_t now = base::monotonic_ns();
     if (now >= until) return false;
     arena::notify(core.store.own_event(arena::kDemandEvent));
-    const int64_t wake_ns = std::min(until, now + kSleepNsMax);
+    const int64_t wake_ns = std::min(until, now + kRoleSleepNsMax);
     CASBOOK_TRACE(wait, base::kForLead, wake_ns);
     const auto end = arena::wait(core.store.own_event(arena::kQuorumEvent), ticket, wake_ns);
     CASBOOK_TRACE(woken, base::kForLead, static_cast<uint32_t>(end));

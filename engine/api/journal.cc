@@ -21,7 +21,7 @@ namespace {
 
 using arena::JournalState;
 
-constexpr int64_t kPollNs = 2'000'000;
+constexpr int64_t kCheckpointPollNs = 2'000'000;
 constexpr uint32_t kPollsBetweenLooks = 50;  // at whether the daemon lives: system calls
 
 JournalState state_of(const arena::JournalLines& lines) {
@@ -124,7 +124,7 @@ Result<void> wait_for_answer(const Core& core, uint64_t ticket, std::chrono::mil
     if (!is_working(state_of(lines)) || (polls % kPollsBetweenLooks == 0 && !is_daemon_alive(core)))
       return Error{.code = Code::not_served, .detail = "the daemon ended before it was taken"};
     if (base::monotonic_ns() >= until) return Code::wait_timeout;
-    const timespec nap{0, kPollNs};
+    const timespec nap{0, kCheckpointPollNs};
     nanosleep(&nap, nullptr);
   }
 }

@@ -53,7 +53,7 @@ std::shared_ptr<api::Core> Book::Impl::share() {
 
 // Progress: another round means that the file retired. The next one may not be there yet.
 Result<void> Book::Impl::wait(Position position, Level level, std::chrono::milliseconds timeout) {
-  constexpr int64_t kPollNs = 1'000'000;
+  constexpr int64_t kMovePollNs = 1'000'000;
   const int64_t began = base::monotonic_ns();
   const auto left = [&] {
     const auto passed = std::chrono::nanoseconds(base::monotonic_ns() - began);
@@ -65,7 +65,7 @@ Result<void> Book::Impl::wait(Position position, Level level, std::chrono::milli
     auto reached = api::wait(*core, position, level, left());
     if (reached || reached.error().code != Code::book_moved || core->is_lost()) return reached;
     if (left().count() <= 0) return Code::outcome_unknown;
-    const timespec nap{0, kPollNs};
+    const timespec nap{0, kMovePollNs};
     nanosleep(&nap, nullptr);
   }
 }

@@ -4,9 +4,9 @@
 #include <cstdlib>
 #include <cstring>
 
-
 #include "arena/header.h"
 #include "base/random_word.h"
+#include "journal/aligned_buffer.h"
 #include "journal/checkpoint_format.h"
 #include "journal/state_file.h"
 
@@ -14,9 +14,6 @@ namespace casbook::journal {
 
 namespace {
 
-struct Free {
-  void operator()(std::byte* memory) const { std::free(memory); }
-};
 using Buffer = std::unique_ptr<std::byte, Free>;
 
 Error error_in(const Storage& storage, Code code, const std::string& what) {

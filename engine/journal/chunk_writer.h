@@ -9,6 +9,7 @@
 #include <future>
 #include <memory>
 
+#include "journal/aligned_buffer.h"
 #include "journal/checkpoint_format.h"
 
 namespace casbook::journal {
@@ -43,9 +44,6 @@ class ChunkWriter {
   uint64_t chunks() const { return checksums_.size(); }
 
  private:
-  struct Free {
-    void operator()(std::byte* memory) const { std::free(memory); }
-  };
   using Buffer = std::unique_ptr<std::byte[], Free>;
 
   void begin(ChunkKind kind);

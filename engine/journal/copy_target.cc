@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/probe.h"
+#include "journal/aligned_buffer.h"
 #include "journal/backup.h"
 #include "journal/configuration_file.h"
 #include "journal/entry_reader.h"
@@ -19,9 +20,6 @@ namespace {
 constexpr uint64_t kGatheredBytesMax = kEntryBytesMax / 2;
 constexpr size_t kGatheredMax = 1024;
 
-struct Free {
-  void operator()(std::byte* memory) const { std::free(memory); }
-};
 
 // As direct I/O wants it: whole blocks, the rest zeros.
 Result<void> write_padded(File& file, uint64_t offset, std::span<const std::byte> bytes) {

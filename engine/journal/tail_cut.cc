@@ -5,6 +5,7 @@
 #include <cstring>
 #include <memory>
 
+#include "journal/aligned_buffer.h"
 #include "journal/checkpoint.h"
 
 namespace casbook::journal {
@@ -13,9 +14,6 @@ namespace {
 
 constexpr uint64_t kZeroBytes = 1 << 20;
 
-struct Free {
-  void operator()(std::byte* memory) const { std::free(memory); }
-};
 
 Result<void> zero(File& file, uint64_t from) {
   const std::unique_ptr<std::byte, Free> zeros(

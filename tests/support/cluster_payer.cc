@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 constexpr auto kPatience = 300ms;
 constexpr auto kLeaseTtl = 200ms;
 constexpr int64_t kNapUs = 2000;
-constexpr int64_t kPauseUs = 300;  // at least: the window of ids is not to be filled
+constexpr int64_t kClusterPauseUs = 300;  // at least: the window of ids is not to be filled
 constexpr uint64_t kPaymentsPerGrant = 16;
 
 // What a payer may be told while leaders come and go, beside what it may be told anywhere. It tries
@@ -68,7 +68,7 @@ class Payer {
     if (!answer) return note(answer.error());
     if (!journal.end(number, answer->position)) truth_.note_lie(Lie::two_positions);
     if (truth_.last_leader.exchange(host_) != host_) ++truth_.leader_changes;
-    sleep_us(std::max<int64_t>(kPauseUs, static_cast<int64_t>(truth_.pause_us.load())));
+    sleep_us(std::max<int64_t>(kClusterPauseUs, static_cast<int64_t>(truth_.pause_us.load())));
     return true;
   }
   Result<Receipt> pay(uint32_t client, uint64_t number, const Payment& payment) {

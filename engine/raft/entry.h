@@ -39,6 +39,8 @@ class EntrySource {
     const EntryPtr found = entry(index);
     return found ? found->term : 0;
   }
+  // Entries up to this one are committed, and kept no longer.
+  virtual uint64_t base_index() const { return 0; }
   // Nothing: not kept.
   virtual std::optional<uint32_t> body_bytes(uint64_t index) {
     const EntryPtr found = entry(index);

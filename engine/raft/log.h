@@ -43,7 +43,7 @@ class Log : public EntrySource {
                                            const LogOptions& options);
 
   // For Consensus: what lies before the entries kept, and those.
-  uint64_t base_index() const { return base_.index; }
+  uint64_t base_index() const final { return base_.index; }
   uint64_t base_term() const { return base_.term; }
   std::vector<EntryPtr> recovered_entries() const;
 

@@ -86,6 +86,14 @@ void ReferenceStream::forget_before(uint64_t term) {
   runs_.clear(), ages_.clear();
 }
 
+void ReferenceStream::skip_through(uint64_t base_index) {
+  const uint64_t last = std::min(base_index, end_);
+  if (last < next_) return;
+  prev_term_ = term_of(last);
+  pop_front_until(last);
+  next_ = last + 1;
+}
+
 std::optional<AppendEntries> ReferenceStream::hand_over(const Find& find) {
   if (!is_owed() && !has_news_) return std::nullopt;
   AppendEntries message{.version = version_,

@@ -37,6 +37,8 @@ class ReferenceStream {
   void refer(const ReferenceFrame& reference, int64_t now_ns);
   // Another leads in that term: what this one referred to in an earlier one is not waited for.
   void forget_before(uint64_t term);
+  // Stops waiting for entries up to the base of this node's log: the leader may have them no more.
+  void skip_through(uint64_t base_index);
   // The entries from the front on that are there; none too, once after each reference: it is a
   // heartbeat in any case. Nothing: nothing new to tell.
   std::optional<AppendEntries> hand_over(const Find& find);

@@ -196,6 +196,7 @@ bool Transport::Impl::is_for_us(const DatagramHeader& header, const ReferenceFra
 void Transport::Impl::hand_over(uint32_t peer) {
   PeerSession& session = sessions[peer];
   const auto find_entry = [this](uint64_t term, uint64_t index) { return find(term, index); };
+  session.references.skip_through(entries.base_index());
   while (auto message = session.references.hand_over(find_entry)) {
     for (const EntryPtr& entry : message->entries) received.handed_over(entry->term, entry->index);
     inbox.emplace_back(session.node(), std::move(*message));

@@ -33,12 +33,14 @@ struct MeshOptions {
 class MeshLog final : public raft::EntrySource {
  public:
   raft::EntryPtr entry(uint64_t index) override {
-    return index == 0 || index > entries.size() ? nullptr : entries[index - 1];
+    return index <= base || index > entries.size() ? nullptr : entries[index - 1];
   }
+  uint64_t base_index() const override { return base; }
   uint64_t last_index() const { return entries.size(); }
-  uint64_t term_at(uint64_t index) { return index == 0 ? 0 : entry(index)->term; }
+  uint64_t term_at(uint64_t index) { return index == 0 ? 0 : entries[index - 1]->term; }
 
   std::vector<raft::EntryPtr> entries;
+  uint64_t base = 0;  // the transport gets no entry up to this one
 };
 
 class Mesh {

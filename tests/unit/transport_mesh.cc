@@ -78,6 +78,23 @@ TEST(Transport, CutsLargeEntriesAndJoinsThemAgain) {
   }
 }
 
+// The follower got a copy, and the leader compacted, after it had referred to those entries.
+TEST(Transport, WaitsForNoEntryBelowTheBaseOfItsLog) {
+  Mesh mesh({});
+  mesh.introduce();
+  MeshLeader leader(mesh, 1, {2});
+  mesh.is_cut = [](uint64_t from, uint64_t, bool) { return from == 2; };
+  mesh.carries = [](uint64_t, uint64_t, size_t bytes) { return bytes < 500; };
+  stream(mesh, leader, 20, 1500, 5 * kMs);
+  ASSERT_EQ(mesh.log(2).last_index(), 0u);
+  mesh.log(2).entries = mesh.log(1).entries;
+  mesh.log(1).base = 10, mesh.log(2).base = 15;
+  mesh.is_cut = nullptr, mesh.carries = nullptr;
+  stream(mesh, leader, 5, 100, kSecond);
+  EXPECT_EQ(mesh.log(2).last_index(), 25u);
+  EXPECT_EQ(leader.fault(), "");
+}
+
 struct Loss {
   uint32_t per_mille;
   bool is_multicast;

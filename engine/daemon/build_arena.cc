@@ -68,12 +68,16 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
   ArenaSource source{.journal_id = journal_id, .to_lsn = to_lsn, .request = wanted};
   const auto names = journal::list_checkpoints(storage);
   if (!names) return names.error();
+  Error lack =
+      damaged(storage, "no sound checkpoint, and the journal does not begin with the book");
   for (const std::string& name : *names) {
     auto header = journal::read_checkpoint_header(storage, name);
     auto verified = header ? journal::verify_checkpoint(storage, name)
                            : Result<journal::CheckpointInfo>(header.error());
     if (!verified) {
       if (verified.error().code == Code::format_newer) return verified.error();
+      // What could not be read may be sound: the next try tells.
+      if (verified.error().code == Code::io_error) lack = verified.error();
       log_event(Severity::error, "checkpoint_unsound",
                 {{"name", name}, {"error", verified.error().message()}});
       continue;
@@ -92,7 +96,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
   source.has_segments = !segments->empty();
   if (source.checkpoint.empty() && !source.has_segments && names->empty()) return source;
   if (source.checkpoint.empty() && (!source.has_segments || segments->front().header.next_lsn != 1))
-    return damaged(storage, "no sound checkpoint, and the journal does not begin with the book");
+    return lack;
   const journal::BookShape& shape =
       source.checkpoint.empty() ? segments->front().header.shape : source.header.shape;
   auto request = journal::request_of(shape, wanted.directory);

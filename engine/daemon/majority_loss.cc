@@ -40,6 +40,7 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
   const auto state = journal::read_state(storage);
   if (!state) return state.error();
   if (auto own = expect_journal_of(cluster, storage, *state); !own) return own.error();
+  if (auto current = expect_not_superseded(storage); !current) return current.error();
   auto segments = journal::list_segments(storage, state->journal_id);
   if (!segments) return segments.error();
   if (segments->empty())

@@ -31,8 +31,12 @@ Result<void> zero(File& file, uint64_t from) {
 Result<Position> newest_sound_checkpoint(const Storage& storage) {
   const auto names = list_checkpoints(storage);
   if (!names) return names.error();
-  for (const std::string& name : *names)
-    if (verify_checkpoint(storage, name)) return *checkpoint_position(name);
+  for (const std::string& name : *names) {
+    const auto verified = verify_checkpoint(storage, name);
+    if (verified) return *checkpoint_position(name);
+    // No payment is given up for a checkpoint that only could not be read.
+    if (verified.error().code == Code::io_error) return verified.error();
+  }
   return Position{};
 }
 

@@ -259,6 +259,7 @@ TEST_F(ClusterFounding, GoesOnFromTheLastDiskAndEndsFormerMembers) {
   }
   EXPECT_EQ(daemons().stop(1).exit_code, 0);
   EXPECT_THAT(on(2, {"serve", "casbook.toml"}).err, HasSubstr("the group was recovered without"));
+  EXPECT_THAT(on(2, kRecover).err, HasSubstr("the group was recovered without"));
   join(2), join(3);
   run_->end({});
 }

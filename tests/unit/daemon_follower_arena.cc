@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
+#include "journal/tail_cut.h"
 #include "support/cluster_book.h"
 #include "support/faulty_storage.h"
 #include "support/follower_rebuild.h"
@@ -68,6 +69,18 @@ TEST_F(FollowerRebuild, OfAllIsTheLeadersArena) {
   Session session = must(book.open_session());
   EXPECT_EQ(code_of(session.try_acquire("till")), Code::not_leader);
   EXPECT_TRUE(book.check().ok);
+}
+
+TEST_F(FollowerRebuild, TakesNoCheckpointForDamagedThatWasOnlyNotRead) {
+  FaultyStorage disk(2);
+  must(journal::write_checkpoint(leader_.store(), disk, checkpoint_request(leader_.store())));
+  const arena::CreateRequest wanted = empty_request(leader_.replica.mapping());
+  const test::Fault first_read{test::only(test::Operation::read), 1, EIO};
+  disk.fail(first_read);
+  EXPECT_EQ(code_of(find_source(disk, kTestJournalId, wanted)), Code::io_error);
+  disk.fail(first_read);
+  EXPECT_EQ(code_of(journal::find_tail_cut(disk, kTestJournalId)), Code::io_error);
+  EXPECT_NE(must(find_source(disk, kTestJournalId, wanted)).checkpoint, "");
 }
 
 TEST_F(FollowerRebuild, OfAPartIsGoneOnWithByApplying) {

@@ -18,6 +18,7 @@ namespace casbook::api {
 
 using arena::CellTable;
 using arena::Region;
+using commit::kRecordBytesPlanned;
 
 namespace {
 
@@ -56,9 +57,6 @@ uint64_t directory_buckets(uint64_t accounts) {
 }
 // Two fifths full with every lease held.
 uint64_t lease_slots(uint64_t leases) { return leases * 5 / 2 + 8; }
-
-// An average record: a payment with id, two accounts and a guard takes 400 to 450 bytes.
-constexpr uint64_t kRecordBytesPlanned = 512;
 
 uint64_t draw_hash_seed() {
 #ifdef CASBOOK_INSTRUMENTED

@@ -6,6 +6,7 @@
 #include "base/duration.h"
 #include "base/quote.h"
 #include "cli/lease_name.h"
+#include "cli/time_text.h"
 
 namespace casbook::cli {
 
@@ -149,8 +150,7 @@ void add_acquire(Menu& menu, CLI::App& group) {
 
 std::string remaining_text(std::chrono::nanoseconds remaining) {
   if (remaining == kNoEndRemaining) return "forever";
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
-  return std::to_string(ms.count()) + "ms";
+  return in_words(std::chrono::duration_cast<std::chrono::milliseconds>(remaining));
 }
 
 Json remaining_seconds(std::chrono::nanoseconds remaining) {

@@ -34,7 +34,7 @@ struct LeaseCommand {
   CLI::App& app;
 };
 
-// "1500ms", "forever".
+// "2 minutes 5 seconds", "forever".
 std::string remaining_text(std::chrono::nanoseconds remaining);
 // Null for no end.
 Json remaining_seconds(std::chrono::nanoseconds remaining);

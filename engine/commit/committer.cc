@@ -97,13 +97,14 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
   base::release_fence();
   base::fault_point(FaultPoint::commit_after_init);
   descriptor.status.hi.store_relaxed(0);
-  descriptor.head.store_relaxed(set.head());
+  const uint64_t head = set.head();
+  descriptor.head.store_relaxed(head);
   descriptor.epoch.store_relaxed(epoch);
   descriptor.time_ms.store_relaxed(set.time_ms());
   const auto entries = set.entries();
   const auto count = static_cast<uint32_t>(entries.size());
-  const BodyPlace place = store_.body_of(descriptor, set.head());
-  CASBOOK_ASSERT(place.count == count && place.note_count == set.notes().size());
+  const BodyPlace place = store_.body_of(descriptor, head);
+  CASBOOK_ASSERT(!(head & kWideHead) || (store_.has_later_room() && set.has_room(0, 0)));
   base::store_words_relaxed(&place.entries[0].where, set.entry_words().data(), 4 * count);
   if (set.has_agreed_entries()) reset_agreed(place, entries, (sequence & kSequenceMask) << 1);
   const auto notes = set.notes();

@@ -101,10 +101,15 @@ constexpr uint32_t kPaidEntryWords = 4;
 
 class Store;
 
-// Blocks for as many payments as the log's ring has slots, and two more for each session.
+// An average record: a payment with id, two accounts and a guard takes 400 to 450 bytes.
+constexpr uint64_t kRecordBytesPlanned = 512;
+
+// Blocks for as many payments as the ring is planned to hold, and two more for each session.
 constexpr uint32_t payment_blocks_for(const arena::Geometry& geometry) {
   const uint64_t in_block = (geometry.block_bytes / kUnitBytes - 1) / kPaymentLines;
-  return static_cast<uint32_t>(geometry.records / in_block + 2 * geometry.sessions + 1);
+  const uint64_t planned = geometry.blocks * geometry.block_bytes / kRecordBytesPlanned;
+  const uint64_t payments = planned < geometry.records ? planned : geometry.records;
+  return static_cast<uint32_t>(payments / in_block + 2 * geometry.sessions + 1);
 }
 
 // Not validated: whoever loads it looks at the status again behind a fence.

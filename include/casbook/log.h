@@ -53,9 +53,9 @@ struct LogRecord {
   Position position;
   RecordKind kind = RecordKind::other;
   int64_t time_ms = 0;
-  PaymentInfo payment;               // of payment (captures and refunds too), refusal, hold*
-  Account account;                   // of kinds *_account and set_limits
-  std::string name;  // of a grant, lease_revoke, lease_evict; the first of lease_change
+  PaymentInfo payment;  // of payment (captures and refunds too), refusal, hold*
+  Account account;      // of kinds *_account and set_limits
+  std::string name;     // of a grant, lease_revoke, lease_evict; the first of lease_change
   std::vector<Lease> guards;         // of a payment: lease and token it was guarded by
   std::vector<WordChange> changes;
   std::vector<PaymentInfo> linked{};  // of linked_payments and linked_refusal, in order

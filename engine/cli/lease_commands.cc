@@ -52,10 +52,10 @@ constexpr CommandText kPermitsText{
     "Example:\n"
     "  casbook lease permits demo exports --permits 8"};
 
-Json grant_json(const std::string& name, const Grant& grant) {
+Json grant_json(const std::string& name, const Grant& grant, bool as_json) {
   return {{"name", name},
           {"token", std::to_string(grant.lease.token.value)},
-          {"remaining", remaining_text(grant.remaining)},
+          {"remaining", remaining_text(grant.remaining, as_json)},
           {"count", grant.count},
           {"replayed", grant.replayed},
           {"remaining_seconds", remaining_seconds(grant.remaining)}};
@@ -68,7 +68,7 @@ ExitCode acquire_all(Session& session, const LeaseArguments& arguments, const Co
   if (!grants) return refuse(common, grants.error());
   Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
   for (size_t i = 0; i < names.size(); ++i)
-    table.add(grant_json(std::string(names[i]), (*grants)[i]));
+    table.add(grant_json(std::string(names[i]), (*grants)[i], common.json));
   table.finish();
   return ExitCode::done;
 }
@@ -79,7 +79,7 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   if (!arguments.more_names.empty()) return acquire_all(writer->session, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
   if (!grant) return refuse(common, grant.error());
-  print_object(grant_json(arguments.name, *grant), common.json);
+  print_object(grant_json(arguments.name, *grant, common.json), common.json);
   return ExitCode::done;
 }
 
@@ -90,7 +90,7 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
   if (!grant) return refuse(common, grant.error());
-  print_object(grant_json(arguments.name, *grant), common.json);
+  print_object(grant_json(arguments.name, *grant, common.json), common.json);
   return ExitCode::done;
 }
 
@@ -148,9 +148,10 @@ void add_acquire(Menu& menu, CLI::App& group) {
 
 }  // namespace
 
-std::string remaining_text(std::chrono::nanoseconds remaining) {
+std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts) {
   if (remaining == kNoEndRemaining) return "forever";
-  return in_words(std::chrono::duration_cast<std::chrono::milliseconds>(remaining));
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
+  return is_for_scripts ? std::to_string(ms.count()) + "ms" : in_words(ms);
 }
 
 Json remaining_seconds(std::chrono::nanoseconds remaining) {

@@ -34,8 +34,8 @@ struct LeaseCommand {
   CLI::App& app;
 };
 
-// "2 minutes 5 seconds", "forever".
-std::string remaining_text(std::chrono::nanoseconds remaining);
+// "2 minutes 5 seconds", for scripts "125000ms"; "forever".
+std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts);
 // Null for no end.
 Json remaining_seconds(std::chrono::nanoseconds remaining);
 

@@ -47,10 +47,11 @@ Json line_json(const LeaseInfo& lease, bool as_json) {
       line.push_back({{"pid", waiter.pid},
                       {"owner_id", std::to_string(waiter.owner_id)},
                       {"permits", waiter.permits},
-                      {"waited", remaining_text(waiter.waited)},
+                      {"waited", remaining_text(waiter.waited, as_json)},
                       {"waited_seconds", remaining_seconds(waiter.waited)}});
     else if (line.size() < kShownMax)
-      line.push_back("pid " + std::to_string(waiter.pid) + " for " + remaining_text(waiter.waited));
+      line.push_back("pid " + std::to_string(waiter.pid) + " for " +
+                     remaining_text(waiter.waited, as_json));
   return as_json || !line.empty() ? line : Json();
 }
 
@@ -64,7 +65,7 @@ Json lease_json(const LeaseInfo& lease, bool as_json) {
           {"pid", lease.detached ? Json() : Json(lease.pid)},
           {"count", lease.count},
           {"waiters", lease.waiters},
-          {"remaining", remaining_text(lease.remaining)},
+          {"remaining", remaining_text(lease.remaining, as_json)},
           {"remaining_seconds", remaining_seconds(lease.remaining)},
           {"state", has_lapsed       ? "expired"
                     : lease.revoking ? "revoking"
@@ -112,7 +113,7 @@ bool print_lease_status(const std::string& name, const LeaseStatus& status, bool
   Json object = {{"name", name},
                  {"token", std::to_string(status.lease.token.value)},
                  {"state", lease_state_name(status.state)},
-                 {"remaining", remaining_text(status.remaining)}};
+                 {"remaining", remaining_text(status.remaining, true)}};
   std::string text;
   for (const Json& value : object) text += (text.empty() ? "" : "  ") + plain_text(value);
   object["remaining_seconds"] = remaining_seconds(status.remaining);

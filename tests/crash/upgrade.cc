@@ -142,6 +142,29 @@ TEST_F(Upgrade, IsFinishedByTheNextDaemonWhereverOneDies) {
   }
 }
 
+TEST_F(Upgrade, BringsWhatTheFormerFormatRefusesByName) {
+  unpack("killed");
+  const auto try_all = [&] {
+    Book book = attach();
+    Session session = must(book.open_session());
+    const Account tokyo = must(book.find_account(account_id("tokyo")));
+    const Payment list[] = {payment(book, "first"), payment(book, "second")};
+    return std::vector{
+        code_of(session.pay_linked(list)),
+        code_of(session.pay(payment(book, "third").reference("invoice 17"))),
+        code_of(session.refund({payment_id("first")}, Payment(payment_id("back")))),
+        code_of(session.hold(Payment(payment_id("kept")).debit(tokyo, 1), kHoldForever)),
+        code_of(session.change_account(tokyo, {.frozen = Frozen::both})),
+        code_of(session.try_acquire("shared", {.permits = 2})),
+        code_of(session.try_acquire("valued", {.value = "job 12"}))};
+  };
+  const Position before = attach().position();
+  EXPECT_THAT(try_all(), testing::Each(Code::format_older));
+  EXPECT_EQ(attach().position(), before);
+  serve();
+  EXPECT_THAT(try_all(), testing::Each(kDone));
+}
+
 TEST_F(Upgrade, GivesNoReceiptInTheOldFile) {
   unpack("killed");
   Book old = attach();

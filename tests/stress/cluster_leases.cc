@@ -8,24 +8,7 @@ namespace {
 using namespace test_support;
 using namespace std::chrono_literals;
 
-class ClusterLeases : public ClusterFaults {
- protected:
-  // On the host that leads; again if another was elected meanwhile.
-  bool on_leader(const std::function<void(Book&, Session&)>& body, int tries) {
-    const auto attached = [&] {
-      try {
-        Book book = must(Book::attach(run_->book()));
-        Session session = must(book.open_session());
-        body(book, session);
-      } catch (const std::exception& failure) {
-        require(false, failure.what());
-      }
-    };
-    while (tries-- > 0 && (leader_ = run_->await_leader()) != 0)
-      if (run_->on_host(leader_, attached)) return true;
-    return false;
-  }
-};
+using ClusterLeases = ClusterFaults;
 
 // F04, F23, F61, F62, F65, F67, F68
 TEST_F(ClusterLeases, EachKindGuardsPaymentsAfterAFailover) {

@@ -261,6 +261,7 @@ TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
   upgrade(first % 3 + 1);
   await_payments();
   std::printf("the stop: %.0f ms\n", gaps.longest_ms());
+  expect_everywhere({{"format", 8}});  // rebuilt already: the leader may send wide commits
   run_on_leader({"upgrade", "b"});
   run_->end({});
   expect_everywhere({{"format", 8}});

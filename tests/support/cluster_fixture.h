@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "support/cluster_run.h"
+#include "support/small_book.h"
 
 namespace casbook::test_support {
 
@@ -21,10 +22,10 @@ class ClusterFaults : public testing::Test {
     make(hosts);
     if (!IsSkipped()) start();
   }
-  void make(uint32_t hosts) {
+  void make(uint32_t hosts, const ClusterPlan& plan = patient_plan()) {
     run_.emplace(HostsOptions{.count = hosts});
     if (!run_->hosts().are_there()) GTEST_SKIP() << "no hosts here: " << run_->hosts().why_not();
-    run_->make_daemons(patient_plan());
+    run_->make_daemons(plan);
   }
   void start() {
     ASSERT_TRUE(run_->begin()) << "nobody pays at the beginning\n" << run_->all_events();
@@ -59,6 +60,21 @@ class ClusterFaults : public testing::Test {
     ASSERT_NE(leader_, 0u) << run_->all_events();
     known_term_ = term();
     EXPECT_LE(known_term_, before + terms_max) << run_->all_events();
+  }
+  // On the host that leads; again if another was elected meanwhile.
+  bool on_leader(const std::function<void(Book&, Session&)>& body, int tries) {
+    const auto attached = [&] {
+      try {
+        Book book = must(Book::attach(run_->book()));
+        Session session = must(book.open_session());
+        body(book, session);
+      } catch (const std::exception& failure) {
+        require(false, failure.what());
+      }
+    };
+    while (tries-- > 0 && (leader_ = run_->await_leader()) != 0)
+      if (run_->on_host(leader_, attached)) return true;
+    return false;
   }
 
   std::optional<ClusterRun> run_;

@@ -81,6 +81,11 @@ LogRecord translate(const Core& core, const log::Record& record) {
       out.changes.push_back({change.unit(), change.word(), change.old_value, change.new_value});
     else if (change.mode() == log::Mode::check && change.unit() >= leases.first_unit)
       out.guards.push_back({change.unit(), {change.prior}});
+    if (record.kind == commit::Kind::lease_change && change.writes() &&
+        change.word() == lease::kHolder && change.new_value != 0)
+      if (auto name = lease_text(record, 2 + static_cast<uint32_t>(out.granted.size()));
+          !name.empty())
+        out.granted.emplace_back(change.unit(), std::move(name));
   }
   return out;
 }

@@ -149,6 +149,7 @@ void CompoundPayer::add_notes(const Attempt& now) {
     content.take(now.payments[p]);
     note_payment(set_, now.payments[p], content, now.answer_of(p), request.kind, request.related);
   }
+  if (request.kind == PaymentKind::hold) set_.note(static_cast<uint64_t>(request.ttl.count()));
 }
 
 Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {

@@ -70,6 +70,7 @@ class PaymentReader {
     }
     if (is_related(info.kind)) info.related = take_id(take());
     if (head & kHasReference) take_reference(info);
+    if (info.kind == PaymentKind::hold) info.ttl = std::chrono::milliseconds(take());
     const bool is_whole = left_ == 0 ? at_ == record_.note_count : at_ < record_.note_count;
     return is_whole && add_available(info);
   }

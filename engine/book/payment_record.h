@@ -6,6 +6,7 @@
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
 //        .. of a capture and a refund the related id: kind | bytes << 8, and its words
 //        .. the reference, with 1 to 8 zeros that fill its last word
+//        .. of a hold its TTL, in ms
 //
 // The notes of a list are the number of its payments, and then those of each.
 #pragma once

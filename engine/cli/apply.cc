@@ -161,6 +161,12 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
+  const BookStatus status = book->status();
+  const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
+                                          std::max(0.0, 1 - status.payments_fill));
+  if (summary.executed > room)
+    print_error("the window has room for about " + std::to_string(room) +
+                " more payments: casbook resize gives it more");
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
                                                              : ExitCode::environment;
 }

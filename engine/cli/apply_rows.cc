@@ -33,8 +33,14 @@ Result<void> expect_due(const std::string& date) {
   tm local{};
   if (date.find_first_of("Zz+-UG", std::size("2026-03-")) == date.npos) localtime_r(&now, &local);
   if (*due_ms <= (now + local.tm_gmtoff) * 1000) return {};
-  return base::error_of(Code::payment_from_future,
-                        "its execution date is " + date + ": apply it again then");
+  return base::error_of(
+      Code::payment_from_future,
+      "its execution date is " + date + ": apply the rejects file then, not the whole file");
+}
+
+bool is_free_text(const FileHeader& header, size_t place) {
+  return place < header.columns.size() &&
+         (!header.columns[place].part || header.columns[place].part == &OrderText::reference);
 }
 
 }  // namespace
@@ -89,6 +95,9 @@ Result<void> RowJudge::check_fields(const CsvRecord& record) {
                        record.fields[kDetailColumn] == kCutRow;
   if (may_be_cut || was_cut) return base::bad_argument(std::string(kCutRow));
   if (record.problem) return base::bad_argument(record.problem);
+  for (const size_t place : record.stray_quotes)
+    if (!is_free_text(header_, place))
+      return base::bad_argument("a quote inside a field that is not quoted");
   if (has_right_width(record)) return {};
   return base::bad_argument("expected " + std::to_string(header_.count_named()) + " fields, got " +
                             std::to_string(record.fields.size()));
@@ -121,7 +130,9 @@ void RowJudge::settle_amount(PlannedRow& row) {
   const std::string_view amount = trim_blanks(row.fields[place]);
   const char said = plan_.form.decimal_mark, found = find_decimal_mark(amount);
   if (!has_two_readings(amount)) {
-    has_decimal_comma_ |= found == ',' && to_plain_amount(amount, found, 0) != amount;
+    const bool is_grouped_by_points = found == 0 && amount.find('.') != amount.npos;
+    has_decimal_comma_ |=
+        (found == ',' || is_grouped_by_points) && to_plain_amount(amount, found, 0) != amount;
   } else if (said) {
     row.fields[place] =
         found == said ? std::string(amount) + "0" : to_plain_amount(amount, said, 0);
@@ -130,7 +141,7 @@ void RowJudge::settle_amount(PlannedRow& row) {
   }
 }
 
-// Between commas a point is a decimal point, unless the file has decimal commas too.
+// Between commas a point is a decimal point, unless another amount of the file says otherwise.
 Result<void> RowJudge::check_file() const {
   if (first_ambiguous_.empty() || (plan_.form.separator == ',' && !has_decimal_comma_)) return {};
   return base::bad_argument(first_ambiguous_ + ". Nothing is paid");
@@ -142,7 +153,7 @@ Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   const Decimals found = find_decimals(text.amount);
   Decimals& above = decimals_[row.ledger];
   above = sums.rows++ == 0 || found == above ? found : Decimals{};
-  if (found.first == ',' && has_two_readings(text.amount))
+  if ((found.first == ',' || scale == 0) && has_two_readings(text.amount))
     return base::bad_argument(explain_two_readings(text.amount));
   row.amount = to_plain_amount(text.amount, found.first, scale);
   const auto amount = parse_amount(row.amount, scale);
@@ -156,6 +167,10 @@ Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
 Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
   if (!header_.has(part)) return std::string();
   std::string& field = row.fields[header_.find(part)];
+  if (part == &OrderText::time && header_.date_beside_time && trim_blanks(field).find(':') <= 2)
+    field = std::string(trim_blanks(row.fields[*header_.date_beside_time]))
+                .append(" ")
+                .append(trim_blanks(field));
   auto time = to_iso_time(trim_blanks(field), options_.dates);
   if (time && !parse_time(*time)) return std::string(trim_blanks(field));
   if (time && !options_.dates.empty()) field = *time;

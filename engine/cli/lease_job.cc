@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 #include <fcntl.h>
 #include <poll.h>
@@ -134,6 +135,17 @@ std::optional<int> LeaseJob::wait(std::chrono::nanoseconds at_most) {
   if (change.si_code != CLD_STOPPED) return kJobSignalled + change.si_status;
   handle_stop(change.si_status);
   return std::nullopt;
+}
+
+void LeaseJob::await_stragglers() const {
+  const auto until = now() + std::chrono::milliseconds(100);
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry("/proc", failure), end; entry != end;
+       entry.increment(failure)) {
+    const auto pid = static_cast<pid_t>(std::strtol(entry->path().filename().c_str(), nullptr, 10));
+    if (pid <= 0 || pid == child_ || pid == guard_) continue;
+    while (getpgid(pid) == child_ && now() < until) poll(nullptr, 0, 2);
+  }
 }
 
 void LeaseJob::end() {

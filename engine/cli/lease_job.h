@@ -35,6 +35,8 @@ class LeaseJob {
   // Sleeps, and forwards a signal if one comes. Returns the child's exit code once it has ended, as
   // a shell gives it.
   std::optional<int> wait(std::chrono::nanoseconds at_most);
+  // Gives what the command left behind, like the `tee` of its log, up to 100 ms to end.
+  void await_stragglers() const;
   // Kills what is left of the group.
   void end();
 

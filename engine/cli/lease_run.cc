@@ -1,6 +1,7 @@
 // lease run.
 #include <climits>
 #include <cstdlib>
+#include <filesystem>
 
 #include <casbook/lease_handle.h>
 
@@ -94,6 +95,9 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   if (!writer) return not_got(writer.error());
   auto lease = acquire_for_job(writer->session, arguments, command[0]);
   if (!lease) return not_got(lease.error());
+  std::error_code no_working_directory;  // then a relative one had no book
+  setenv("CASBOOK_DIR", std::filesystem::absolute(common.directory, no_working_directory).c_str(),
+         1);
   setenv("CASBOOK_BOOK", arguments.book.c_str(), 1);
   setenv("CASBOOK_LEASE", arguments.name.c_str(), 1);
   setenv("CASBOOK_LEASE_TOKEN", std::to_string(lease->lease().token.value).c_str(), 1);
@@ -102,6 +106,7 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   if (auto started = job.start(command, kill_time.next()); !started)
     return not_got(started.error());
   const ExitCode code = supervise(*lease, job, kill_time);
+  if (code != ExitCode::lease_lost) job.await_stragglers();
   job.end();
   if (const auto released = lease->release(); !released && code != ExitCode::lease_lost)
     print_error("the lease is not released, and ends with its TTL: " +

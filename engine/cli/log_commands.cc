@@ -94,7 +94,7 @@ class LogPrinter {
         end_(book.position()),  // without --follow: others may write faster than we print
         follow_(arguments.follow),
         common_(common) {
-    if (arguments.as_csv) csv_.emplace(book);
+    if (arguments.as_csv) csv_.emplace(book, PaymentExport::Rows::all);
   }
 
   ExitCode run() {
@@ -207,7 +207,7 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
               common.json);
   Names names(*book);
   std::optional<PaymentExport> csv;
-  if (arguments.as_csv) csv.emplace(*book);
+  if (arguments.as_csv) csv.emplace(*book, PaymentExport::Rows::chosen);
   if (csv) warn_of_older_records(*book, arguments.from);
   for (const HistoryLine& line : *lines)
     if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;

@@ -70,6 +70,13 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
 Result<void> complete_refund(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
   if (!arguments.debits.empty() || arguments.amount.empty()) return draft.post_all();
+  if (!arguments.ledger.empty())
+    if (const auto found = draft.finder.find(draft.request.related);
+        found && found->payment.record_held)
+      if (const std::string paid_in =
+              Names(draft.book).of(found->payment.postings[0].account).ledger;
+          paid_in != arguments.ledger)
+        return base::error_of(Code::ledger_mismatch, "--ledger: that payment was in " + paid_in);
   const auto scale = find_refund_scale(draft);
   const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();
   if (!amount) return amount.error();

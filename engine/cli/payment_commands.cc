@@ -125,7 +125,9 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
   if (!period) return refuse(common, period.error());
   Names names(past->book());
   std::optional<PaymentExport> csv;
-  if (arguments.as_csv) csv.emplace(past->book());
+  const bool is_filtered = filter.code || filter.id || filter.account || !filter.reference.empty();
+  if (arguments.as_csv)
+    csv.emplace(past->book(), is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
   Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}},
               common.json);
   const auto put = [&](const PaymentInfo& payment) {

@@ -7,8 +7,8 @@
 
 namespace casbook::cli {
 
-PaymentExport::PaymentExport(const Book& book)
-    : book_(book),
+PaymentExport::PaymentExport(const Book& book, Rows rows)
+    : rows_(rows),
       names_(book),
       table_({{"payment_id"},
               {"debit_account"},
@@ -43,15 +43,9 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
         std::to_string(payment.user_data[0]) + "_" + std::to_string(payment.user_data[1]);
   if (payment.kind == PaymentKind::capture || payment.kind == PaymentKind::refund)
     row["related_id"] = payment.related.value.text();
-  if (payment.linked) row["link_id"] = "list-" + position;
-  if (payment.kind == PaymentKind::hold) {
-    // A hold that has ended is ended by a later row, not by the clock.
-    const auto hold = book_.hold(payment.id);
-    row["hold_ttl"] =
-        hold && hold->placed == payment.position && hold->remaining
-            ? base::format_duration(std::max(*hold->remaining, std::chrono::milliseconds(1)))
-            : "forever";
-  }
+  if (payment.linked && rows_ == Rows::all) row["link_id"] = "list-" + position;
+  if (payment.kind == PaymentKind::hold)
+    row["hold_ttl"] = payment.ttl == kHoldForever ? "forever" : base::format_duration(payment.ttl);
   return row;
 }
 

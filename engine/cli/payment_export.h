@@ -9,15 +9,16 @@ namespace casbook::cli {
 
 class PaymentExport {
  public:
+  enum class Rows { all, chosen };  // chosen ones may be a part of their list, so have no link id
   // Prints the header.
-  explicit PaymentExport(const Book& book);
+  PaymentExport(const Book& book, Rows rows);
   // Prints one row, or one for each posting; none for a refusal. False: the reader has gone.
   bool add(const PaymentInfo& payment);
 
  private:
   Json describe(const PaymentInfo& payment) const;
 
-  const Book& book_;
+  Rows rows_;
   Names names_;
   Table table_;
 };

@@ -65,7 +65,9 @@ Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
 std::optional<std::string> PaymentFinder::find_lease_name(const Lease& guard) {
   const auto grant = fetch(guard.token);
   if (!grant || grant->name.empty()) return {};
-  // A record that changes several leases has the name of the first only.
+  for (const auto& [cell, name] : grant->granted)
+    if (cell == guard.place) return name;
+  // Of several leases `name` is only the first.
   for (const WordChange& change : grant->changes)
     if (grant->kind != RecordKind::lease_acquire && change.cell != grant->changes[0].cell)
       return {};

@@ -116,6 +116,18 @@ Result<void> Step::plan(Draft& draft) {
   return draft.is_torn() ? kConflict : Result<void>();
 }
 
+// Notes their names in the order of their cells, as far as the record has room.
+void Step::note_grants(commit::WriteSet& set) {
+  for (const commit::EntryValue& entry : set.entries()) {
+    if (entry.word() != kHolder) continue;
+    for (const Name& name : names()) {
+      if (name.write != Write::grant || (name.place & ~kRankMask) != entry.unit()) continue;
+      if (!set.has_room(0, 2 + name.key.name.size() / 8)) return;
+      note_text(set, name.key.name);
+    }
+  }
+}
+
 Result<Position> Step::finish(const Result<void>& work) {
   if (!accept(work)) return failure_.error();
   const auto first = std::find_if(names().begin(), names().end(),
@@ -127,7 +139,8 @@ Result<Position> Step::finish(const Result<void>& work) {
   commit::WriteSet set;
   draft.add_to(set);
   note_text(set, first->key.name);
-  if (first->write == Write::grant) note_text(set, first->granted->value);
+  note_text(set, first->write == Write::grant ? first->granted->value : std::string_view());
+  if (set.entries().front().unit() != set.entries().back().unit()) note_grants(set);
   base::fault_point(base::FaultPoint::lease_before_step);
   auto position = leases_.commit(at_, set, commit::Kind::lease_change);
   if (!position) return position;

@@ -50,6 +50,7 @@ class Step final : public LeaseStep {
   Name* open(std::string_view name);
   Name* open_exclusive(std::string_view name);
   Result<void> plan(Draft& draft);
+  void note_grants(commit::WriteSet& set);
 
   Leases& leases_;
   const Moment at_;

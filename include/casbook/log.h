@@ -60,6 +60,8 @@ struct LogRecord {
   std::vector<WordChange> changes;
   std::vector<PaymentInfo> linked{};  // of linked_payments and linked_refusal, in order
   std::string value{};                // that the lease `name` was granted with
+  // Of a lease_change that writes several: the cell, as `guards` have it, and name of each grant.
+  std::vector<std::pair<uint64_t, std::string>> granted{};
 };
 
 // Reads records in order, from a position on, up to what has reached the level that it was opened

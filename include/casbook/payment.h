@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <string_view>
 
@@ -109,6 +110,7 @@ struct PaymentInfo {
   std::array<uint64_t, 2> user_data{};
   PaymentKind kind = PaymentKind::payment;
   PaymentId related{};  // the hold of a capture; the payment that a refund gives back
+  std::chrono::milliseconds ttl{};  // that a hold was placed with
   bool linked = false;  // one of a list: the others have the same position
   std::array<char, kReferenceBytesMax + 1> reference_bytes{};  // a zero ends them
 

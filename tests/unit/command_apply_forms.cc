@@ -53,6 +53,40 @@ class ApplyForms : public ApplyBook {
   }
 };
 
+TEST_F(ApplyForms, NoPartOfAFileIsReadByTheRulesOfAnother) {
+  expect_refused(kCommas + "p,bank,bob,1.500,CZK\nq,bank,bob,1.250.000,CZK\n", "ambiguous");
+  expect_refused(
+      kCommas + "p,bank,bob,1,CZK\n\xef\xbb\xbfid,to,from,amount,ledger\nq,bob,bank,9,CZK\n",
+      "line 3: another header");
+  EXPECT_EQ(available("bob"), "0.00");
+  run({"ledger", "open", "b", "CLP", "--scale", "0"});
+  expect_refused(kCommas + "p,x,y,15.000,CLP\n", "ambiguous", 1);
+}
+
+TEST_F(ApplyForms, AFieldWithTextBehindItsQuoteIsNotPaidInPartFromTheRejects) {
+  expect_refused(kCommas + "p,bank,bob,\"12\"34.00,CZK\nq,bank,\"bob\" Ltd,5,CZK\n", "quote", 1);
+  EXPECT_THAT(rejects(), HasSubstr("\"\"\"12\"\"34.00\""));
+  EXPECT_EQ(fields_of(apply(rejects()), "executed"), "0");
+}
+
+TEST_F(ApplyForms, InchesInATextAndADateBesideATimeAreOrdinary) {
+  EXPECT_EQ(fields_of(apply("id,from,to,amount,ledger,Date,Time,Item\np,bank,bob,1,CZK,31.01.2026,"
+                            "12:30,Monitor 27\" black\n"),
+                      "executed"),
+            "1");
+  EXPECT_EQ(
+      fields_of(apply("id,from,to,amount,ledger,time\np,bank,bob,1,CZK,2026-01-31T12:30:00Z\n"),
+                "replayed"),
+      "1");
+}
+
+TEST_F(ApplyForms, ACheckWarnsOfMoreRowsThanTheWindowTakes) {
+  run({"resize", "b", "--payments", "100"});
+  std::string rows = kCommas;
+  for (int i = 0; i < 500; ++i) rows += "p" + std::to_string(i) + ",bank,bob,1,CZK\n";
+  EXPECT_THAT(apply(rows, {"--check"}).err, HasSubstr("the window has room for about"));
+}
+
 TEST_F(ApplyForms, OrdinaryFormsAreTheSamePayment) {
   const std::string row = "p,bank,Gärtner,1480.25,CZK";
   EXPECT_EQ(

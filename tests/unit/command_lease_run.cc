@@ -50,9 +50,9 @@ class CommandLeaseRun : public CommandBook {
 
 TEST_F(CommandLeaseRun, TheCommandPaysUnderTheTokenAndGivesItsExitCode) {
   const char* const script =
-      "\"$0\" --dir \"$1\" pay $CASBOOK_BOOK --id p --debit alice --credit bob --amount 1 "
+      "\"$0\" pay $CASBOOK_BOOK --id p --debit alice --credit bob --amount 1 "
       "--ledger CZK --lease $CASBOOK_LEASE --token $CASBOOK_LEASE_TOKEN && exit 7";
-  const Ended ended = run_job({"sh", "-c", script, bench_.program(), bench_.directory()});
+  const Ended ended = run_job({"sh", "-c", script, bench_.program()});
   EXPECT_EQ(ended.exit_code, 7) << ended.err;
   EXPECT_EQ(available("bob"), "1.00");
   EXPECT_EQ(list().out, "");

@@ -70,6 +70,28 @@ TEST_F(CommandLedger, AHoldIsVoidedOrExpires) {
   EXPECT_EQ(ask("resize b --holds 3000", "holds"), "3000");
 }
 
+TEST_F(CommandLedger, AnExportHasTheTtlOfAHoldAndNoPartOfAListAsAList) {
+  type("hold place b --id h --debit alice --amount 5 --ttl 90m --reference room");
+  type("hold void b h");
+  type("payment link b --pay a,alice,bob,9,CZK --pay b,bob,bank,1,CZK");
+  EXPECT_THAT(type("payment search b --reference room --csv").out, HasSubstr(",90m,"));
+  EXPECT_THAT(type("payment search b --csv").out, HasSubstr("list-"));
+  EXPECT_EQ(fields_of(apply(type("history b alice --csv").out), "executed refused"), "0 0");
+  EXPECT_THAT(read(file()), testing::Not(HasSubstr("list-")));
+}
+
+TEST_F(CommandLedger, APaymentNamesItsLeaseOfSeveralAndIsRefundedInItsLedgerOnly) {
+  const std::string tokens = ask("lease acquire b one --with two --with three --ttl 1h", "token");
+  for (const char* name : {"one", "two", "three"}) {
+    type(std::string("pay b --debit alice --credit bob --amount 5 --ledger CZK --id p") + name +
+         " --lease " + name + " --token " + tokens.substr(0, tokens.find(';')));
+    EXPECT_THAT(type(std::string("payment show b p") + name).out,
+                HasSubstr(std::string("\"lease\":\"") + name));
+  }
+  EXPECT_EQ(refusal("refund b pone --id r --amount 3 --ledger JPY"), "ledger_mismatch");
+  type("refund b pone --id r --amount 3 --ledger CZK");
+}
+
 TEST_F(CommandLedger, AListIsPaidAsAWhole) {
   EXPECT_EQ(fields_of(type("payment link b --pay a,alice,bob,9,CZK --pay b,bob,bank,10,CZK", 1),
                       "id account"),

@@ -113,6 +113,8 @@ class HeaderParser {
                !taken)
         return taken.error();
     }
+    if (const auto dates = find_headings(free_, {"date"}); dates.size() == 1)
+      header_.date_beside_time = dates[0];
     return header_;
   }
 

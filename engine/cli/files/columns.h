@@ -17,6 +17,7 @@ struct FileColumn {
 
 struct FileHeader {
   std::vector<FileColumn> columns;
+  std::optional<size_t> date_beside_time;  // read where the time is one of day
   bool is_of_rejects = false;
   bool is_escaped = false;  // casbook wrote it: cli/csv_cell.h
 

@@ -6,11 +6,10 @@ namespace casbook::cli {
 
 namespace {
 
-std::string_view take_bare(std::string_view& rest, CsvDialect dialect, CsvRecord& record) {
+std::string_view take_bare(std::string_view& rest, CsvDialect dialect) {
   size_t end = 0;
-  for (; end < rest.size() && rest[end] != dialect.separator && rest[end] != dialect.line_end;
-       ++end)
-    if (rest[end] == '"') record.problem = "a quote inside a field that is not quoted";
+  while (end < rest.size() && rest[end] != dialect.separator && rest[end] != dialect.line_end)
+    ++end;
   std::string_view field = rest.substr(0, end);
   rest.remove_prefix(end);
   while (rest.starts_with('\n') && field.ends_with('\r')) field.remove_suffix(1);
@@ -40,6 +39,7 @@ bool CsvRecord::is_blank() const {
 
 size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record) {
   record.problem = nullptr, record.is_in_quotes = false;
+  record.stray_quotes.clear();
   std::string_view rest = text;
   for (size_t count = 1;; ++count, rest.remove_prefix(1)) {
     if (record.fields.size() < count) record.fields.emplace_back();
@@ -47,12 +47,16 @@ size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record)
     size_t first = rest.find_first_not_of(' ');
     if (rest.starts_with("=\"")) first = 1;  // how exports keep a spreadsheet from seeing a number
     if (first != rest.npos && rest[first] == '"') {
+      const char* const begin = rest.data();
       rest.remove_prefix(first + 1);
       take_quoted(rest, field, record);
-      if (!trim_blanks(take_bare(rest, dialect, record)).empty())
+      if (const std::string_view behind = take_bare(rest, dialect); !trim_blanks(behind).empty()) {
         record.problem = "text after the closing quote of a field";
+        field.assign(begin, behind.data() + behind.size());  // a part would look right
+      }
     } else {
-      field = take_bare(rest, dialect, record);
+      field = take_bare(rest, dialect);
+      if (field.find('"') != field.npos) record.stray_quotes.push_back(count - 1);
     }
     if (rest.starts_with(dialect.separator)) continue;
     record.fields.resize(count);

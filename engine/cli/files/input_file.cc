@@ -1,5 +1,6 @@
 #include "cli/files/input_file.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstring>
 #include <thread>
@@ -30,10 +31,23 @@ bool is_open_for_writing(int fd) {
   return false;
 }
 
+// Returns the time from its creation to its last write; 0 where the file system does not say.
+std::chrono::nanoseconds time_of_writing(int fd) {
+  struct statx times {};
+  if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &times) != 0 ||
+      !(times.stx_mask & STATX_BTIME))
+    return {};
+  return std::chrono::seconds(
+             std::clamp<int64_t>(times.stx_mtime.tv_sec - times.stx_btime.tv_sec, -2, 2)) +
+         std::chrono::nanoseconds(int64_t{times.stx_mtime.tv_nsec} - times.stx_btime.tv_nsec);
+}
+
 // A file that was written a moment ago may not be finished: gives its writer time to go on.
 void wait_for_writer(int fd, const timespec& written) {
   using std::chrono::nanoseconds;
-  const nanoseconds quiet = std::chrono::milliseconds(is_open_for_writing(fd) ? 600 : 30);
+  constexpr nanoseconds kLeast = std::chrono::milliseconds(30), kMost = 20 * kLeast;
+  const nanoseconds quiet =
+      is_open_for_writing(fd) ? kMost : std::clamp(2 * time_of_writing(fd), kLeast, kMost);
   const nanoseconds age = std::chrono::system_clock::now().time_since_epoch() -
                           std::chrono::seconds(written.tv_sec) - nanoseconds(written.tv_nsec);
   if (age < quiet) std::this_thread::sleep_for(std::min(quiet, quiet - age));

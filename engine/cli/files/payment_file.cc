@@ -43,6 +43,9 @@ class TableReader {
       decode(record);
       take(bytes);
       if (record.is_blank() || is_header_again(record)) continue;
+      if (is_other_header(record))
+        return refuse_line(record.line,
+                           "another header than the first: apply each part of the file by itself");
       if (form_.header.is_escaped)
         for (std::string& field : record.fields) field = unescape_cell(field);
       if (auto taken = sink(record); !taken) return taken;
@@ -65,6 +68,16 @@ class TableReader {
     return record.fields.size() == header_.fields.size() &&
            record.fields[0].ends_with(header_.fields[0]) &&
            std::equal(header_.fields.begin() + 1, header_.fields.end(), record.fields.begin() + 1);
+  }
+
+  // The rows below it may have payer and payee the other way round.
+  bool is_other_header(const CsvRecord& record) const {
+    const size_t amount = form_.header.find(&OrderText::amount);
+    if (amount < record.fields.size() &&
+        record.fields[amount].find_first_of("0123456789") != std::string::npos)
+      return false;
+    // Its first heading may be spoilt by a byte-order mark.
+    return count_needed_columns(record.fields, options_.columns) + 1 >= kNeededColumns;
   }
 
   void decode(CsvRecord& record) {

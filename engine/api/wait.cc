@@ -27,7 +27,10 @@ constexpr int64_t kDaemonActsNs =
 constexpr int64_t kWaitMsMax = 100ll * 365 * 24 * 3600 * 1000;
 
 bool has_reached(const commit::Store& store, Position position, Level level) {
-  if (level == Level::memory) return position.lsn() < log::log_end(store);
+  // Relaxed: an old term costs another look. What stands there before that term is another commit.
+  if (level == Level::memory)
+    return position.lsn() < log::log_end(store) &&
+           position.term() <= store.control().gate.load_relaxed() >> 1;
   // What a majority has on disk it has in memory.
   if (level == Level::quorum && position.lsn() <= log::quorum_position(store).lsn()) return true;
   return position.lsn() <= log::durable_position(store).lsn();

@@ -1,5 +1,6 @@
 #include "log/terms.h"
 
+#include "log/durable.h"
 #include "log/log_reader.h"
 
 namespace casbook::log {
@@ -12,11 +13,11 @@ Standing standing_of(const commit::Store& store, Position position) {
   };
   if (position.term() == 0) return Standing::undone;
   if (position.term() > term) {
-    // Alone, or behind what is committed here, nothing of a later term can be. But a cluster's later
-    // terms come to this node by being applied, and what a deposed leader claimed in one may be
-    // committed yet.
+    // Alone, or within what a majority has of this log, nothing of a later term can be. Beyond that
+    // it may: by being applied here, or in place of the tail of a leader that was deposed.
+    const uint64_t agreed = std::max(quorum_position(store).lsn(), durable_position(store).lsn());
     const bool may_come = store.mapping().replication().cluster.load_relaxed() != 0 &&
-                          position.lsn() >= log_end(store);
+                          position.lsn() >= std::min(agreed + 1, log_end(store));
     return may_come ? Standing::held : Standing::undone;
   }
   const Position start = start_of(position.term());

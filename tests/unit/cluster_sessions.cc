@@ -133,6 +133,12 @@ TEST_F(Cluster, QuorumIsAnsweredWhenAMajorityHasIt) {
       << "never had that term";
 }
 
+TEST_F(Cluster, ATailThatNoMajorityHasSaysNothingOfALaterLeadersPayment) {
+  const Position later = Position::of(2, must(pay(1)).position.lsn());
+  for (const Level level : {Level::memory, Level::quorum, Level::durable})
+    EXPECT_EQ(code_of(book_.book.wait(later, level, milliseconds(0))), Code::outcome_unknown);
+}
+
 TEST_F(Cluster, WhatAMajorityHasOnDiskItHasInMemory) {
   const Position at = must(pay(1)).position;
   log::publish_durable(store(), at);

@@ -1,5 +1,6 @@
 #include <casbook/book.h>
 
+#include "api/best_level.h"
 #include "api/book_impl.h"
 #include "api/log_impl.h"
 #include "api/plan.h"
@@ -261,6 +262,11 @@ Position Book::position() const {
   const auto core = impl_->view();
   if (core->is_forked()) return {};
   return log::last_position(core->store);
+}
+
+Level Book::best_level() const {
+  const auto core = impl_->view();
+  return core->is_forked() ? Level::durable : api::best_level(*core);
 }
 
 Position Book::durable_position() const {

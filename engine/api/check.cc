@@ -4,6 +4,7 @@
 #include "api/book_impl.h"
 #include "book/check.h"
 #include "book/hold_reading.h"
+#include "book/settings.h"
 #include "commit/check.h"
 #include "commit/executor.h"
 #include "commit/retention.h"
@@ -35,6 +36,8 @@ CheckReport Book::check() const {
     book::check_payment_ids(core.store, core.tables, core.ids, findings);
     book::check_holds(core.store, core.tables, findings);
     lease::check_leases(core.store, findings);
+    if (const auto read = book::read_settings(core.store); !read)
+      findings.add(read.error().message());
     if (const auto audited = audit())
       for (const std::string& problem : audited->problems) findings.add(problem);
   }

@@ -49,6 +49,7 @@ enum class CellTable : uint32_t {
   payments,   // 512 bytes each, 256 in format 7: buckets of payment ids
   leases,     // 512 bytes each
   holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
+  settings,   // 512 bytes each; likewise
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
@@ -104,17 +105,21 @@ constexpr uint64_t holds_of(const Geometry& geometry) {
                                       : geometry.payments / 40 + 64;
 }
 // Returns where a table lies by a header or a request for one. That of holds begins with a cell of
-// its own, and is four fifths full with all of them.
+// its own, and is four fifths full with all of them. That of settings does too, and grows with the
+// ledgers, as rates do.
 template <class Header>
 constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
-  if (table != CellTable::holds) return header.cell_tables[static_cast<uint32_t>(table)];
+  if (table < CellTable::holds) return header.cell_tables[static_cast<uint32_t>(table)];
   const CellTableExtent& leases = header.cell_tables[static_cast<uint32_t>(CellTable::leases)];
-  return {leases.first_unit + 8 * leases.count, 1 + holds_of(header.geometry) * 5 / 4};
+  const CellTableExtent holds{leases.first_unit + 8 * leases.count,
+                              1 + holds_of(header.geometry) * 5 / 4};
+  if (table == CellTable::holds) return holds;
+  return {holds.first_unit + 4 * holds.count, 1 + 8 + 4 * header.geometry.ledgers};
 }
 template <class Header>
 constexpr uint64_t bytes_of_all_cells(const Header& header) {
-  const CellTableExtent last = extent_of(header, CellTable::holds);
-  return (last.first_unit + 4 * last.count) * 64;
+  const CellTableExtent last = extent_of(header, CellTable::settings);
+  return (last.first_unit + 8 * last.count) * 64;
 }
 
 // What changes while the book lives, a cache line each. Writer: any session, by CAS.

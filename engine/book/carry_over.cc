@@ -7,6 +7,7 @@
 #include "book/hold_table.h"
 #include "book/id_entry.h"
 #include "book/payment_ids.h"
+#include "book/settings.h"
 #include "commit/fresh_cells.h"
 
 namespace casbook::book {
@@ -84,6 +85,7 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   set_time(time ? *time : read_time());
   if (auto carried = carry_ids(); !carried) return carried.error();
   if (auto carried = carry_holds(from_, to_, horizon_); !carried) return carried.error();
+  if (auto carried = carry_settings(from_, to_); !carried) return carried.error();
   return CarryTime{date_ms_, horizon_};
 }
 

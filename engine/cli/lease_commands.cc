@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/duration.h"
+#include "base/error.h"
 #include "base/quote.h"
 #include "cli/lease_name.h"
 #include "cli/time_text.h"
@@ -131,10 +132,34 @@ ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
+// Takes the times that were not given from the book's settings.
+Result<void> take_lease_defaults(LeaseArguments& arguments, const CLI::App& command,
+                                 const Common& common) {
+  const auto is_left_out = [&](const std::string& name) {
+    const CLI::Option* const option = command.get_option_no_throw("--" + name);
+    return option && option->empty();
+  };
+  const auto book = Book::observe(arguments.book, common.directory);
+  const auto settings = book ? book->settings() : book.error();  // the command reports such errors
+  const std::pair<std::string, std::chrono::milliseconds*> times[] = {
+      {"ttl", &arguments.options.ttl},
+      {"wait", &arguments.options.wait},
+      {"grace", &arguments.grace}};
+  for (const auto& [name, time] : times) {
+    if (!is_left_out(name)) continue;
+    const auto preset = settings ? settings->find_duration("lease." + name) : std::nullopt;
+    if (!preset && name == "ttl" && command.get_name() != "run")
+      return base::bad_argument(
+          "--ttl is required where the book has no lease.ttl (casbook config)");
+    *time = preset.value_or(*time);
+  }
+  return {};
+}
+
 void add_acquire(Menu& menu, CLI::App& group) {
   const LeaseCommand command(menu, group, kAcquireText, acquire);
   AcquireOptions& options = command.arguments->options;
-  command.add_ttl("How long it is kept")->required();
+  command.add_ttl("How long it is kept (else the book's lease.ttl)");
   command.add_request();
   add_whole_number(command.app, "--owner-id", options.owner_id,
                    "The same owner may take it again: same token, count + 1");
@@ -160,8 +185,9 @@ Json remaining_seconds(std::chrono::nanoseconds remaining) {
 }
 
 LeaseCommand::LeaseCommand(Menu& menu, CLI::App& group, const CommandText& text, Run run)
-    : app(menu.command(group, text, [given = arguments, run](const Common& common) {
-        return run(*given, common);
+    : app(menu.command(group, text, [given = arguments, run, &group](const Common& common) {
+        const auto taken = take_lease_defaults(*given, *group.get_subcommands().front(), common);
+        return taken ? run(*given, common) : refuse(common, taken.error());
       })) {
   add_book(app, arguments->book);
   app.add_option("NAME", arguments->name, "Name of the lease, 1 to 64 bytes")
@@ -205,7 +231,8 @@ CLI::Option* LeaseCommand::add_permits() const {
 
 void LeaseCommand::add_request() const {
   AcquireOptions& options = arguments->options;
-  add_duration(app, "--wait", options.wait, "Wait for it at most so long (once unless given)");
+  add_duration(app, "--wait", options.wait,
+               "Wait for it at most so long (else lease.wait, or once)");
   app.add_option("--value", options.value, "Who holds it: 144 bytes together with the name");
   CLI::Option* const permits = add_permits();
   app.add_flag_callback(
@@ -230,12 +257,12 @@ void add_lease_commands(Menu& menu) {
   add_acquire(menu, group);
   const LeaseCommand renewal(menu, group, kRenewText, renew);
   renewal.add_token("Token of the grant")->required();
-  renewal.add_ttl("How long it is kept")->required();
+  renewal.add_ttl("How long it is kept (else the book's lease.ttl)");
   renewal.app.add_flag("--shorten", renewal.arguments->may_shorten, "Also if it then ends sooner");
   LeaseCommand(menu, group, kReleaseText, release).add_token("Token of the grant")->required();
   const LeaseCommand revocation(menu, group, kRevokeText, revoke_lease);
   add_duration(revocation.app, "--grace", revocation.arguments->grace,
-               "Time to release it (10s unless given)");
+               "Time to release it (else lease.grace, or 10s)");
   revocation.add_token("Only from this holder");
   LeaseCommand(menu, group, kPermitsText, set_permits).add_permits()->required();
   add_lease_listing_commands(menu, group);

@@ -119,7 +119,7 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
 void add_lease_run_command(Menu& menu, CLI::App& group) {
   const LeaseCommand command(menu, group, kLeaseRunText, run_under_lease);
   command.arguments->options.ttl = std::chrono::seconds(30);
-  command.add_ttl("How long it outlasts a killed runner (30s unless given)");
+  command.add_ttl("How long it outlasts a killed runner (else lease.ttl, or 30s)");
   command.add_request();
   command.app.add_option("COMMAND", "After --: a program and its arguments")
       ->expected(1, -1)

@@ -36,6 +36,7 @@ int main(int argc, char** argv) {
   add_top_command(menu);
   add_care_commands(menu);
   add_ledger_commands(menu);
+  add_config_commands(menu);
   add_account_commands(menu);
   add_balance_command(menu);
   add_payment_commands(menu);

@@ -86,6 +86,7 @@ enum class Kind : uint8_t {
   linked_payments = 24,
   linked_refusal = 25,
   forget_refunds = 26,
+  configure = 32,
   seal = 64,
   open = 65,
 };

@@ -6,6 +6,7 @@
 #include "daemon/arena_room.h"
 #include "daemon/event_log.h"
 #include "daemon/founding.h"
+#include "daemon/host_settings.h"
 #include "daemon/introduction.h"
 #include "daemon/member_commands.h"
 #include "daemon/node_figures.h"
@@ -97,7 +98,7 @@ replicate::NodeOptions ClusterNode::options() const {
   options.transport.shape = shape_;
   options.transport.is_multicast = cluster.is_multicast;
   options.transport.seed = boot;
-  options.transport.settings = settings_;
+  options.transport.settings = add_host_settings(settings_, config_);
   return options;
 }
 

@@ -3,6 +3,8 @@
 #include <cstring>
 #include <sstream>
 
+#include "daemon/host_settings.h"
+
 namespace casbook::daemon {
 
 using transport::Refusal;
@@ -63,6 +65,7 @@ void Diagnosis::look(const replicate::Node& node, const transport::ClusterKeys& 
     const bool is_expected = !members.front().role && refusal.reason == Refusal::Reason::none;
     if (is_of_disk || (is_silent && !is_expected))
       explain({member.id, node.transport().address_of(member.id)}, refusal, keys);
+    if (!is_silent) compare_files(member.id, node.transport().settings_of(member.id));
   }
   for (const auto& [id, notice] : node.history().notices()) explain_disk(id, notice);
   for (const auto& trouble : before)
@@ -128,6 +131,14 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
           {{"node", peer.id}, {"advice", advice}});
     }
   }
+}
+
+void Diagnosis::compare_files(uint64_t node, const std::string& theirs) {
+  const std::string differences = compare_host_settings(config_, theirs);
+  if (differences.empty()) return;
+  raise("config_differs", node, Severity::warn,
+        "the file of node " + std::to_string(node) + " differs from this host's: " + differences +
+            "; correct the odd one, and restart its daemon");
 }
 
 void Diagnosis::explain_version(const Peer& peer, uint64_t version) {

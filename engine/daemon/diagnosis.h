@@ -33,6 +33,7 @@ class Diagnosis {
   };
   void explain(const Peer& peer, const transport::Refusal& refusal,
                const transport::ClusterKeys& keys);
+  void compare_files(uint64_t node, const std::string& theirs);
   void explain_version(const Peer& peer, uint64_t version);
   void explain_disk(uint64_t node, const transport::DiskNotice& notice);
   void raise(const char* name, uint64_t node, Severity severity, std::string text);

@@ -32,6 +32,7 @@ class PeerSession {
   std::vector<std::string> addresses_named{};
   uint64_t address_boot = 0;  // the run that introduced itself at `address`
   Refusal refusal{};
+  std::string settings{};  // of its last greeting
   bool is_accepted() const { return boot_ != 0; }
   uint64_t boot() const { return boot_; }
   uint8_t ciphers() const { return ciphers_; }

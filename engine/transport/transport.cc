@@ -274,6 +274,7 @@ std::map<uint64_t, Refusal> Transport::refusals() const {
     if (session.refusal.seen_ns > session.heard_ns()) all[session.node()] = session.refusal;
   return all;
 }
+std::string Transport::settings_of(uint64_t node) const { return impl_->session_of(node).settings; }
 std::string Transport::address_of(uint64_t node) const { return impl_->session_of(node).address; }
 std::string Transport::introduced_at(uint64_t node) const {
   const PeerSession& session = impl_->session_of(node);

@@ -101,6 +101,8 @@ class Transport {
   uint64_t refused_by() const;
   // Returns why peers and guests were refused since they were last heard, by node.
   std::map<uint64_t, Refusal> refusals() const;
+  // Returns those of that node's last greeting.
+  std::string settings_of(uint64_t node) const;
   // Which peers hear no multicast of this node.
   std::vector<uint64_t> deaf_peers() const;
   // CLOCK of tick(); when anything sealed came from that node last. 0: never.

@@ -64,13 +64,14 @@ void Transport::Impl::take_unknown(uint32_t peer, const DatagramHeader& header, 
 void Transport::Impl::take_hello(uint32_t peer, const HelloFrame& frame, int64_t now_ns) {
   PeerSession& session = sessions[peer];
   if (frame.shape != options.shape) {
-    session.refusal.note(
-        {Refusal::Reason::shape, now_ns, frame.shape, std::string(frame.settings)});
+    const std::string of_shape(frame.settings.substr(0, frame.settings.find(';')));
+    session.refusal.note({Refusal::Reason::shape, now_ns, frame.shape, of_shape});
     ++counts.dropped_foreign;
     return;
   }
   has_handshake = true;
   if (options.runs && !options.runs->judge(frame.known)) return;
+  session.settings = frame.settings;
   WelcomeFrame welcome{.answer = frame.challenge,
                        .shape = options.shape,
                        .ciphers = own_ciphers,

@@ -110,12 +110,13 @@ struct KnownRun {
 
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
-constexpr uint32_t kSettingsBytesMax = 255;
+constexpr uint32_t kSettingsBytesMax = 368;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n
   KnownRun known{};
-  std::string_view settings{};  // "key=value,...": what `shape` is made of, for people
+  // For people: "key=value,...", what `shape` is made of; behind a ';' the host's own.
+  std::string_view settings{};
 };
 struct WelcomeFrame {
   uint64_t answer = 0, shape = 0;

@@ -20,6 +20,7 @@
 #include <casbook/lease.h>
 #include <casbook/log.h>
 #include <casbook/payment.h>
+#include <casbook/settings.h>
 
 namespace casbook {
 
@@ -211,6 +212,13 @@ class CASBOOK_EXPORT Book {
   // Returns what became of a grant. Errors: bad_argument; not_leader.
   Result<LeaseStatus> lease_status(std::string_view name, Position token) const;
 
+  // Returns all settings; a book of format 7 has none. Errors: damaged.
+  Result<Settings> settings() const;
+  // Returns Settings::position in nanoseconds: keep the settings, and read anew when it differs.
+  Position settings_position() const;
+
+  // Returns `durable` where a journal keeps the book, also while its daemon is away; else `memory`.
+  Level best_level() const;
   // The position of the last commit. Where an answer carries none (a handle, a change of limits), read
   // it after the answer: everything that the answer shows stands at or before it.
   Position position() const;

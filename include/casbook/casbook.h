@@ -23,4 +23,5 @@
 #include <casbook/payment.h>
 #include <casbook/result.h>
 #include <casbook/session.h>
+#include <casbook/settings.h>
 #include <casbook/types.h>

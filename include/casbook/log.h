@@ -35,6 +35,7 @@ enum class RecordKind : uint8_t {
   linked_payments = 24,
   linked_refusal = 25,
   forget_refunds = 26,
+  configure = 32,
   seal = 64,
   open = 65,
 };

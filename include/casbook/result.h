@@ -58,6 +58,8 @@ namespace casbook {
   CASBOOK_CODE(ledger_exists, 131, true, "the ledger exists with another scale")                   \
   CASBOOK_CODE(ledger_missing, 132, false, "no such ledger")                                       \
   CASBOOK_CODE(account_not_empty, 133, false, "the account is not empty")                          \
+  CASBOOK_CODE(setting_missing, 137, false, "no such setting")                                     \
+  CASBOOK_CODE(settings_changed, 138, false, "the settings have changed since they were read")     \
   CASBOOK_CODE(payment_missing, 140, false, "no payment with this id in the window")               \
   CASBOOK_CODE(overrun, 150, false, "the record has left the ring")                                \
   CASBOOK_CODE(undone, 151, true, "that position was undone")                                      \

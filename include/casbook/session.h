@@ -14,6 +14,7 @@
 #include <casbook/lease.h>
 #include <casbook/lease_step.h>
 #include <casbook/payment.h>
+#include <casbook/settings.h>
 
 namespace casbook {
 
@@ -102,6 +103,12 @@ class CASBOOK_EXPORT Session {
   // Frees the room of what was refunded of payments before that position. From then on their
   // refunds are payment_too_old. Errors: bad_argument: it lies after the end of the log.
   Result<void> forget_refunds(Position before);
+
+  // Changes up to 16 settings by one commit, and returns their position; commits nothing where they
+  // are so already. Errors: bad_argument; settings_changed: Settings::position is not `expected`;
+  // book_full; format_older.
+  Result<Position> configure(std::span<const SettingChange> changes, Until until = {},
+                             std::optional<Position> expected = {});
 
   // A book of format 7 answers format_older to values, permits, kNoEnd, revocation and steps.
 

@@ -108,6 +108,8 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"ledger_exists", 131},
       {"ledger_missing", 132},
       {"account_not_empty", 133},
+      {"setting_missing", 137},
+      {"settings_changed", 138},
       {"payment_missing", 140},
       {"overrun", 150},
       {"undone", 151},

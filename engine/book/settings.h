@@ -1,0 +1,36 @@
+// The table of settings. It is their history too: a change takes a cell of its own, and the newest
+// cell of a key is in force. When no cell is unused, the oldest that is not in force is taken. So a
+// removal outlasts all earlier values of its key, and none of them comes back.
+//
+//   cell 0   word 0       commits so far. Each writes it, so its version is that of the whole table
+//   others   word 0       key bytes | value bytes << 8 | is a removal << 16 | uid << 32; 0: unused
+//            word 1       date
+//            words 2..30  key, then value
+//
+// Cells are used from 1 on without a hole. A change is one ordinary commit: it has the crash
+// windows of commit/PROTOCOL.md and no others.
+#pragma once
+
+#include <span>
+
+#include <casbook/log.h>
+#include <casbook/settings.h>
+
+#include "log/log_writer.h"
+
+namespace casbook::book {
+
+// As Book::settings_position(), Book::settings() and Session::configure().
+Position read_settings_position(const commit::Store& store);
+Result<Settings> read_settings(const commit::Store& store);
+Result<Position> change_settings(log::LogWriter& writer, std::span<const SettingChange> changes,
+                                 std::optional<Position> expected);
+
+// Returns what a record of kind `configure` has changed.
+std::vector<Setting> settings_in(const LogRecord& record);
+
+// Copies the table, without its oldest history where `to` is smaller. Errors: bad_argument: those
+// in force do not fit; damaged.
+Result<void> carry_settings(const commit::Store& from, const commit::Store& to);
+
+}  // namespace casbook::book

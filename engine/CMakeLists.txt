@@ -16,7 +16,7 @@ function(casbook_list_layers sources headers)
   set(${sources} ${found_sources} PARENT_SCOPE)
   set(${headers} ${found_headers} PARENT_SCOPE)
 endfunction()
-casbook_list_layers(library_sources engine_headers base arena commit log book lease api)
+casbook_list_layers(library_sources engine_headers base arena commit log book lease api bindings)
 file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/casbook/*.h)
 
 # --- the library: compiled once, archived twice ---------------------------------------------------

@@ -1,0 +1,205 @@
+// Books, sessions, ledgers and accounts for C.
+#include "base/error.h"
+#include "base/quote.h"
+#include "bindings/c/boundary.h"
+
+namespace casbook::bindings {
+
+namespace {
+
+std::string directory_of(const char* directory) {
+  return directory ? directory : CreateOptions{}.directory;
+}
+
+template <class Open>
+int open_book(casbook_book** book, Open open) {
+  return answer([&] {
+    *given(book, "book") = nullptr;
+    *book = new casbook_book{std::make_shared<Book>(*open())};
+  });
+}
+
+CreateOptions options_of(const casbook_limits& limits, const char* directory) {
+  CreateOptions options{.directory = directory_of(directory), .holds = limits.holds};
+  expect(limits.sessions <= UINT32_MAX, "limits.sessions", "1 to 1024");
+  const auto set = []<class Field>(Field& field, uint64_t value) {
+    if (value != 0) field = static_cast<Field>(value);
+  };
+  set(options.mode, limits.mode);
+  set(options.accounts, limits.accounts);
+  set(options.payments, limits.payments);
+  set(options.window, limits.window_ms);
+  set(options.leases, limits.leases);
+  set(options.ledgers, limits.ledgers);
+  set(options.sessions, limits.sessions);
+  set(options.records, limits.records);
+  return options;
+}
+
+AccountLimits limits_in(const casbook_terms& terms) {
+  expect(terms.flags < 2 * CASBOOK_SET_FROZEN, "terms.flags", "CASBOOK_HAS_* and CASBOOK_SET_*");
+  AccountLimits limits;
+  if (terms.flags & CASBOOK_HAS_MIN) limits.min_available = terms.min_available;
+  if (terms.flags & CASBOOK_HAS_MAX) limits.max_available = terms.max_available;
+  expect(terms.min_available == limits.min_available.value_or(0) &&
+             terms.max_available == limits.max_available.value_or(0),
+         "terms.flags", "CASBOOK_HAS_MIN or _MAX with a limit");
+  return limits;
+}
+
+}  // namespace
+
+extern "C" {
+
+CASBOOK_EXPORT int casbook_create(const char* name, const char* directory,
+                                  const casbook_limits* limits, casbook_book** book) {
+  return open_book(book, [&] {
+    return Book::create(given(name, "name"),
+                        options_of(limits ? take(limits, "limits") : casbook_limits{}, directory));
+  });
+}
+
+CASBOOK_EXPORT int casbook_attach(const char* name, const char* directory, casbook_book** book) {
+  return open_book(book,
+                   [&] { return Book::attach(given(name, "name"), directory_of(directory)); });
+}
+
+CASBOOK_EXPORT int casbook_observe(const char* name, const char* directory, casbook_book** book) {
+  return open_book(book,
+                   [&] { return Book::observe(given(name, "name"), directory_of(directory)); });
+}
+
+CASBOOK_EXPORT int casbook_destroy(const char* name, const char* directory) {
+  return answer([&] { return Book::destroy(given(name, "name"), directory_of(directory)); });
+}
+
+CASBOOK_EXPORT void casbook_detach(casbook_book* book) { delete book; }
+
+CASBOOK_EXPORT int casbook_session_open(casbook_book* book, casbook_session** session) {
+  return answer([&] {
+    *given(session, "session") = nullptr;
+    Session opened = *book_of(book).open_session();
+    *session = new casbook_session{book->book, std::move(opened)};
+  });
+}
+
+CASBOOK_EXPORT void casbook_session_close(casbook_session* session) { delete session; }
+
+CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
+                                        casbook_account* account) {
+  return answer([&]() -> Result<void> {
+    const auto found = book_of(book).find_account({id_of(id, "id")});
+    if (!found) return found.error();
+    if (account) *account = for_c(*found);
+    return {};
+  });
+}
+
+CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account account,
+                                            casbook_account_info* info) {
+  return answer([&] {
+    const AccountInfo found = *book_of(book).account_info(account_of(account));
+    const auto& [min, max] = found.limits;
+    casbook_account_info ours{
+        .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : 0) | (max ? CASBOOK_HAS_MAX : 0)),
+        .code = found.code,
+        .frozen = static_cast<uint32_t>(found.frozen),
+        .scale = found.scale,
+        .closed = found.closed,
+        .min_available = min.value_or(0),
+        .max_available = max.value_or(0)};
+    put_text(ours.id, found.id.value.text());
+    put_text(ours.ledger, found.ledger);
+    Out(info, "info").put(ours);
+  });
+}
+
+CASBOOK_EXPORT int casbook_balances(casbook_book* book, const casbook_account* accounts,
+                                    uint32_t count, casbook_funds* funds) {
+  return answer([&] {
+    expect(accounts && count > 0, "accounts", "at least one");
+    const Out out(funds, "funds");
+    const auto put = [&](const Balance& one, size_t index) {
+      out.put({.available = one.available, .held = one.held, .position = one.position.value},
+              index);
+    };
+    if (count == 1) return put(*book_of(book).balance(account_of(*accounts)), 0);
+    std::vector<Account> handles(count);
+    std::transform(accounts, accounts + count, handles.begin(), account_of);
+    const std::vector<Balance> balances = *book_of(book).balances(handles);
+    for (size_t i = 0; i < count; ++i) put(balances[i], i);
+  });
+}
+
+CASBOOK_EXPORT int casbook_setting(casbook_book* book, const char* key, char* value,
+                                   uint32_t bytes) {
+  return answer([&]() -> Result<void> {
+    const Settings settings = *book_of(book).settings();
+    const auto found = settings.find(given(key, "key"));
+    if (!found) return base::error_of(Code::setting_missing, base::quoted(key));
+    expect(value && found->size() < bytes, "value", "room for the text and a zero");
+    value[found->copy(value, bytes)] = 0;
+    return {};
+  });
+}
+
+CASBOOK_EXPORT int casbook_audit(casbook_book* book) {
+  return answer([&]() -> Result<void> {
+    const AuditReport report = *book_of(book).audit();
+    if (report.ok) return {};
+    std::string problems;
+    for (const std::string& each : report.problems)
+      problems += (problems.empty() ? "" : "; ") + each;
+    return base::error_of(Code::damaged, problems);
+  });
+}
+
+CASBOOK_EXPORT int casbook_position(casbook_book* book, uint64_t* position) {
+  return answer([&] { *given(position, "position") = book_of(book).position().value; });
+}
+
+CASBOOK_EXPORT int casbook_wait(casbook_book* book, uint64_t position, uint32_t level,
+                                uint32_t timeout_ms) {
+  return answer([&] {
+    return book_of(book).wait({position}, level_of(book_of(book), level),
+                              std::chrono::milliseconds(timeout_ms));
+  });
+}
+
+CASBOOK_EXPORT int casbook_open_ledger(casbook_session* session, const char* name, uint32_t scale) {
+  return answer([&] { return session_of(session).open_ledger(given(name, "name"), scale); });
+}
+
+CASBOOK_EXPORT int casbook_open_account(casbook_session* session, const char* id,
+                                        const char* ledger, const casbook_terms* terms,
+                                        casbook_account* account) {
+  return answer([&] {
+    const casbook_terms asked = terms ? take(terms, "terms") : casbook_terms{};
+    expect(asked.frozen == 0, "terms.frozen", "0: casbook_change_account() freezes");
+    const Account opened = *session_of(session).open_account(
+        {id_of(id, "id")}, {given(ledger, "ledger"), limits_in(asked), asked.code});
+    if (account) *account = for_c(opened);
+  });
+}
+
+CASBOOK_EXPORT int casbook_change_account(casbook_session* session, casbook_account account,
+                                          const casbook_terms* terms) {
+  return answer([&] {
+    const casbook_terms asked = take(terms, "terms");
+    const AccountLimits limits = limits_in(asked);
+    expect(asked.frozen <= static_cast<uint32_t>(Frozen::both), "terms.frozen", "0 to 3");
+    AccountChange change;
+    if (asked.flags & CASBOOK_SET_LIMITS) change.limits = limits;
+    if (asked.flags & CASBOOK_SET_FROZEN) change.frozen = static_cast<Frozen>(asked.frozen);
+    expect(change.limits || change.frozen, "terms.flags", "CASBOOK_SET_LIMITS or _FROZEN");
+    return session_of(session).change_account(account_of(account), change);
+  });
+}
+
+CASBOOK_EXPORT int casbook_close_account(casbook_session* session, casbook_account account) {
+  return answer([&] { return session_of(session).close_account(account_of(account)); });
+}
+
+}  // extern "C"
+
+}  // namespace casbook::bindings

@@ -1,0 +1,82 @@
+#include "bindings/c/boundary.h"
+
+#include "base/error.h"
+
+namespace casbook::bindings {
+
+static_assert(CASBOOK_RETRY_NEVER == static_cast<int>(Retry::never));
+static_assert(CASBOOK_DURABLE - CASBOOK_MEMORY == static_cast<int>(Level::durable));
+
+namespace {
+
+// Without a destructor, so that it serves calls from those of other thread-local objects too.
+thread_local struct {
+  casbook_error error;
+  char message[1024];
+} last_failure{};
+
+Code code_from(int number) { return static_cast<Code>(std::clamp(number, 0, UINT16_MAX)); }
+
+}  // namespace
+
+int keep_error(const Error& error) noexcept {
+  last_failure = {{.code = static_cast<uint32_t>(error.code),
+                   .recorded = error.recorded,
+                   .replayed = error.replayed,
+                   .position = error.position,
+                   .posting = error.posting ? static_cast<int32_t>(*error.posting) : -1,
+                   .payment = error.payment ? static_cast<int32_t>(*error.payment) : -1}};
+  try {
+    put_text(last_failure.message, error.message());
+  } catch (const std::bad_alloc&) {
+    put_text(last_failure.message, code_name(error.code));
+  }
+  return static_cast<int>(error.code);
+}
+
+int keep_current_exception() noexcept {
+  try {
+    throw;
+  } catch (const BadResultAccess& refused) {
+    return keep_error(refused.error());
+  } catch (const std::bad_alloc&) {
+    return keep_error({.code = Code::no_memory});
+  } catch (...) {
+    return keep_error({.code = Code::io_error});
+  }
+}
+
+void expect(bool holds, const char* argument, const char* expectation) {
+  if (!holds)
+    throw_bad_access(base::bad_argument(std::string(argument) + ": expected " + expectation));
+}
+
+Level level_of(const Book& book, uint32_t level) {
+  expect(level <= CASBOOK_DURABLE, "level", "CASBOOK_BEST, _MEMORY, _QUORUM or _DURABLE");
+  return level == CASBOOK_BEST ? book.best_level() : static_cast<Level>(level - CASBOOK_MEMORY);
+}
+
+extern "C" {
+
+CASBOOK_EXPORT const char* casbook_code_name(int code) {
+  return code == 0 ? "ok" : code_name(code_from(code));
+}
+
+CASBOOK_EXPORT int casbook_code_retry(int code) {
+  return static_cast<int>(code == 0 ? Retry::never : code_retry(code_from(code)));
+}
+
+CASBOOK_EXPORT const char* casbook_message() { return last_failure.message; }
+
+CASBOOK_EXPORT int casbook_last_error(casbook_error* error) {
+  return answer([&] { Out(error, "error").put(last_failure.error); });
+}
+
+CASBOOK_EXPORT int casbook_parse_amount(const char* text, uint32_t scale, int64_t* amount) {
+  return answer(
+      [&] { *given(amount, "amount") = *parse_signed_amount(given(text, "text"), scale); });
+}
+
+}  // extern "C"
+
+}  // namespace casbook::bindings

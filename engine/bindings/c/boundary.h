@@ -1,0 +1,112 @@
+// The boundary between C and C++: arguments are checked on their way in, errors kept on their way
+// out. Inside, an error travels as the BadResultAccess that reading a Result throws; answer() is
+// where each call ends, and catches all. Refused payments are common, and are returned instead.
+#pragma once
+
+#include <algorithm>
+#include <cstring>
+
+#include <cxxabi.h>
+
+#include <casbook/c.h>
+#include <casbook/casbook.h>
+
+// NOLINTBEGIN(readability-identifier-naming): the names of C
+struct casbook_book {
+  std::shared_ptr<casbook::Book> book;
+};
+struct casbook_session {
+  std::shared_ptr<casbook::Book> book;
+  casbook::Session session;
+};
+// NOLINTEND(readability-identifier-naming)
+
+namespace casbook::bindings {
+
+// Both keep it as this thread's last error, and return its code.
+int keep_error(const Error& error) noexcept;
+int keep_current_exception() noexcept;
+
+// Runs `work`, which returns a Result or nothing, and returns 0 or a code.
+template <class Work>
+int answer(Work work) {
+  try {
+    if constexpr (std::is_void_v<decltype(work())>)
+      work();
+    else if (const auto result = work(); !result)
+      return keep_error(result.error());
+    return CASBOOK_OK;
+  } catch (const abi::__forced_unwind&) {
+    throw;  // pthread_cancel(): glibc ends the process where that is caught for good
+  } catch (...) {
+    return keep_current_exception();
+  }
+}
+
+// Throws bad_argument unless it `holds`.
+void expect(bool holds, const char* argument, const char* expectation);
+
+template <class T>
+T* given(T* pointer, const char* argument) {
+  expect(pointer != nullptr, argument, "a pointer that is not NULL");
+  return pointer;
+}
+
+// Returns the size of a caller's struct. No struct has grown yet: the one that does has to take its
+// first size here too, and be copied by the smaller of both.
+template <class T>
+size_t size_of(const T* theirs, const char* argument) {
+  constexpr size_t kBytesMax = 4096;
+  const size_t size = given(theirs, argument)->size;
+  expect(size >= sizeof(T) && size <= kBytesMax && size % alignof(T) == 0, argument,
+         "its member `size` to be the sizeof of the struct");
+  return size;
+}
+
+// Returns an element of a caller's array. A field of a later release is refused, not ignored.
+template <class T>
+T take(const T* theirs, const char* argument, size_t index = 0) {
+  const size_t size = size_of(theirs, argument);
+  const char* const bytes = reinterpret_cast<const char*>(theirs) + index * size;
+  expect(std::all_of(bytes + sizeof(T), bytes + size, [](char byte) { return byte == 0; }),
+         argument, "zeros in the fields that this release of the library does not know");
+  T ours;
+  std::memcpy(&ours, bytes, sizeof ours);
+  return ours;
+}
+
+// A caller's struct, or array, for an answer. Made before anything is done, so that a wrong size
+// refuses the call and not its answer.
+template <class T>
+class Out {
+ public:
+  Out(T* theirs, const char* argument)
+      : bytes_(reinterpret_cast<char*>(theirs)), size_(theirs ? size_of(theirs, argument) : 0) {}
+
+  void put(T ours, size_t index = 0) const {
+    if (!bytes_) return;
+    ours.size = static_cast<uint32_t>(size_);
+    std::memcpy(std::memset(bytes_ + index * size_, 0, size_), &ours, sizeof ours);
+  }
+
+ private:
+  char* const bytes_;
+  const size_t size_;
+};
+
+// Precondition: `field` is zeroed.
+template <size_t kBytes>
+void put_text(char (&field)[kBytes], std::string_view text) {
+  text.copy(field, kBytes - 1);
+}
+
+inline Book& book_of(casbook_book* book) { return *given(book, "book")->book; }
+inline Session& session_of(casbook_session* session) { return given(session, "session")->session; }
+inline Account account_of(casbook_account account) { return {account.index, account.ledger}; }
+inline casbook_account for_c(Account account) { return {account.index, account.ledger}; }
+inline ExternalId id_of(const char* text, const char* argument) {
+  return *ExternalId::parse(given(text, argument));
+}
+Level level_of(const Book& book, uint32_t level);
+
+}  // namespace casbook::bindings

@@ -1,0 +1,198 @@
+// Payments, holds and refunds for C.
+#include "bindings/c/boundary.h"
+
+namespace casbook::bindings {
+
+namespace {
+
+Posting posting_of(const casbook_posting& posting) {
+  const auto& [account, side, amount] = posting;
+  expect(side == CASBOOK_DEBIT || side == CASBOOK_CREDIT, "side", "CASBOOK_DEBIT or _CREDIT");
+  return {account_of(account), side == CASBOOK_DEBIT ? Side::debit : Side::credit, amount};
+}
+
+Payment payment_of(const casbook_payment& asked) {
+  expect(asked.posting_count <= kPaymentPostingsMax, "postings", "at most 8");
+  expect(asked.guard_count <= kPaymentGuardsMax, "guards", "at most 4");
+  Payment payment(PaymentId{id_of(asked.id, "payment.id")});
+  payment.code(asked.code).user_data(asked.user_data[0], asked.user_data[1]);
+  if (asked.reference) payment.reference(asked.reference);
+  for (uint32_t i = 0; i < asked.posting_count; ++i)
+    payment.add(posting_of(given(asked.postings, "postings")[i]));
+  for (uint32_t i = 0; i < asked.guard_count; ++i) {
+    const auto& [place, token] = given(asked.guards, "guards")[i];
+    payment.guard({place, {token}});
+  }
+  return payment;
+}
+
+Until until_of(casbook_session* session, uint32_t level, uint32_t timeout_ms) {
+  Until until{level_of(*given(session, "session")->book, level)};
+  if (timeout_ms != 0) until.timeout = std::chrono::milliseconds(timeout_ms);
+  return until;
+}
+
+casbook_receipt receipt_for_c(const Receipt& receipt) {
+  casbook_receipt ours{.replayed = receipt.replayed,
+                       .position = receipt.position.value,
+                       .available_count = receipt.balances_known ? receipt.balance_count : 0,
+                       .time_ms = receipt.time_ms};
+  std::ranges::copy(receipt.available, ours.available);
+  return ours;
+}
+
+casbook_payment_info info_for_c(const PaymentInfo& info) {
+  casbook_payment_info ours{.size = sizeof ours,
+                            .refusal = info.executed ? 0 : static_cast<uint32_t>(info.refusal),
+                            .kind = static_cast<uint32_t>(info.kind),
+                            .code = info.code,
+                            .position = info.position.value,
+                            .posting_count = info.posting_count,
+                            .user_data = {info.user_data[0], info.user_data[1]},
+                            .time_ms = info.time_ms};
+  for (uint32_t i = 0; i < info.posting_count; ++i) {
+    const auto& [account, side, amount] = info.postings[i];
+    ours.postings[i] = {for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side), amount};
+  }
+  put_text(ours.id, info.id.value.text());
+  put_text(ours.related, info.related.value.text());
+  put_text(ours.reference, info.reference());
+  return ours;
+}
+
+PaymentInfo original_of(const casbook_payment_info& theirs) {
+  expect(theirs.posting_count <= kPaymentPostingsMax && theirs.kind <= UINT8_MAX, "original",
+         "what casbook_lookup() has answered");
+  const auto text_in = [](const auto& field) {
+    return std::string_view(field, strnlen(field, sizeof field));
+  };
+  PaymentInfo info{.id = *PaymentId::parse(text_in(theirs.id)),
+                   .executed = theirs.refusal == 0,
+                   .position = {theirs.position},
+                   .time_ms = theirs.time_ms,
+                   .record_held = theirs.posting_count != 0,
+                   .posting_count = static_cast<uint32_t>(theirs.posting_count),
+                   .code = theirs.code,
+                   .user_data = {theirs.user_data[0], theirs.user_data[1]},
+                   .kind = static_cast<PaymentKind>(theirs.kind)};
+  for (uint32_t i = 0; i < info.posting_count; ++i)
+    info.postings[i] = posting_of(theirs.postings[i]);
+  if (theirs.related[0] != 0) info.related = *PaymentId::parse(text_in(theirs.related));
+  text_in(theirs.reference).copy(info.reference_bytes.data(), kReferenceBytesMax);
+  return info;
+}
+
+// Runs send(Payment, Until) for all calls that have one receipt.
+template <class Send>
+int send_payment(casbook_session* session, const casbook_payment* payment, casbook_receipt* receipt,
+                 Send send) {
+  return answer([&] {
+    const casbook_payment asked = take(payment, "payment");
+    const Out out(receipt, "receipt");
+    Result<Receipt> paid =
+        send(payment_of(asked), until_of(session, asked.level, asked.timeout_ms));
+    if (paid) out.put(receipt_for_c(*paid));
+    return paid;
+  });
+}
+
+}  // namespace
+
+extern "C" {
+
+CASBOOK_EXPORT int casbook_pay(casbook_session* session, const casbook_payment* payment,
+                               casbook_receipt* receipt) {
+  return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
+    return until.level == Level::memory ? session->session.pay(ours)
+                                        : session->session.pay(ours, until.level, until.timeout);
+  });
+}
+
+CASBOOK_EXPORT int casbook_pay_linked(casbook_session* session, const casbook_payment* payments,
+                                      uint32_t count, casbook_receipt* receipts) {
+  return answer([&] {
+    expect(count > 0 && count <= kLinkedPostingsMax / 2, "payments", "1 to 32");
+    const Out out(receipts, "receipts");
+    std::vector<Payment> list;
+    Until most{Level::memory, {}};  // that any of them asks for
+    for (uint32_t i = 0; i < count; ++i) {
+      const casbook_payment asked = take(payments, "payments", i);
+      const Until until = until_of(session, asked.level, asked.timeout_ms);
+      most = {std::max(most.level, until.level), std::max(most.timeout, until.timeout)};
+      list.push_back(payment_of(asked));
+    }
+    auto paid = session->session.pay_linked(list, most);
+    for (uint32_t i = 0; paid && i < count; ++i) out.put(receipt_for_c((*paid)[i]), i);
+    return paid;
+  });
+}
+
+CASBOOK_EXPORT int casbook_hold(casbook_session* session, int64_t ttl_ms,
+                                const casbook_payment* payment, casbook_receipt* receipt) {
+  const auto ttl = ttl_ms == CASBOOK_FOREVER ? kHoldForever : std::chrono::milliseconds(ttl_ms);
+  return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
+    return session->session.hold(ours, ttl, until);
+  });
+}
+
+CASBOOK_EXPORT int casbook_capture(casbook_session* session, const char* hold,
+                                   const casbook_payment* payment, casbook_receipt* receipt) {
+  return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
+    return session->session.capture({id_of(hold, "hold")}, ours, until);
+  });
+}
+
+CASBOOK_EXPORT int casbook_void(casbook_session* session, const char* hold, uint32_t level,
+                                uint32_t timeout_ms) {
+  return answer([&] {
+    return session_of(session).void_hold({id_of(hold, "hold")},
+                                         until_of(session, level, timeout_ms));
+  });
+}
+
+CASBOOK_EXPORT int casbook_refund(casbook_session* session, const char* of, const int64_t* amount,
+                                  const casbook_payment_info* original,
+                                  const casbook_payment* payment, casbook_receipt* receipt) {
+  return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
+    Refund refund{.of = {id_of(of, "of")}};
+    if (amount) refund.amount = *amount;
+    if (original) refund.original = original_of(take(original, "original"));
+    return session->session.refund(refund, ours, until);
+  });
+}
+
+CASBOOK_EXPORT int casbook_lookup(casbook_book* book, const char* id, casbook_payment_info* info) {
+  return answer(
+      [&] { Out(info, "info").put(info_for_c(*book_of(book).lookup({id_of(id, "id")}))); });
+}
+
+CASBOOK_EXPORT int casbook_lookup_hold(casbook_book* book, const char* id,
+                                       casbook_hold_info* info) {
+  return answer([&] {
+    const HoldInfo hold = *book_of(book).hold({id_of(id, "id")});
+    Out(info, "info")
+        .put({.state = static_cast<uint32_t>(hold.state),
+              .account = for_c(hold.account),
+              .amount = hold.amount,
+              .captured = hold.captured,
+              .placed = hold.placed.value,
+              .ended = hold.ended.value});
+  });
+}
+
+CASBOOK_EXPORT int casbook_history(casbook_book* book, casbook_account account, uint64_t from,
+                                   uint32_t limit, void (*each)(const casbook_payment_info*, void*),
+                                   void* context) {
+  return answer([&] {
+    given(each, "each");
+    const auto lines = book_of(book).history(account_of(account), {from}, limit);
+    for (const HistoryLine& line : *lines) {
+      const casbook_payment_info info = info_for_c(line.payment);
+      each(&info, context);
+    }
+  });
+}
+
+}  // extern "C"
+
+}  // namespace casbook::bindings

@@ -1,0 +1,215 @@
+"""<casbook/c.h> for ctypes. ctypes cuts numbers and texts short without a word, so all that comes
+from a caller goes through text(), whole() or milliseconds()."""
+import ctypes
+import math
+import os
+from ctypes import POINTER, c_char, c_char_p, c_int, c_int32, c_int64, c_uint32, c_uint64, c_void_p
+from typing import Any, Callable
+
+from .errors import BadArgument, Error, Failure, OutcomeUnknown, Refused, Retry
+
+DEBIT, CREDIT, FOREVER, NO_WAIT = 1, 2, -1, -1
+HAS_MIN, HAS_MAX, SET_LIMITS, SET_FROZEN = 1, 2, 4, 8
+UINT32, UINT64, INT64 = range(2**32), range(2**64), range(-(2**63), 2**63)
+POSITIVE = range(1, 2**63)
+
+
+def _fields(*groups: tuple[Any, str]) -> list[tuple[str, Any]]:
+    return [(name, kind) for kind, names in groups for name in names.split()]
+
+
+class Sized(ctypes.Structure):
+    def __init__(self, *fields: Any, **named: Any) -> None:
+        super().__init__(ctypes.sizeof(self), *fields, **named)
+
+
+class Account(ctypes.Structure):
+    _fields_ = _fields((c_uint32, "index ledger"))
+
+
+class Guard(ctypes.Structure):
+    _fields_ = _fields((c_uint64, "place token"))
+
+
+class Posting(ctypes.Structure):
+    _fields_ = _fields((Account, "account"), (c_uint64, "side"), (c_int64, "amount"))
+
+
+class LastError(Sized):
+    _fields_ = _fields((c_uint32, "size code recorded replayed"), (c_uint64, "position"),
+                       (c_int32, "posting payment"))
+
+
+class Limits(Sized):
+    _fields_ = _fields((c_uint32, "size mode"), (c_uint64, "accounts payments window_ms leases"),
+                       (c_uint64, "ledgers sessions records holds"))
+
+
+class Terms(Sized):
+    _fields_ = _fields((c_uint32, "size flags code frozen"), (c_int64, "min_available max_available"))
+
+
+class AccountInfo(Sized):
+    _fields_ = _fields((c_uint32, "size flags code frozen scale closed"),
+                       (c_int64, "min_available max_available"),
+                       (c_char * 48, "id"), (c_char * 24, "ledger"))
+
+
+class Funds(Sized):
+    _fields_ = _fields((c_uint32, "size unused"), (c_int64, "available held"), (c_uint64, "position"))
+
+
+class Payment(Sized):
+    _fields_ = _fields((c_uint32, "size code level timeout_ms"), (c_char_p, "id reference"),
+                       (POINTER(Posting), "postings"), (POINTER(Guard), "guards"),
+                       (c_uint32, "posting_count guard_count"), (c_uint64 * 2, "user_data"))
+
+
+class Receipt(Sized):
+    _fields_ = _fields((c_uint32, "size replayed"), (c_uint64, "position available_count"),
+                       (c_int64, "time_ms"), (c_int64 * 8, "available"))
+
+
+class PaymentInfo(Sized):
+    _fields_ = _fields((c_uint32, "size refusal kind code"), (c_uint64, "position posting_count"),
+                       (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
+                       (c_char * 48, "id related"), (c_char * 144, "reference"))
+
+
+class HoldInfo(Sized):
+    _fields_ = _fields((c_uint32, "size state"), (Account, "account"), (c_int64, "amount captured"),
+                       (c_uint64, "placed ended"))
+
+
+class Claim(Sized):
+    _fields_ = _fields((c_uint32, "size permits"), (c_int64, "ttl_ms wait_ms"), (c_char_p, "value"))
+
+
+class Grant(Sized):
+    _fields_ = _fields((c_uint32, "size state"), (Guard, "guard"), (c_int64, "remaining_ms"))
+
+
+def _load() -> ctypes.CDLL:
+    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.1"
+    try:
+        library = ctypes.CDLL(name)
+    except OSError as error:
+        raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
+    if not hasattr(library, "casbook_pay"):
+        raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
+    return library
+
+
+_library = _load()
+
+
+def _declare(name: str, result: Any, *arguments: Any) -> Any:
+    function = getattr(_library, "casbook_" + name)
+    function.restype, function.argtypes = result, arguments
+    return function
+
+
+code_name = _declare("code_name", c_char_p, c_int)
+_code_retry = _declare("code_retry", c_int, c_int)
+_message = _declare("message", c_char_p)
+_last_error = _declare("last_error", c_int, POINTER(LastError))
+
+
+def _error_of(number: int) -> Error:
+    code = code_name(number).decode()
+    kinds: dict[str, type[Error]] = {"bad_argument": BadArgument, "outcome_unknown": OutcomeUnknown}
+    error = kinds.get(code, Failure if number >= 200 else Refused)(_message().decode(errors="replace"))
+    _last_error(last := LastError())
+    error.code, error.number, error.retry = code, number, Retry(_code_retry(number))
+    error.position = last.position
+    error.recorded, error.replayed = bool(last.recorded), bool(last.replayed)
+    error.posting, error.payment = (None if i < 0 else i for i in (last.posting, last.payment))
+    return error
+
+
+def _raise_unless_zero(number: int) -> None:
+    if number:
+        raise _error_of(number)
+
+
+def _call(name: str, *arguments: Any) -> Callable[..., None]:
+    function: Callable[..., None] = _declare(name, _raise_unless_zero, *arguments)
+    return function
+
+
+EachPayment = ctypes.CFUNCTYPE(None, POINTER(PaymentInfo), c_void_p)
+_PAYING = POINTER(Payment), POINTER(Receipt)
+
+parse_amount = _call("parse_amount", c_char_p, c_uint32, POINTER(c_int64))
+create = _call("create", c_char_p, c_char_p, POINTER(Limits), POINTER(c_void_p))
+attach = _call("attach", c_char_p, c_char_p, POINTER(c_void_p))
+observe = _call("observe", c_char_p, c_char_p, POINTER(c_void_p))
+destroy = _call("destroy", c_char_p, c_char_p)
+detach = _declare("detach", None, c_void_p)
+session_open = _call("session_open", c_void_p, POINTER(c_void_p))
+session_close = _declare("session_close", None, c_void_p)
+find_account = _call("find_account", c_void_p, c_char_p, POINTER(Account))
+describe_account = _call("describe_account", c_void_p, Account, POINTER(AccountInfo))
+balances = _call("balances", c_void_p, POINTER(Account), c_uint32, POINTER(Funds))
+lookup = _call("lookup", c_void_p, c_char_p, POINTER(PaymentInfo))
+lookup_hold = _call("lookup_hold", c_void_p, c_char_p, POINTER(HoldInfo))
+history = _call("history", c_void_p, Account, c_uint64, c_uint32, EachPayment, c_void_p)
+setting = _call("setting", c_void_p, c_char_p, c_char_p, c_uint32)
+audit = _call("audit", c_void_p)
+position = _call("position", c_void_p, POINTER(c_uint64))
+wait = _call("wait", c_void_p, c_uint64, c_uint32, c_uint32)
+open_ledger = _call("open_ledger", c_void_p, c_char_p, c_uint32)
+open_account = _call("open_account", c_void_p, c_char_p, c_char_p, POINTER(Terms), POINTER(Account))
+change_account = _call("change_account", c_void_p, Account, POINTER(Terms))
+close_account = _call("close_account", c_void_p, Account)
+pay = _call("pay", c_void_p, *_PAYING)
+pay_linked = _call("pay_linked", c_void_p, POINTER(Payment), c_uint32, POINTER(Receipt))
+hold = _call("hold", c_void_p, c_int64, *_PAYING)
+capture = _call("capture", c_void_p, c_char_p, *_PAYING)
+void = _call("void", c_void_p, c_char_p, c_uint32, c_uint32)
+refund = _call("refund", c_void_p, c_char_p, POINTER(c_int64), POINTER(PaymentInfo), *_PAYING)
+lease_new = _call("lease_new", POINTER(c_void_p))
+acquire = _call("acquire", c_void_p, c_void_p, c_char_p, POINTER(Claim))
+lease_grant = _call("lease_grant", c_void_p, POINTER(Grant))
+release = _call("release", c_void_p)
+lease_free = _declare("lease_free", None, c_void_p)
+
+
+class Handle:
+    """Frees an object of the library with the last reference to it, and so never during a call."""
+
+    def __init__(self, free: Callable[[c_void_p], None], make: Callable[..., None], *arguments: Any):
+        self._as_parameter_, self._free = c_void_p(), free
+        make(*arguments, self._as_parameter_)
+
+    def __del__(self) -> None:
+        self._free(self._as_parameter_)
+
+    def __reduce__(self) -> str:
+        raise TypeError("a book or a lease cannot be copied: attach in each process")
+
+
+def text(value: str, argument: str) -> bytes:
+    if not isinstance(value, str) or "\0" in value:
+        raise BadArgument(f"{argument}: expected a str without a zero byte, not {value!r:.80}")
+    try:
+        return value.encode("utf-8", "surrogateescape")
+    except UnicodeError:
+        raise BadArgument(f"{argument}: expected Unicode, not {value!r:.80}") from None
+
+
+def decoded(value: bytes) -> str:
+    return value.decode("utf-8", "surrogateescape")
+
+
+def whole(value: int, argument: str, allowed: range) -> int:
+    if isinstance(value, int) and not isinstance(value, bool) and allowed.start <= value < allowed.stop:
+        return value
+    raise BadArgument(f"{argument}: expected an int from {allowed[0]} to {allowed[-1]}, not {value!r}")
+
+
+def milliseconds(seconds: float, argument: str, allowed: range = INT64) -> int:
+    """Rounds up. A time beyond what is allowed becomes the longest, which as a TTL has no end."""
+    if not isinstance(seconds, (int, float)) or not seconds >= 0 or (seconds == 0 and allowed.start > 0):
+        raise BadArgument(f"{argument}: expected a positive number of seconds, not {seconds!r}")
+    return math.ceil(min(seconds * 1000, allowed.stop - 1))

@@ -1,0 +1,323 @@
+"""A book of this host."""
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import os
+from typing import Any, Callable, Sequence
+
+from . import _c
+from .errors import BadArgument, Refused
+from .lease import Lease
+from .payment import Payment
+from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
+
+Directory = str | os.PathLike[str] | None
+
+_SIDES = {"debit": _c.DEBIT, "credit": _c.CREDIT}
+_KINDS = dict(enumerate(["payment", "capture", "refund", "hold", "hold_void", "hold_expiry"]))
+_HOLD_STATES = dict(enumerate(["open", "captured", "voided", "expired"], 1))
+_LEVELS, _UINT128 = range(len(Level)), range(2**128)
+_IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
+
+
+class Book:
+    """Made by attach(), observe() or create(). Thread-safe; after a fork, attach anew.
+
+    A call that moves money returns once its answer has `level`, and raises OutcomeUnknown after
+    `timeout`. Reading waits for nothing: wait() for a position before it leaves the host.
+    """
+
+    def __init__(self, handle: _c.Handle) -> None:
+        self._open: _c.Handle | None = handle
+        self._sessions: list[_c.Handle] = []  # idle ones; pop() and append() are atomic
+        self._accounts: dict[str, _c.Account] = {}
+
+    @classmethod
+    def attach(cls, name: str, directory: Directory = None) -> Book:
+        """Opens a book to read and write. The directory is else CASBOOK_DIR, or /dev/shm."""
+        return cls(_c.Handle(_c.detach, _c.attach, *_place(name, directory)))
+
+    @classmethod
+    def observe(cls, name: str, directory: Directory = None) -> Book:
+        """Opens a book read-only."""
+        return cls(_c.Handle(_c.detach, _c.observe, *_place(name, directory)))
+
+    @classmethod
+    def create(cls, name: str, directory: Directory = None, *, accounts: int = 0, payments: int = 0,
+               window: float = 0, leases: int = 0, ledgers: int = 0, sessions: int = 0,
+               records: int = 0, holds: int = 0, mode: int = 0o600) -> Book:
+        """Creates a book and opens it. A limit of 0 is that of `casbook create`."""
+        counts = dict(accounts=accounts, payments=payments, leases=leases, ledgers=ledgers,
+                      sessions=sessions, records=records, holds=holds)
+        limits = _c.Limits(mode=_c.whole(mode, "mode", range(0o1000)),
+                           window_ms=_c.milliseconds(window, "window"),
+                           **{key: _c.whole(count, key, _c.UINT64) for key, count in counts.items()})
+        return cls(_c.Handle(_c.detach, _c.create, *_place(name, directory), limits))
+
+    @staticmethod
+    def destroy(name: str, directory: Directory = None) -> None:
+        """Shuts a book that no daemon serves, and removes it."""
+        _c.destroy(*_place(name, directory))
+
+    def close(self) -> None:
+        """Detaches, once the calls of other threads and its leases have ended."""
+        self._open, self._sessions = None, []
+
+    def __enter__(self) -> Book:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    # Ledgers and accounts. They answer at Level.MEMORY, and are as safe as any later payment.
+
+    def open_ledger(self, name: str, scale: int) -> None:
+        """Opens a currency or unit with so many decimals; again with the same is no error."""
+        self._commit(_c.open_ledger, _c.text(name, "ledger"), _c.whole(scale, "scale", range(19)))
+
+    def open_account(self, id: str, ledger: str, *, min_available: int | None = None,
+                     max_available: int | None = None, code: int = 0) -> Account:
+        """Opens an account, which may go below zero unless `min_available` says otherwise."""
+        terms = _terms(min_available, max_available)
+        terms.code = _c.whole(code, "code", _c.UINT32)
+        self._commit(_c.open_account, _c.text(id, "account"), _c.text(ledger, "ledger"), terms, None)
+        return self.account(id)
+
+    def set_limits(self, account: str, *, min_available: int | None, max_available: int | None) -> None:
+        """Replaces both limits; None is no limit."""
+        self._commit(_c.change_account, self._find(account), _terms(min_available, max_available))
+
+    def freeze(self, account: str, *, debits: bool = True, credits: bool = True) -> None:
+        """Has the account refuse those postings; with both False it takes all again."""
+        terms = _c.Terms(flags=_c.SET_FROZEN, frozen=bool(debits) + 2 * bool(credits))
+        self._commit(_c.change_account, self._find(account), terms)
+
+    def close_account(self, account: str) -> None:
+        """Closes an empty account for good."""
+        self._commit(_c.close_account, self._find(account))
+
+    # Money.
+
+    def pay(self, payment: Payment, *, level: Level = Level.BEST, timeout: float = 5) -> Receipt:
+        """Executes a payment, all or nothing, once per id."""
+        return self._send(_c.pay, self._encode(payment, level, timeout))
+
+    async def pay_async(self, payment: Payment, *, level: Level = Level.BEST,
+                        timeout: float = 5) -> Receipt:
+        """As pay(), in a thread. If it is cancelled the outcome is unknown: send the id again."""
+        return await asyncio.to_thread(self.pay, payment, level=level, timeout=timeout)
+
+    def pay_linked(self, payments: Sequence[Payment], *, level: Level = Level.BEST,
+                   timeout: float = 5) -> list[Receipt]:
+        """Executes all of them or none, each judged after those before it; 64 postings at most."""
+        encoded = [self._encode(payment, level, timeout) for payment in payments]
+        count = len(encoded)
+        receipts = (_c.Receipt * count)(*[_c.Receipt()] * count)
+        self._commit(_c.pay_linked, (_c.Payment * count)(*encoded), count, receipts)
+        return [_receipt(each) for each in receipts]
+
+    def hold(self, payment: Payment, ttl: float, *, level: Level = Level.BEST,
+             timeout: float = 5) -> Receipt:
+        """Keeps the payment's one debit back under its id, for `ttl` seconds or math.inf."""
+        ttl_ms = _c.milliseconds(ttl, "ttl", _c.POSITIVE)
+        return self._send(_c.hold, ttl_ms, self._encode(payment, level, timeout))
+
+    def capture(self, hold: str, payment: Payment, *, level: Level = Level.BEST,
+                timeout: float = 5) -> Receipt:
+        """Ends a hold by a payment that debits its account; the rest is available again."""
+        return self._send(_c.capture, _c.text(hold, "hold"), self._encode(payment, level, timeout))
+
+    def void(self, hold: str, *, level: Level = Level.BEST, timeout: float = 5) -> None:
+        """Makes all of a hold available again; no error if it was voided before, or has expired."""
+        self._commit(_c.void, _c.text(hold, "hold"), *_until(level, timeout))
+
+    def refund(self, of: str | PaymentInfo, payment: Payment, amount: int | None = None, *,
+               level: Level = Level.BEST, timeout: float = 5) -> Receipt:
+        """Gives a payment back: by the postings of `payment`, else `amount`, else all that is left.
+
+        `of` is its id while the ring has its record; later what lookup() has answered back then.
+        """
+        part = None if amount is None else ctypes.c_int64(_c.whole(amount, "amount", _c.POSITIVE))
+        id, original = (of.id, self._encode_info(of)) if isinstance(of, PaymentInfo) else (of, None)
+        encoded = self._encode(payment, level, timeout)
+        return self._send(_c.refund, _c.text(id, "of"), part, original, encoded)
+
+    def lease(self, name: str, *, ttl: float | None = None, wait: float | None = None,
+              permits: int = 1, value: str = "") -> Lease:
+        """Returns a lease that `with` acquires, first come, first served. It is not re-entrant.
+
+        `ttl` and `wait` may be math.inf. Left out they are the book's settings lease.ttl and
+        lease.wait, or 5 s and no wait. So many as `permits` may hold it; `value` says who does.
+        """
+        claim = _c.Claim(_c.whole(permits, "permits", range(1, 1025)), value=_c.text(value, "value"))
+        if ttl is not None:
+            claim.ttl_ms = _c.milliseconds(ttl, "ttl", _c.POSITIVE)
+        if wait is not None:
+            claim.wait_ms = _c.milliseconds(wait, "wait") or _c.NO_WAIT
+        encoded = _c.text(name, "lease")
+        return Lease(name, lambda handle: self._commit(_c.acquire, handle, encoded, claim))
+
+    # Reading.
+
+    def account(self, id: str) -> Account:
+        """Returns an account's ledger and terms."""
+        return self._describe(self._find(id))
+
+    def balance(self, account: str) -> Balance:
+        """Returns what the account can spend, and what its holds keep back."""
+        return self.balances(account)[0]
+
+    def balances(self, *accounts: str) -> list[Balance]:
+        """Returns the balances of several accounts at one position."""
+        count = len(accounts)
+        funds = (_c.Funds * count)(*[_c.Funds()] * count)
+        _c.balances(self._handle, (_c.Account * count)(*map(self._find, accounts)), count, funds)
+        return [Balance(each.available, each.held, each.position) for each in funds]
+
+    def lookup(self, id: str) -> PaymentInfo:
+        """Returns what became of a payment id inside the window."""
+        _c.lookup(self._handle, _c.text(id, "id"), info := _c.PaymentInfo())
+        return self._decode(info)
+
+    def lookup_hold(self, id: str) -> Hold:
+        """Returns a hold that is open, or has ended inside the window."""
+        _c.lookup_hold(self._handle, _c.text(id, "id"), info := _c.HoldInfo())
+        return Hold(self._describe(info.account).id, _HOLD_STATES[info.state], info.amount,
+                    info.captured, info.placed, info.ended or None)
+
+    def history(self, account: str, *, start: int = 0, limit: int = 1000) -> list[PaymentInfo]:
+        """Returns the account's payments that the ring holds, oldest first, from a position on."""
+        found: list[_c.PaymentInfo] = []
+        each = _c.EachPayment(lambda info, _: found.append(_c.PaymentInfo.from_buffer_copy(info[0])))
+        _c.history(self._handle, self._find(account), _c.whole(start, "start", _c.UINT64),
+                   _c.whole(limit, "limit", _c.UINT32), each, None)
+        return [self._decode(info) for info in found]
+
+    def setting(self, key: str) -> str | None:
+        """Returns what `casbook config set` has set, as of now."""
+        value = ctypes.create_string_buffer(256)
+        try:
+            _c.setting(self._handle, _c.text(key, "key"), value, len(value))
+        except Refused as error:
+            if error.code == "setting_missing":
+                return None
+            raise
+        return _c.decoded(value.value)
+
+    def audit(self) -> None:
+        """Proves that each ledger sums to zero and the records chain, or raises `damaged`."""
+        _c.audit(self._handle)
+
+    @property
+    def position(self) -> int:
+        """Of the last commit."""
+        _c.position(self._handle, position := ctypes.c_uint64())
+        return position.value
+
+    def wait(self, position: int, *, level: Level = Level.BEST, timeout: float = 5) -> None:
+        """Waits until that position has the level. Raises `undone` where a failover has lost it."""
+        _c.wait(self._handle, _c.whole(position, "position", _c.UINT64), *_until(level, timeout))
+
+    async def wait_async(self, position: int, *, level: Level = Level.BEST, timeout: float = 5) -> None:
+        """As wait(), in a thread."""
+        await asyncio.to_thread(self.wait, position, level=level, timeout=timeout)
+
+    @property
+    def _handle(self) -> _c.Handle:
+        if (handle := self._open) is None:
+            raise BadArgument("book: expected one that is not closed")
+        return handle
+
+    def _commit(self, call: Callable[..., None], *arguments: Any) -> None:
+        idle = self._sessions
+        try:
+            session = idle.pop()
+        except IndexError:
+            session = _c.Handle(_c.session_close, _c.session_open, self._handle)
+        try:
+            call(session, *arguments)
+        finally:
+            if len(idle) < _IDLE_SESSIONS_MAX:
+                idle.append(session)
+            del session, idle  # a traceback would keep them open
+
+    def _send(self, call: Callable[..., None], *arguments: Any) -> Receipt:
+        self._commit(call, *arguments, receipt := _c.Receipt())
+        return _receipt(receipt)
+
+    def _find(self, id: str) -> _c.Account:
+        account = self._accounts.get(id)
+        if account is None:
+            try:
+                _c.find_account(self._handle, _c.text(id, "account"), account := _c.Account())
+            except Refused as error:
+                error.args = (f"{error}: account {id!r}",)
+                raise
+            self._accounts[id] = account
+        return account
+
+    def _describe(self, account: _c.Account) -> Account:
+        _c.describe_account(self._handle, account, info := _c.AccountInfo())
+        return Account(_c.decoded(info.id), _c.decoded(info.ledger), info.scale,
+                       info.min_available if info.flags & _c.HAS_MIN else None,
+                       info.max_available if info.flags & _c.HAS_MAX else None,
+                       info.code, bool(info.frozen & 1), bool(info.frozen & 2), bool(info.closed))
+
+    def _encode(self, payment: Payment, level: Level, timeout: float) -> _c.Payment:
+        postings = self._encode_postings(payment.postings)
+        guards = [lease._grant().guard for lease in payment.guards]
+        high, low = divmod(_c.whole(payment.user_data, "user_data", _UINT128), 2**64)
+        return _c.Payment(_c.whole(payment.code, "code", _c.UINT32), *_until(level, timeout),
+                          _c.text(payment.id, "id"), _c.text(payment.reference, "reference"),
+                          (_c.Posting * len(postings))(*postings),
+                          (_c.Guard * len(guards))(*guards) if guards else None,
+                          len(postings), len(guards), (low, high))
+
+    def _encode_postings(self, postings: Sequence[Posting]) -> list[_c.Posting]:
+        return [_c.Posting(self._find(account), _SIDES.get(side, 0), _c.whole(amount, "amount", _c.POSITIVE))
+                for account, side, amount in postings]
+
+    def _encode_info(self, info: PaymentInfo) -> _c.PaymentInfo:
+        if info.refusal or info.kind not in ("payment", "capture"):
+            raise BadArgument("of: expected an executed payment or capture, with its postings")
+        high, low = divmod(info.user_data, 2**64)
+        return _c.PaymentInfo(0, info.kind == "capture", info.code, info.position, len(info.postings),
+                              (low, high), info.time_ms, tuple(self._encode_postings(info.postings)),
+                              *(_c.text(each, "of") for each in (info.id, info.related, info.reference)))
+
+    def _decode(self, info: _c.PaymentInfo) -> PaymentInfo:
+        postings = tuple(Posting(self._describe(each.account).id,
+                                 "debit" if each.side == _c.DEBIT else "credit", each.amount)
+                         for each in info.postings[:info.posting_count])
+        refusal = _c.code_name(info.refusal).decode() if info.refusal else None
+        return PaymentInfo(_c.decoded(info.id), refusal, info.position, info.time_ms, postings,
+                           _KINDS.get(info.kind) if postings else None, _c.decoded(info.related),
+                           _c.decoded(info.reference), info.code,
+                           info.user_data[1] << 64 | info.user_data[0])
+
+
+def _place(name: str, directory: Directory) -> tuple[bytes, bytes | None]:
+    directory = directory or os.environ.get("CASBOOK_DIR")
+    return _c.text(name, "name"), _c.text(os.fspath(directory), "directory") if directory else None
+
+
+def _until(level: Level, timeout: float) -> tuple[int, int]:
+    # To C a time-out of 0 is the default.
+    return _c.whole(level, "level", _LEVELS), _c.milliseconds(timeout, "timeout", _c.UINT32) or 1
+
+
+def _terms(min_available: int | None, max_available: int | None) -> _c.Terms:
+    terms = _c.Terms(_c.SET_LIMITS)
+    if min_available is not None:
+        terms.flags |= _c.HAS_MIN
+        terms.min_available = _c.whole(min_available, "min_available", _c.INT64)
+    if max_available is not None:
+        terms.flags |= _c.HAS_MAX
+        terms.max_available = _c.whole(max_available, "max_available", _c.INT64)
+    return terms
+
+
+def _receipt(receipt: _c.Receipt) -> Receipt:
+    return Receipt(receipt.position, receipt.time_ms, bool(receipt.replayed),
+                   tuple(receipt.available[:receipt.available_count]))

@@ -1,0 +1,115 @@
+"""A lease as a context manager."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import enum
+import math
+import threading
+from concurrent.futures import Future
+from typing import Callable, Iterator
+
+from . import _c
+from .errors import BadArgument, Error, LeaseLost
+
+
+class LeaseState(enum.IntEnum):
+    HELD = 0
+    REVOKING = 1  # held, and asked to be released
+    IN_DOUBT = 2  # no renewal has succeeded for half the TTL
+    EXPIRED = 3  # this one and the next are final
+    REVOKED = 4
+    SUPERSEDED = 5
+    RELEASED = 6
+
+
+class Lease:
+    """From Book.lease(), for one `with` or `async with`.
+
+    A thread of the library renews it, whatever Python does, and it is free at once when the process
+    dies. Leaving the block raises LeaseLost if it had ended before.
+    """
+
+    def __init__(self, name: str, acquire: Callable[[_c.Handle], None]) -> None:
+        self.name = name
+        self._acquire = [acquire]  # pop() lets one thread have it
+        self._handle: _c.Handle | None = _c.Handle(_c.lease_free, _c.lease_new)
+        self._last = _c.Grant(LeaseState.RELEASED)  # for when the handle is gone
+
+    @property
+    def state(self) -> LeaseState:
+        """Reads the book and the clock."""
+        return LeaseState(self._grant().state)
+
+    @property
+    def held(self) -> bool:
+        """Tells whether to go on working."""
+        return self.state is LeaseState.HELD
+
+    @property
+    def token(self) -> int:
+        """The fencing token: each later grant has a greater one."""
+        return int(self._grant().guard.token)
+
+    @property
+    def remaining(self) -> float:
+        """Seconds in which no other holder can get it, unless by revocation."""
+        left: int = self._grant().remaining_ms
+        return math.inf if left == _c.FOREVER else left / 1000
+
+    def __enter__(self) -> Lease:
+        with self._waiting() as granted:
+            granted.result()
+        return self
+
+    async def __aenter__(self) -> Lease:
+        with self._waiting() as granted:
+            await asyncio.wrap_future(granted)
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        grant = self._grant()
+        was_lost = grant.state >= LeaseState.EXPIRED
+        self._last = _c.Grant(grant.state if was_lost else LeaseState.RELEASED, grant.guard)
+        self._release()
+        if was_lost and kind is None:
+            raise LeaseLost(f"lease {self.name!r} was {self.state.name.lower()} inside its block")
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        self.__exit__(kind)
+
+    def _grant(self) -> _c.Grant:
+        if (handle := self._handle) is None:
+            return self._last
+        _c.lease_grant(handle, grant := _c.Grant())
+        return grant
+
+    def _release(self) -> None:
+        handle, self._handle = self._handle, None
+        with contextlib.suppress(Error):  # it is renewed no more, and ends with its TTL
+            _c.release(handle)
+
+    @contextlib.contextmanager
+    def _waiting(self) -> Iterator[Future[None]]:
+        """Waits in a thread, so that ^C and cancellation end the wait. Not in a pool's: waiters
+        would take all threads from the holder."""
+        try:
+            acquire = self._acquire.pop()
+        except IndexError:
+            raise BadArgument("lease: expected a new one from Book.lease() for each block") from None
+        granted: Future[None] = Future()
+        granted.set_running_or_notify_cancel()
+
+        def run(handle: _c.Handle) -> None:
+            try:
+                acquire(handle)
+                granted.set_result(None)
+            except Exception as error:
+                granted.set_exception(error)
+
+        try:
+            threading.Thread(target=run, args=[self._handle], daemon=True).start()
+            yield granted
+        except BaseException:
+            self._release()
+            raise

@@ -44,6 +44,7 @@ int main(int argc, char** argv) {
   add_apply_command(menu);
   add_statement_command(menu);
   add_log_commands(menu);
+  add_feed_command(menu);
   add_lease_commands(menu);
   add_serve_command(menu);
   add_backup_commands(menu);

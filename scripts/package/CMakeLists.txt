@@ -36,6 +36,7 @@ install(TARGETS casbook_cli)
 if(TARGET casbook_demo)  # `casbook demo` starts it
   install(TARGETS casbook_demo DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 endif()
+install(TARGETS casbook_feed DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES casbook.sysusers.conf DESTINATION lib/sysusers.d RENAME casbook.conf)
 install(FILES casbook.tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME casbook.conf)
 install(FILES casbook.toml DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -1,0 +1,48 @@
+// feed: a program of its own does it, engine/feed.
+#include "cli/arguments.h"
+#include "cli/feed_options.h"
+#include "cli/own_program.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kFeedText{
+    "feed", "Keep PostgreSQL, a Redis cache or a stream of JSON in step with the book",
+    "Sends what is durable, on any host of the book, and holds no payment back. PostgreSQL gets\n"
+    "accounts, payments, holds and balances, each payment once whatever crashes; Redis gets the\n"
+    "balances. It runs until it is killed, and waits for a store or a book that is away.\n"
+    "Passwords: PGPASSWORD or ~/.pgpass; REDISCLI_AUTH.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook feed demo --to postgresql://casbook@localhost/shop\n"
+    "  casbook feed demo --to redis://localhost:6379/0\n"
+    "  casbook feed demo --to - --after 281474976710700 --once"};
+
+ExitCode start_feed(const FeedOptions& given, const Common& common) {
+  FeedOptions options = given;
+  options.directory = common.directory;
+  setenv(FeedOptions::kTargetVariable, options.to.c_str(), 1);
+  return become_program("feed", options.words());
+}
+
+}  // namespace
+
+void add_feed_command(Menu& menu) {
+  auto options = std::make_shared<FeedOptions>();
+  CLI::App& command = add_with_book(menu, menu.root(), kFeedText, options, start_feed);
+  command.add_option("--to", options->to, "postgresql://..., redis://..., or - for JSON lines")
+      ->required()
+      ->envname(FeedOptions::kTargetVariable)
+      ->type_name("URL");
+  command.add_option("--schema", options->schema, "Of PostgreSQL; in Redis how keys begin")
+      ->capture_default_str()
+      ->type_name("NAME");
+  add_whole_number(command, "--after", options->after,
+                   "With --to -: position of the last commit line");
+  command.add_flag("--refuse-gaps", options->refuses_gaps,
+                   "Wait rather than skip payments that this host no longer has");
+  command.add_flag("--once", options->once, "End when all that is durable now is sent");
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,191 @@
+// Redis as a target: a hash for each balance, and one for the feed. Each write is a script, which
+// compares positions inside the server: any number of feeds may write, in any order.
+#include <charconv>
+#include <cstdlib>
+#include <utility>
+
+#include <hiredis/hiredis.h>
+
+#include "base/error.h"
+#include "base/random_word.h"
+#include "feed/target.h"
+
+namespace casbook::feed {
+
+namespace {
+
+// In all scripts KEYS[1] is the feed's hash and ARGV[1] the book's id.
+constexpr const char* kOpenScript = R"(
+  if redis.call('EXISTS', KEYS[1]) == 0 then
+    redis.call('HSET', KEYS[1], 'book_id', ARGV[1], 'position', '0', 'time_ms', '0', 'life', ARGV[2])
+  end
+  return redis.call('HMGET', KEYS[1], 'book_id', 'position', 'time_ms', 'life'))";
+
+// ARGV[2] tells this hash from one that was made anew after a flush, ARGV[3] is the position that
+// the batch goes on from. A position has more digits than a number of Lua.
+constexpr const char* kBatchPrelude = R"(
+  local function is_before(a, b) return #a < #b or (#a == #b and a < b) end
+  local feed = redis.call('HMGET', KEYS[1], 'life', 'position')
+  if feed[1] ~= ARGV[2] or is_before(feed[2], ARGV[3]) then
+    return redis.error_reply('STALE the cache has lost what it had')
+  end)";
+constexpr const char* kWriteScript = R"(
+  for i, row in ipairs(cjson.decode(ARGV[4])) do
+    local kept = redis.call('HMGET', KEYS[i + 1], 'book_id', 'position')
+    if kept[1] ~= ARGV[1] or is_before(kept[2], row.position) then
+      redis.call('HSET', KEYS[i + 1], 'available', row.available, 'held', row.held,
+                 'ledger', row.ledger, 'position', row.position, 'book_id', ARGV[1])
+    end
+  end)";
+constexpr const char* kCommitScript = R"(
+  if not is_before(ARGV[4], feed[2]) then
+    redis.call('HSET', KEYS[1], 'position', ARGV[4], 'time_ms', ARGV[5],
+               'seen_at', redis.call('TIME')[1])
+  end)";
+
+struct RedisAddress {
+  std::string user, password, host;
+  uint16_t port = 6379, database = 0;
+};
+
+template <class Number>
+bool parse_whole(std::string_view text, Number& number, int base = 10) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return error == std::errc() && end == text.data() + text.size();
+}
+
+std::string decode_percents(std::string_view text) {
+  std::string plain;
+  for (size_t i = 0; i < text.size(); ++i) {
+    uint8_t byte = 0;
+    const bool is_coded =
+        text[i] == '%' && i + 2 < text.size() && parse_whole(text.substr(i + 1, 2), byte, 16);
+    plain += is_coded ? static_cast<char>(byte) : text[i];
+    if (is_coded) i += 2;
+  }
+  return plain;
+}
+
+std::optional<RedisAddress> parse_redis_url(std::string_view url) {
+  RedisAddress address;
+  url.remove_prefix(url.find("//") + 2);
+  if (const size_t at = url.rfind('@'); at != url.npos) {
+    const size_t colon = std::min(url.find(':'), at);
+    address.user = decode_percents(url.substr(0, colon));
+    if (colon < at) address.password = decode_percents(url.substr(colon + 1, at - colon - 1));
+    url.remove_prefix(at + 1);
+  }
+  if (url.ends_with('/')) url.remove_suffix(1);
+  const auto take_number = [&](char mark, uint16_t& number) {
+    const size_t at = url.rfind(mark);
+    if (at == url.npos || url.ends_with(']')) return true;
+    return parse_whole(std::exchange(url, url.substr(0, at)).substr(at + 1), number);
+  };
+  if (!take_number('/', address.database) || !take_number(':', address.port)) return {};
+  address.host = url.starts_with('[') && url.ends_with(']') ? url.substr(1, url.size() - 2) : url;
+  if (address.host.empty() || address.host.find_first_of("/?[] ") != url.npos) return {};
+  return address;
+}
+
+class Redis final : public Target {
+ public:
+  Redis(RedisAddress address, std::string prefix)
+      : address_(std::move(address)), prefix_(std::move(prefix)) {}
+
+  bool is_cache() const override { return true; }
+  Result<Cursor> open(const std::string& book_id) override;
+  Result<void> begin(Position after) override {
+    after_ = after;
+    return {};
+  }
+  Result<void> write(RowKind, const Json& rows) override {
+    Words keys;
+    for (const Json& row : rows)
+      keys.push_back(prefix_ + ":balance:" + row["account"].get<std::string>());
+    return run_in_batch(kWriteScript, keys, {rows.dump()});
+  }
+  Result<void> commit(const Cursor& cursor) override {
+    return run_in_batch(kCommitScript, {},
+                        {std::to_string(cursor.position.value), std::to_string(cursor.time_ms)});
+  }
+
+ private:
+  using Words = std::vector<std::string>;
+  Result<void> connect();
+  Result<void> run_in_batch(const char* script, const Words& keys, const Words& arguments);
+  // Keeps the reply for the next.
+  Result<void> run(const Words& words);
+  std::string field(size_t index) const {
+    return index < reply_->elements && reply_->element[index]->str ? reply_->element[index]->str
+                                                                   : "";
+  }
+
+  const RedisAddress address_;
+  const std::string prefix_;
+  std::string book_id_, life_;
+  Position after_;
+  std::unique_ptr<redisContext, decltype(&redisFree)> connection_{nullptr, redisFree};
+  std::unique_ptr<redisReply, decltype(&freeReplyObject)> reply_{nullptr, freeReplyObject};
+};
+
+Result<Cursor> Redis::open(const std::string& book_id) {
+  const std::string life = std::to_string(base::random_word());
+  auto done = connect();
+  if (done) done = run({"EVAL", kOpenScript, "1", prefix_ + ":feed", book_id, life});
+  if (!done) return done.error();
+  Cursor cursor;
+  if (field(0) != book_id || !parse_whole(field(1), cursor.position.value) ||
+      !parse_whole(field(2), cursor.time_ms))
+    return base::error_of(Code::foreign_journal,
+                          "the keys " + prefix_ + ":* have another book: delete them");
+  book_id_ = book_id, life_ = field(3);
+  return cursor;
+}
+
+Result<void> Redis::connect() {
+  constexpr timeval kPatience{10, 0};
+  connection_.reset(redisConnectWithTimeout(address_.host.c_str(), address_.port, kPatience));
+  if (!connection_) return Code::no_memory;
+  if (connection_->err != 0 || redisSetTimeout(connection_.get(), kPatience) != REDIS_OK)
+    return base::error_of(Code::io_error, std::string("Redis: ") + connection_->errstr);
+  Result<void> done;
+  if (!address_.password.empty())
+    done = run({"AUTH", address_.user.empty() ? "default" : address_.user, address_.password});
+  if (done && address_.database != 0) done = run({"SELECT", std::to_string(address_.database)});
+  return done;
+}
+
+Result<void> Redis::run_in_batch(const char* script, const Words& keys, const Words& arguments) {
+  Words words{"EVAL", std::string(kBatchPrelude) + script, std::to_string(1 + keys.size()),
+              prefix_ + ":feed"};
+  words.insert(words.end(), keys.begin(), keys.end());
+  words.insert(words.end(), {book_id_, life_, std::to_string(after_.value)});
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  return run(words);
+}
+
+Result<void> Redis::run(const Words& words) {
+  std::vector<const char*> texts;
+  std::vector<size_t> sizes;
+  for (const std::string& word : words) texts.push_back(word.data()), sizes.push_back(word.size());
+  reply_.reset(static_cast<redisReply*>(redisCommandArgv(
+      connection_.get(), static_cast<int>(words.size()), texts.data(), sizes.data())));
+  if (reply_ && reply_->type != REDIS_REPLY_ERROR) return {};
+  const std::string why = reply_ ? reply_->str : connection_->errstr;
+  const bool is_denied =
+      why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") || why.starts_with("NOPERM");
+  return base::error_of(is_denied ? Code::no_permission : Code::io_error, "Redis: " + why);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix) {
+  auto address = parse_redis_url(url);
+  if (!address)
+    return base::bad_argument("--to: expected redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]");
+  if (const char* password = std::getenv("REDISCLI_AUTH"); password && address->password.empty())
+    address->password = password;
+  return {std::make_unique<Redis>(*address, prefix)};
+}
+
+}  // namespace casbook::feed

@@ -1,0 +1,56 @@
+// Turns records and snapshots into rows, and gathers them until they are taken. Of each account
+// only the last row is kept.
+//
+// An account that a record names and the book lacks is damage: it throws BadResultAccess.
+#pragma once
+
+#include <set>
+#include <unordered_map>
+
+#include "api/core.h"
+#include "feed/target.h"
+#include "log/record.h"
+
+namespace casbook::feed {
+
+struct Rows {
+  std::array<Json, kRowKindNames.size()> by_kind;
+  // The newest commit that they show: accounts are read as they are today.
+  Position shown{};
+};
+
+class RowMaker {
+ public:
+  RowMaker(const api::Core& core, bool only_balances)
+      : core_(core), only_balances_(only_balances) {}
+
+  // Precondition: it follows the last one, or a snapshot that is not older.
+  void add_record(const log::Record& record);
+  void add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot);
+  void add_account(const AccountBalance& balance, Position snapshot);
+  void add_hold(const HoldInfo& hold);
+  Rows take();
+
+ private:
+  // A record has only the words that it changes.
+  struct Funds {
+    std::optional<Amount> words[2];  // available, held
+    Position position;
+  };
+
+  void add(RowKind kind, Json row) { rows_.by_kind[static_cast<size_t>(kind)] += std::move(row); }
+  void show(Position position) { rows_.shown = std::max(rows_.shown, position); }
+  AccountInfo describe(uint32_t account) const { return *core_.accounts.info({account}); }
+  void add_change(uint32_t account, const log::Change& change, const log::Record& record);
+  void add_payment(const PaymentInfo& payment, uint32_t item);
+  void add_hold_step(const PaymentInfo& step, const log::Record& record);
+  Json balance_row(uint32_t account);
+
+  const api::Core& core_;
+  const bool only_balances_;
+  Rows rows_;
+  std::unordered_map<uint32_t, Funds> funds_;
+  std::set<uint32_t> moved_, changed_;  // accounts whose balance, whose terms are to be sent
+};
+
+}  // namespace casbook::feed

@@ -1,0 +1,87 @@
+// The SQL of the feed. '@' stands for the schema's name.
+#pragma once
+
+#include <array>
+
+namespace casbook::feed {
+
+// A schema of version N has had the first N. Add at the end only; never change one.
+constexpr std::array kMigrations{
+    R"(
+  CREATE TABLE @.feed (
+    one_row boolean PRIMARY KEY DEFAULT true CHECK (one_row), version int NOT NULL, book_id text,
+    position bigint NOT NULL DEFAULT 0, time_ms bigint NOT NULL DEFAULT 0, seen_at timestamptz);
+  INSERT INTO @.feed (version) VALUES (0);
+  CREATE TABLE @.gaps (
+    first_lsn bigint PRIMARY KEY, last_lsn bigint NOT NULL, snapshot_position bigint NOT NULL);
+  CREATE TABLE @.accounts (
+    id text PRIMARY KEY, ledger text NOT NULL, scale int NOT NULL, min_available numeric,
+    max_available numeric, code bigint NOT NULL, user_data text, frozen text NOT NULL,
+    closed boolean NOT NULL, opened_at timestamptz NOT NULL, position bigint NOT NULL);
+  CREATE TABLE @.balances (
+    account text PRIMARY KEY, ledger text NOT NULL, available numeric NOT NULL,
+    held numeric NOT NULL, position bigint NOT NULL) WITH (fillfactor = 70);
+  CREATE TABLE @.payments (
+    position bigint, item int, id text NOT NULL, canonical_id text NOT NULL, kind text NOT NULL,
+    related text, booked_at timestamptz NOT NULL, code bigint NOT NULL, user_data text,
+    reference text, PRIMARY KEY (position, item));
+  CREATE TABLE @.postings (
+    position bigint, item int, line int, account text NOT NULL, ledger text NOT NULL,
+    amount numeric NOT NULL, PRIMARY KEY (position, item, line));
+  CREATE TABLE @.holds (
+    position bigint PRIMARY KEY, id text NOT NULL, canonical_id text NOT NULL,
+    account text NOT NULL, amount numeric NOT NULL, code bigint NOT NULL,
+    placed_at timestamptz NOT NULL, state text NOT NULL, captured numeric NOT NULL,
+    ended_position bigint, ended_at timestamptz);
+  CREATE INDEX ON @.holds (canonical_id, position);
+  CREATE INDEX ON @.payments (canonical_id);
+  CREATE INDEX ON @.postings (account, position))",
+    R"(
+  CREATE VIEW @.statements AS
+    SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line
+    FROM @.postings JOIN @.payments USING (position, item))"};
+
+// By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
+// defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
+constexpr std::array kRowStatements{// The snapshot that follows has each hold that is still open.
+                                    R"(
+  WITH gap AS (
+    INSERT INTO @.gaps SELECT * FROM json_populate_recordset(NULL::@.gaps, $1) RETURNING *)
+  UPDATE @.holds SET state = 'ended' FROM gap
+  WHERE state = 'open' AND position <= snapshot_position)",
+                                    R"(
+  INSERT INTO @.accounts AS kept SELECT * FROM json_populate_recordset(NULL::@.accounts, $1)
+  ON CONFLICT (id) DO UPDATE SET min_available = excluded.min_available,
+    max_available = excluded.max_available, code = excluded.code, frozen = excluded.frozen,
+    closed = excluded.closed, position = excluded.position
+  WHERE kept.position < excluded.position)",
+                                    R"(
+  WITH heads AS (
+    INSERT INTO @.payments SELECT * FROM json_populate_recordset(NULL::@.payments, $1))
+  INSERT INTO @.postings SELECT position, item, line, account, ledger, amount
+  FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),
+    json_to_recordset(postings) AS posting (line int, account text, ledger text, amount numeric))",
+                                    R"(
+  INSERT INTO @.holds AS kept SELECT * FROM json_populate_recordset(NULL::@.holds, $1)
+  ON CONFLICT (position) DO UPDATE SET state = excluded.state, captured = excluded.captured,
+    ended_position = excluded.ended_position, ended_at = excluded.ended_at
+  WHERE kept.ended_position IS NULL)",
+                                    // An id may name another hold after the window.
+                                    R"(
+  UPDATE @.holds AS kept SET state = sent.state, captured = sent.captured,
+    ended_position = sent.ended_position, ended_at = sent.ended_at
+  FROM json_populate_recordset(NULL::@.holds, $1) AS sent
+  WHERE kept.state = 'open' AND kept.position = (
+    SELECT max(position) FROM @.holds
+    WHERE canonical_id = sent.canonical_id AND position < sent.ended_position))",
+                                    R"(
+  INSERT INTO @.balances AS kept
+  SELECT account, sent.ledger, coalesce(sent.available, was.available),
+    coalesce(sent.held, was.held), sent.position
+  FROM json_populate_recordset(NULL::@.balances, $1) AS sent
+    LEFT JOIN @.balances AS was USING (account)
+  ON CONFLICT (account) DO UPDATE SET available = excluded.available, held = excluded.held,
+    position = excluded.position
+  WHERE kept.position < excluded.position)"};
+
+}  // namespace casbook::feed

@@ -1,0 +1,227 @@
+"""casbook feed, with real servers."""
+import json
+import math
+import os
+import random
+import signal
+import time
+from typing import Any
+
+from scene import Host, Process, Scene, main, open_accounts, payment, until
+from stores import Postgres, Redis
+
+from casbook import Book, Level, Payment, Refused, retrying
+
+# Accounts whose balance is not the sum of their postings, or whose holds are not what is held.
+UNEXPLAINED = """SELECT account FROM balances b WHERE
+  available + held <> (SELECT coalesce(sum(amount), 0) FROM postings WHERE account = b.account) OR
+  held <> (SELECT coalesce(sum(amount), 0) FROM holds WHERE account = b.account AND state = 'open')"""
+
+
+def pay_cents(host: Host, ids: range) -> None:
+    with Book.attach("till", host.shm) as book:
+        for id in ids:
+            retrying(lambda: book.pay(Payment(str(id)).debit("bank", 1).credit("alice", 1), level=Level.MEMORY))
+        book.wait(book.position, timeout=60)
+
+
+def unserved_host(scene: Scene) -> Host:
+    (host := Host(scene)).run("create till --records 64 --sessions 4 --accounts 2000")
+    open_accounts(host)
+    return host
+
+
+class ToPostgres(Scene):
+    def setUp(self) -> None:
+        super().setUp()
+        self.postgres = Postgres(self)
+        self.sql, self.feed = self.postgres.sql, f"feed till --to {self.postgres.url}"
+
+    def await_payments(self, count: int, feed: Process) -> None:
+        until(lambda: self.sql("SELECT count(*), count(DISTINCT id) FROM payments", None) == [f"{count} {count}"],
+              feed.said)
+        self.assertEqual(self.sql(UNEXPLAINED) + self.sql("TABLE gaps"), [])
+
+    def test_each_kind_of_record_is_in_its_table(self) -> None:
+        host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"
+        book = Book.attach("till", host.shm)
+        for odd in "\udce4", "\\xe4", "ä'; --":
+            book.open_account(odd, "EUR")
+        book.pay(Payment("in", reference='"a"\t\\', user_data=2**64).debit("bank", 2**62).credit("alice", 2**62))
+        for id, ttl in (hold, 3600), ("voided", 3600), ("open", math.inf), ("due", 0.001):
+            book.hold(Payment(id).debit("alice", 500), ttl)
+        host.run(self.feed + " --once")
+        book.capture(hold.replace("-", ""), Payment("sale").credit("bob", 300).debit("alice", 300))
+        book.void("voided")
+        until(lambda: host.run("hold expire till") and book.lookup_hold("due").state == "expired")
+        book.refund("sale", Payment("back"), 100)
+        book.pay_linked([Payment(id).debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
+        self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
+        book.freeze("bob", credits=False)
+        self.sql("DROP VIEW statements; UPDATE feed SET version = 1")
+        host.run(self.feed + " --once")
+        self.assertEqual(self.sql("SELECT id, kind, amount FROM statements WHERE account = 'bob' ORDER BY position, item"),
+                         ["sale capture 3.00", "back refund -1.00", "l1 payment -0.01", "l2 payment -0.01"])
+        self.assertEqual(self.sql("SELECT id, state, captured FROM holds ORDER BY position"),
+                         [f"{hold} captured 3.00", "voided voided 0.00", "open open 0.00", "due expired 0.00"])
+        self.assertEqual(self.sql("SELECT reference, user_data FROM payments WHERE id = 'in'"), [f'"a"\t\\ {2**64:032x}'])
+        self.assertEqual(self.sql("SELECT id, available, frozen FROM accounts JOIN balances ON id = account ORDER BY 1"),
+                         ["\\x5cxe4 0.00 no", "\\xe4 0.02 no", "alice 46116860184273872.04 no",
+                          "bank -46116860184273879.04 no", "bob 1.98 debits", "ä'; -- 0.00 no"])
+        self.assertEqual(self.sql(UNEXPLAINED), [])
+
+        another = unserved_host(self)
+        self.assertIn("another book", another.run(self.feed, 3).stderr)
+        another.run(self.feed + " --schema second --once")
+        self.sql("UPDATE feed SET version = 99")
+        self.assertIn("later release", host.run(self.feed, 3).stderr)
+
+    def test_each_payment_is_there_once_whichever_of_the_three_is_killed(self) -> None:
+        host = self.served_host()
+        feeds = [host.spawn(self.feed), host.spawn(self.feed)]
+        self.await_payments(0, feeds[0])
+        for turn in range(6):
+            pay_cents(host, range(500 * turn, 500 * turn + 500))
+            time.sleep(random.random() / 50)
+            if turn % 3 == 0:
+                feeds.pop(0).end()
+                feeds.append(host.spawn(self.feed))
+            elif turn % 3 == 1:
+                self.postgres.crash()
+                self.postgres.start()
+            else:
+                host.daemon.end()
+                (host.shm / "casbook.till").unlink()
+                host.start()
+            self.assertEqual(self.sql(UNEXPLAINED, None), [])
+        self.await_payments(3000, feeds[0])
+        self.assertEqual([feed.poll() for feed in feeds], [None, None], [feed.said() for feed in feeds])
+
+        self.postgres.crash()  # for longer than the ring lasts
+        pay_cents(host, range(3000, 6000))
+        self.postgres.start()
+        self.await_payments(6000, feeds[0])
+
+    def test_a_batch_that_fails_at_its_end_leaves_nothing_and_a_restored_book_is_refused(self) -> None:
+        host, restored = self.served_host(), Host(self)
+        host.run(f"backup till {host.folder}/backup")
+        host.run(self.feed + " --once")
+        host.run(payment(1))
+        self.sql(f"ALTER TABLE feed ADD CONSTRAINT stay CHECK (position = {self.sql('SELECT position FROM feed')[0]})")
+        host.run(self.feed + " --once", 3)
+        self.assertEqual(self.sql("TABLE payments"), [])
+        self.sql("ALTER TABLE feed DROP CONSTRAINT stay")
+        host.run(self.feed + " --once")
+        restored.run(f"restore {host.folder}/backup --dir {restored.journal}")
+        pay_cents(restored.start(), range(50))
+        self.assertIn("after a restore", restored.run(self.feed + " --once", 1).stderr)
+
+    def test_what_the_journal_has_lost_is_a_gap_and_a_snapshot(self) -> None:
+        host = self.served_host()
+        book = Book.attach("till", host.shm)
+        for id in "stays", "ends in the gap", "ends later":
+            book.hold(Payment(id).debit("bank", 5), 3600, timeout=60)
+        host.run(self.feed + " --once")
+        book.void("ends in the gap", timeout=60)
+        for n in range(1100):
+            retrying(lambda: book.open_account(str(n), "EUR"))
+        pay_cents(host, range(15000))
+        for first in 15000, 15010:
+            host.run("checkpoint till")
+            pay_cents(host, range(first, first + 10))
+        book.void("ends later", timeout=60)
+        until(lambda: "past_missing" in host.run("statement till bob --from 2001-01-01", None).stderr)
+        (strict := host.spawn(self.feed + " --refuse-gaps")).await_words("past_missing")
+        strict.end()
+        self.sql("INSERT INTO holds VALUES (1, 'forgotten', 'forgotten', 'bank', 1, 0, now(), 'open', 0)")
+        self.assertIn("gap", host.run(self.feed + " --once").stderr)
+        self.assertEqual(self.sql("SELECT count(*), sum(available + held), max(available), sum(held) FROM balances"),
+                         ["1103 0.00 150.20 0.05"])
+        self.assertEqual(self.sql("SELECT state FROM holds ORDER BY position"), ["ended", "open", "voided", "voided"])
+        self.assertEqual(self.sql("SELECT min(id::int) + count(*), min(position & (2^48 - 1)::bigint) > "
+                                  "(SELECT last_lsn FROM gaps) FROM payments"), ["15020 t"])
+
+    def test_it_runs_on_a_follower_over_a_resize_and_the_death_of_the_leader(self) -> None:
+        group = self.served_group()
+        feed = (host := group.follower()).spawn(self.feed)
+        group.run(payment(1))
+        self.await_payments(1, feed)
+        group.run("resize till --accounts 3000")
+        group.run(payment(2))
+        if group.leader() is host:
+            host.run("cluster transfer till", None)
+        group.leader()
+        max((each for each in group if each is not host), key=Host.leads).daemon.end()
+        group.run(payment(3))
+        self.await_payments(3, feed)
+
+
+class ToRedis(Scene):
+    def test_balances_come_back_after_a_flush_an_older_dump_and_an_overrun(self) -> None:
+        redis, host = Redis(self), unserved_host(self)
+        feed = host.spawn(f"feed till --to {redis.url}")
+        host.run(payment(1, ""))
+        host.run("hold place till --id h --debit alice --amount 0.25 --ttl 1h")
+        redis.await_balance("alice", "0.75", "0.25")
+        with open(f"/proc/{feed.pid}/cmdline") as words:
+            self.assertNotIn("word", words.read().replace(str(host.shm), ""))
+        redis.call("SAVE")
+        redis.call("FLUSHDB")
+        host.run(payment(2, "", "bob"))
+        redis.await_balance("alice", "0.75", "0.25")
+        redis.await_balance("bob", "1.00")
+        redis.server.end()
+        redis.start()
+        redis.await_balance("bob", "1.00")
+        feed.send_signal(signal.SIGSTOP)
+        pay_cents(host, range(10, 1010))
+        feed.send_signal(signal.SIGCONT)
+        redis.await_balance("alice", "10.75", "0.25")
+
+    def test_an_older_balance_never_replaces_a_newer(self) -> None:
+        redis, host = Redis(self), unserved_host(self)
+        host.run(once := f"feed till --to {redis.url} --once")
+        redis.call("HSET", "casbook:till:balance:alice", "available", "7.00", "position", 10**18)
+        host.run(payment(1, ""))
+        host.run(once)
+        self.assertEqual([redis.call("HGET", f"casbook:till:balance:{id}", "available") for id in ("alice", "bank")],
+                         ["7.00", "-1.00"])
+        self.assertIn("another book", unserved_host(self).run(once, 3).stderr)
+        self.assertIn("WRONGPASS", host.run(once.replace("%40", "a"), 3).stderr)
+
+
+class ToLines(Scene):
+    def test_only_what_is_durable_is_sent_and_it_goes_on_behind_a_commit_line(self) -> None:
+        def paid(lines: list[Any]) -> list[str]:
+            return [line["id"] for line in lines if line["type"] == "payment"]
+
+        host = self.served_host()
+        host.run(payment("durable"))
+        host.daemon.end()
+        host.run(payment("undone", ""))
+        lines = host.ask("feed till --to - --once")
+        self.assertEqual((paid(lines), lines[-1]["type"]), (["durable"], "commit"))
+        os.unlink(host.shm / "casbook.till")
+        host.start().run(payment("next"))
+        feed = host.spawn(f"feed till --to - --after {lines[-1]['position']}")
+        feed.await_words('"commit"')
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --accounts 3000")
+        host.start().run(payment("resized"))
+        feed.await_words('"resized"')
+        feed.await_words('"account":"alice","ledger":"EUR","available":"3.00","held":"0.00"')
+        lines = [json.loads(line) for line in feed.said().split("\n")[:-1] if line.startswith("{")]
+        self.assertEqual(paid(lines), ["next", "resized"])
+        self.assertNotIn("gap", feed.said())
+
+    def test_wrong_arguments_are_named_without_the_password(self) -> None:
+        host = Host(self)  # without a book, so that nothing is connected to
+        for words, named in [("mysql://u:secret@/x", "--to"), ("redis://:secret@:99999", "--to"),
+                             ("postgresql://u:secret@/x?y", "--to"), ("postgresql:///x --schema 'a;b'", "--schema"),
+                             ("postgresql:///x --after 5", "--after")]:
+            said = host.run(f"feed till --to {words}", 2).stderr
+            self.assertTrue(named in said and "secret" not in said, said)
+        self.assertIn("book_missing", host.run("feed till --to -", 3).stderr)
+
+
+main()

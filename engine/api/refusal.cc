@@ -15,9 +15,9 @@ bool is_of_content(Code code) {
 }  // namespace
 
 const Error& count_refusal(const Core& core, const Error& refusal) {
-  if (refusal.recorded) return refusal;
-  // Relaxed: statistics.
-  if (auto* count = arena::find_refusal_count(*core.mapping, refusal.code)) count->add_relaxed(1);
+  if (refusal.recorded && refusal.replayed) return refusal;
+  const auto find = refusal.recorded ? arena::find_denial_count : arena::find_refusal_count;
+  if (auto* count = find(*core.mapping, refusal.code)) count->add_relaxed(1);  // statistics
   return refusal;
 }
 

@@ -12,7 +12,7 @@ namespace casbook::api {
 // after the judgement. Arguments, a shut gate and a full ring are no content. Cost: a record read.
 Error at_its_position(const Core& core, Error refusal);
 
-// Counts a refusal for the metrics unless it is recorded, and returns it. `core` is writable.
+// Counts a refusal for the metrics unless it is a replay, and returns it. `core` is writable.
 const Error& count_refusal(const Core& core, const Error& refusal);
 
 // quarantined: this book was found to be another than the cluster's, so what it says is not told.

@@ -1,10 +1,11 @@
-// How often calls were refused without a record, by code: the log shows nothing of these.
+// How often calls were refused, by code: without a record, and with one (denials).
 //
 // One word per code, from byte 512 of the header page on, between FixedHeader and the control
 // lines. Statistics that begin at zero with each file, in all formats. Writer: sessions.
 #pragma once
 
 #include <iterator>
+#include <span>
 
 #include "arena/mapping_access.h"
 
@@ -19,18 +20,28 @@ constexpr Code kCountedRefusals[] = {
     Code::payment_window_full, Code::backpressure,     Code::book_full,
     Code::level_unavailable,   Code::sessions_full,    Code::hold_missing,
     Code::hold_ended,          Code::hold_exceeded,    Code::refund_exceeded};
-constexpr uint64_t kRefusalsOffset = 512;
+constexpr Code kCountedDenials[] = {Code::account_closed, Code::account_frozen,
+                                    Code::insufficient_available, Code::ceiling_exceeded};
+constexpr uint64_t kRefusalsOffset = 512, kDenialsOffset = 896;
 static_assert(sizeof(FixedHeader) <= kRefusalsOffset &&
-              kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kControlOffset);
+              kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kDenialsOffset &&
+              kDenialsOffset + 8 * std::size(kCountedDenials) <= kControlOffset);
 
-// Returns the counter of a code, or null.
-inline base::AtomicU64* find_refusal_count(const Mapping& mapping, Code code) {
-  auto* count = reinterpret_cast<base::AtomicU64*>(MappingAccess::begin(mapping) + kRefusalsOffset);
-  for (const Code counted : kCountedRefusals) {
+inline base::AtomicU64* find_count(std::byte* first, std::span<const Code> codes, Code code) {
+  auto* count = reinterpret_cast<base::AtomicU64*>(first);
+  for (const Code counted : codes) {
     if (counted == code) return count;
     ++count;
   }
   return nullptr;
+}
+
+// Both return the counter of a code, or null.
+inline base::AtomicU64* find_refusal_count(const Mapping& mapping, Code code) {
+  return find_count(MappingAccess::begin(mapping) + kRefusalsOffset, kCountedRefusals, code);
+}
+inline base::AtomicU64* find_denial_count(const Mapping& mapping, Code code) {
+  return find_count(MappingAccess::begin(mapping) + kDenialsOffset, kCountedDenials, code);
 }
 
 }  // namespace casbook::arena

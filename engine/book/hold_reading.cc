@@ -68,6 +68,16 @@ HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
   return counts;
 }
 
+uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables) {
+  const HoldTable table(store, tables);
+  if (table.count() <= 1) return 0;
+  const uint64_t horizon = Age(store, tables).peek_horizon();
+  const uint32_t sampled = std::min(table.count() - 1, 4096u);
+  uint64_t used = 0;
+  for (uint32_t i = 1; i <= sampled; ++i) used += !table.is_free(table.read(i), horizon);
+  return used * (table.count() - 1) / sampled;
+}
+
 Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,
                          const BookSnapshot& book, AuditReport& report) {
   std::map<uint32_t, WideAmount> unexplained;

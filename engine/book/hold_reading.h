@@ -18,6 +18,8 @@ struct HoldCounts {
   uint64_t open = 0, used = 0;
 };
 HoldCounts count_holds(const commit::Store& store, const Tables& tables);
+// Returns HoldCounts::used by the first 4096 cells, which a hash fills as it does all.
+uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables);
 
 // Proves that at the position of `book` each account has held the sum of its open holds.
 // Errors: overrun, damaged.

@@ -33,10 +33,16 @@ endif()
 casbook_list_layers(daemon_sources daemon_headers journal raft transport replicate daemon past)
 file(GLOB raft_shim CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/raft/*.c)
 
+# The page as a string literal.
+file(READ live_page.html live_page)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS live_page.html)
+file(CONFIGURE OUTPUT made/daemon/live_page.inc CONTENT "R\"page(@live_page@)page\"\n" @ONLY)
+
 function(add_daemon target library)
   add_library(${target} STATIC ${raft_shim})
   casbook_add_sources(${target} 8 ${daemon_sources})
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/engine)
+  target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/made)
   target_compile_definitions(${target} PRIVATE CASBOOK_VERSION="${PROJECT_VERSION}")
   target_link_libraries(${target}
     PUBLIC ${library} Boost::headers

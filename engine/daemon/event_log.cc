@@ -7,6 +7,7 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include "base/clock.h"
 #include "base/quote.h"
 
 namespace casbook::daemon {
@@ -32,6 +33,16 @@ std::shared_ptr<spdlog::logger> logger;
 std::shared_ptr<spdlog::logger> current_logger() {
   const std::lock_guard lock(logger_mutex);
   return logger;
+}
+
+std::mutex kept_events_mutex;
+std::vector<std::pair<int64_t, std::string>> kept_events;
+
+void keep_event(const std::string& line) {
+  constexpr size_t kKeptMax = 50;
+  const std::lock_guard lock(kept_events_mutex);
+  if (kept_events.size() == kKeptMax) kept_events.erase(kept_events.begin());
+  kept_events.emplace_back(base::wall_clock_ms(), line);
 }
 
 bool is_plain(std::string_view text) {
@@ -96,11 +107,17 @@ void log_event(Severity severity, std::string_view event, std::initializer_list<
 void log_event_of(Severity severity, std::string_view event, std::span<const Field> fields) {
   const Level& level = kLevels[static_cast<size_t>(severity)];
   const auto to = current_logger();
-  if (!to || !to->should_log(level.of_spdlog)) return;
+  if (!to || (severity == Severity::debug && !to->should_log(level.of_spdlog))) return;
   std::string line = std::string("level=") + level.name;
   Field("event", event).append_to(line);
   for (const Field& field : fields) field.append_to(line);
+  if (severity != Severity::debug) keep_event(line);
   to->log(level.of_spdlog, spdlog::string_view_t(line.data(), line.size()));
+}
+
+std::vector<std::pair<int64_t, std::string>> recent_events() {
+  const std::lock_guard lock(kept_events_mutex);
+  return kept_events;
 }
 
 }  // namespace casbook::daemon

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include <casbook/result.h>
 
@@ -51,5 +52,7 @@ Result<void> open_event_log(const std::string& level);
 // on whoever reads standard error: not for the path that callers wait for.
 void log_event(Severity severity, std::string_view event, std::initializer_list<Field> fields = {});
 void log_event_of(Severity severity, std::string_view event, std::span<const Field> fields);
+// Returns the last 50 of level info and above, written or not, oldest first: date in ms, and line.
+std::vector<std::pair<int64_t, std::string>> recent_events();
 
 }  // namespace casbook::daemon

@@ -11,6 +11,7 @@
 #include "arena/refusal_counts.h"
 #include "base/clock.h"
 #include "base/visible_text.h"
+#include "book/hold_reading.h"
 #include "daemon/troubles.h"
 #include "lease/listing.h"
 
@@ -155,6 +156,10 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
   add_fill("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
   add_fill("leases", activity.leases_held, geometry.leases);
   add_fill("sessions", activity.sessions, geometry.sessions);
+  add_fill("holds", book::estimate_holds_used(core.store, core.tables), arena::holds_of(geometry));
+  for (const Code code : arena::kCountedDenials)
+    figures.count(arena::find_denial_count(*core.mapping, code)->load_relaxed(),
+                  "recorded_refusals_total", "Payments refused under their id", code_name(code));
   for (const Code code : arena::kCountedRefusals)
     figures.count(arena::find_refusal_count(*core.mapping, code)->load_relaxed(),
                   "unrecorded_refusals_total", "Calls refused without a record", code_name(code));

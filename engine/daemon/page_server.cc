@@ -77,8 +77,8 @@ std::string PageServer::answer(const std::string& request) const {
   const Page page = method == "GET" || method == "HEAD"
                         ? pages_(target.substr(0, target.find('?')))
                         : Page{"405 Method Not Allowed", "expected GET or HEAD\n"};
-  return std::string("HTTP/1.1 ") + page.status +
-         "\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nAllow: GET, HEAD"
+  return std::string("HTTP/1.1 ") + page.status + "\r\nContent-Type: " + page.type +
+         "; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\nAllow: GET, HEAD"
          "\r\nConnection: close\r\nContent-Length: " +
          std::to_string(page.text.size()) + "\r\n\r\n" + (method == "HEAD" ? "" : page.text);
 }

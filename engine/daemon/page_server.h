@@ -17,6 +17,7 @@ namespace casbook::daemon {
 struct Page {
   const char* status = "200 OK";
   std::string text;
+  const char* type = "text/plain; version=0.0.4";
 };
 
 // Not thread-safe.

@@ -10,6 +10,7 @@
 
 #include "api/core.h"
 #include "daemon/figures.h"
+#include "daemon/live_page.h"
 #include "daemon/threads.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -136,13 +137,15 @@ Page Reporter::make_page(std::string_view path) const {
   for (const Trouble& trouble : standing_troubles())
     troubles += trouble.name + ": " + trouble.text + "\n";
   if (path == "/healthz") return {.text = "alive\n" + troubles};
-  if (path != "/metrics" && path != "/readyz")
-    return {"404 Not Found", "expected /metrics, /healthz or /readyz\n"};
+  if (path == "/ui") return make_live_page();
+  if (path != "/metrics" && path != "/readyz" && path != "/ui.json")
+    return {"404 Not Found", "expected /ui, /metrics, /healthz or /readyz\n"};
   const auto core = api::open_core(directory_, book_, arena::Access::read_only);
   if (path == "/metrics")
     return {.text = scrapes_->complete(format_metrics(book_, core ? *core : nullptr), began_ns)};
   const char* why = core ? why_not_ready(**core) : code_text(core.error().code);
   if (!why && stalled_looks_ >= kStalledLooks) why = "the journal is stalled";
+  if (path == "/ui.json") return make_live_state(book_, core ? *core : nullptr, why);
   if (!why) return {.text = "ready\n" + troubles};
   return {"503 Service Unavailable", std::string("not ready: ") + why + "\n" + troubles};
 }

@@ -1,4 +1,4 @@
-// What a daemon shows to the outside, from its start to its end: its troubles, and /metrics,
+// What a daemon shows to the outside, from its start to its end: its troubles, /ui, /metrics,
 // /healthz and /readyz. One thread, which observes the book by its name as any other process would.
 // So it answers during a recovery, while an arena is exchanged, and when the disk hangs.
 #pragma once

@@ -37,6 +37,9 @@ if(TARGET casbook_demo)  # `casbook demo` starts it
   install(TARGETS casbook_demo DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 endif()
 install(TARGETS casbook_feed DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
+install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+install(FILES ${PROJECT_SOURCE_DIR}/engine/daemon/RUNBOOK.md ${PROJECT_SOURCE_DIR}/engine/daemon/OPERATING.md
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(FILES casbook.sysusers.conf DESTINATION lib/sysusers.d RENAME casbook.conf)
 install(FILES casbook.tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME casbook.conf)
 install(FILES casbook.toml DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -1,0 +1,158 @@
+"""Runs the blocks of engine/daemon/RUNBOOK.md as they stand there, each in the state that it is for."""
+import contextlib
+import re
+import shutil
+import signal
+import socket
+from pathlib import Path
+from typing import Iterator
+
+from scene import BUILD, PATIENCE, ROOT, Group, Host, Process, Scene, main, open_accounts, payment, run, until
+
+from casbook import Book, Level, Payment, Refused
+
+SECTIONS = {text.split("\n")[0]: re.findall(r"```sh\n# on (.*?)\n(.*?)```", text, re.S)
+            for text in (ROOT / "engine/daemon/RUNBOOK.md").read_text().split("\n## ")[1:]}
+
+# What needs systemd is asked of the test, over the shell's standard input.
+STAND_INS = """
+systemctl() { [[ ${*: -1} == casbook@till ]]; echo "$1" >&0; read -r; }
+timedatectl() { echo "$1" >&0; read -r; }
+runuser() { "${@:4}"; }
+"""
+
+
+def manage(host: Host, verb: str) -> None:
+    if verb == "set-ntp":  # the injected clock is read at the start
+        del host.env["CASBOOK_CLOCK_AHEAD"]
+    if verb not in ("start", "enable"):
+        host.daemon.end(signal.SIGTERM)
+    if verb not in ("stop", "disable"):
+        host.start()
+
+
+class Runbook(Scene):
+    def type_on(self, host: Host, block: str, variables: dict[str, object]) -> Process:
+        variables = {"BOOK": "till", "CONFIG": host.config, "JOURNAL": host.journal, **variables}
+        ours, theirs = socket.socketpair()
+        ours.settimeout(2 * PATIENCE)
+        with ours, ours.makefile() as verbs:
+            with theirs:
+                shell = Process(self, "bash", "-euxc", STAND_INS + block, stdin=theirs,
+                                env={**host.env, **{name: str(value) for name, value in variables.items()}})
+            for verb in verbs:
+                manage(host, verb.strip())
+                ours.send(b"\n")
+        shell.wait(PATIENCE)
+        return shell
+
+    def follow(self, section: str, places: dict[str, list[Host]], **variables: object) -> None:
+        for place, block in SECTIONS[section]:
+            hosts = places[place]
+            # A busy machine may have an election at any time. An operator would type it again too.
+            tries = 5 if place == "the leader" or section in ("First look", "Back up") else 1
+            for host in hosts[:1] if place == "the leader" else hosts:
+                for _ in range(tries):
+                    leader = Group(hosts).leader() if tries > 1 and len(hosts) > 1 else host
+                    shell = self.type_on(leader if place == "the leader" else host, block, variables)
+                    if shell.returncode == 0:
+                        break
+                self.assertEqual(shell.returncode, 0, shell.said() + host.daemon.said() if shell.returncode else "")
+
+    def expect_paid(self, group: Group, count: int) -> None:
+        """Makes the payment of that number, and finds it with those before it on each host."""
+        group.run(payment(count))
+        for host in group:
+            until(lambda: host.ask("balance till alice", None)[0].get("available") == f"{count}.00", host.daemon.said)
+
+    def test_each_section_is_followed_here(self) -> None:
+        self.assertEqual(set(re.findall(r'follow\("(.*?)"', Path(__file__).read_text())), set(SECTIONS))
+
+    def test_a_group_is_sized_upgraded_and_restored(self) -> None:
+        group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/var/tmp")
+        places = {"each host": group, "the leader": group, "a host alone": [alone], "any host": group[:1]}
+        self.follow("First look", places)
+        self.follow("Size", places, PAYMENTS=70000)
+        self.follow("Upgrade", places)
+        self.expect_paid(group, 1)
+        self.assertEqual({host.ask("status till")[0]["payments_max"] for host in [alone, *group]}, {70000})
+        self.follow("Back up", places, BACKUP=backup)
+        group.run(payment("after-the-backup"))
+        self.follow("Restore", places, BACKUP=backup)
+        self.expect_paid(group, 2)
+
+    def test_a_group_changes_its_hosts_and_loses_disks(self) -> None:
+        def add(host: Host, to: list[Host]) -> None:
+            self.follow("Add a host", {"the new host": [host], "the leader": to},
+                        NODE=host.node, ADDRESS=f"{host.address}:17400")
+
+        group, fourth = self.served_group(), Host(self, 4)
+        fourth.configure_group([*group, fourth])
+        add(fourth, group)
+        self.expect_paid(four := Group([*group, fourth]), 1)
+        self.follow("Remove a host", {"the leader": four, "that host": [fourth]}, NODE=4)
+
+        (broken := group.follower()).daemon.end()
+        shutil.rmtree(broken.journal)
+        self.follow("Loss of a disk", {"that host": [broken], "the leader": group}, NODE=broken.node)
+        former, broken.node = broken.node, 5
+        for host in group:
+            host.config.write_text(re.sub(rf"\b(id|node) = {former}\b", r"\1 = 5", host.config.read_text()))
+        add(broken, group)
+        self.expect_paid(group, 2)
+
+        for host in (lost := [host for host in group if host is not broken]):
+            host.daemon.end()
+            shutil.rmtree(host.journal)
+            (host.shm / "casbook.till").unlink()
+        self.follow("Loss of a majority", {"the host that is left": [broken]})
+        for host in lost:
+            add(host, [])
+        self.expect_paid(group, 3)
+
+    def test_a_full_disk(self) -> None:
+        if self.ran_in_namespaces():
+            return
+        host = Host(self)
+        config = host.config.read_text()
+        run("mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", host.folder)
+        self.addCleanup(run, "umount", "--lazy", host.folder)
+        host.configure(config)
+        open_accounts(host.start())
+        self.follow("A full disk", {"each host, beforehand": [host], "that host": []}, RESERVE="32M")
+        with contextlib.suppress(OSError):
+            (host.folder / "other").write_bytes(bytes(16 << 20))
+        ids = iter(range(50000))
+        until(lambda: fill_the_ring(host, ids) and "no_next_segment" in host.daemon.said(), host.daemon.said)
+        self.follow("A full disk", {"each host, beforehand": [], "that host": [host]})
+        until(lambda: host.run("health till", None).returncode == 0, host.daemon.said)
+        host.run(payment("after"))
+
+    def test_a_wrong_clock_and_a_stuck_subscriber(self) -> None:
+        host = self.served_host()
+        host.run(payment("first"))
+        host.daemon.end()
+        host.program, host.env["CASBOOK_CLOCK_AHEAD"] = BUILD / "tests/casbook-instrumented", "3600000"
+        host.start().daemon.await_words("clock_disagrees")
+        self.follow("A wrong clock", {"that host": [host]})
+        self.assertTrue(host.ask(payment("first"))[0]["replayed"])
+
+        run(BUILD / "tests/python/stuck_subscriber", host.shm)
+        ids = iter(range(50000))
+        until(lambda: fill_the_ring(host, ids) and "auditor holds" in host.run("health till", None).stdout)
+        self.follow("A stuck subscriber", {"that host": [host]}, SUBSCRIBER="auditor")
+        until(lambda: host.run(payment("after"), None).returncode == 0)
+
+
+def fill_the_ring(host: Host, ids: Iterator[int]) -> bool:
+    """Pays until a payment is refused, and returns whether for backpressure."""
+    with Book.attach("till", host.shm) as book:
+        try:
+            for id in ids:
+                book.pay(Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1), level=Level.MEMORY)
+        except Refused as refusal:
+            return refusal.code == "backpressure"
+    return False
+
+
+main()

@@ -1,0 +1,116 @@
+"""scripts/package/container without Docker: its files parse, and their commands run under its limits."""
+import errno
+import json
+import os
+import signal
+import struct
+from pathlib import Path
+from typing import Any
+
+from scene import BUILD, PATIENCE, ROOT, Group, Host, Process, Scene, main, need, open_accounts, payment, run, until
+
+FOLDER = ROOT / "scripts/package/container"
+RECIPE = [line.split(" ", 1) for line in (FOLDER / "Dockerfile").read_text().replace("\\\n", "").splitlines()
+          if line and not line.startswith("#")]
+IMAGE = {instruction: rest for instruction, rest in RECIPE}
+
+# For seccomp: load the call's number; 425 to 427 are io_uring's, and get EPERM; allow the others.
+NO_IO_URING = struct.pack("=" + "HBBI" * 5, 0x20, 0, 0, 0, 0x35, 0, 2, 425, 0x25, 1, 0, 427,
+                          0x06, 0, 0, 0x50000 | errno.EPERM, 0x06, 0, 0, 0x7FFF0000)
+
+
+class Container(Host):
+    """Its /dev/shm is shared with the test's commands, as by --ipc."""
+
+    def __init__(self, scene: Scene, service: dict[str, Any], volumes: Path) -> None:
+        super().__init__(scene)
+        self.service, self.volumes = service, volumes
+        run("mount", "-t", "tmpfs", "-o", f"size={service.get('shm_size', '64m')}", "tmpfs", self.shm)
+        scene.addCleanup(run, "umount", "--lazy", self.shm)
+
+    def start(self) -> "Container":
+        for file in self.shm.iterdir():
+            file.unlink()
+        uid, gid = IMAGE["USER"].split(":")
+        words: list[object] = [need("bwrap"), "--unshare-user", "--uid", uid, "--gid", gid, "--cap-drop", "ALL",
+                               "--unshare-pid", "--as-pid-1", "--die-with-parent", "--seccomp", 0,
+                               "--proc", "/proc", "--dev", "/dev", "--bind", self.shm, "/dev/shm",
+                               "--ro-bind", BUILD / "casbook", "/opt/casbook",
+                               "--ro-bind", FOLDER / "till.toml", "/etc/casbook/till.toml"]
+        for folder in "/usr", "/bin", "/lib", "/lib64":
+            words += ["--ro-bind-try", folder, folder]
+        for folder in self.service.get("tmpfs", []):
+            words += ["--tmpfs", folder]
+        for name, inside, mode in (volume.split(":") for volume in self.service["volumes"]):
+            (self.volumes / name).mkdir(exist_ok=True)
+            words += ["--ro-bind" if mode == "ro" else "--bind", self.volumes / name, inside]
+        command = [word.replace("$$", "$") for word in self.service["entrypoint"] + self.service["command"]]
+        (self.folder / "filter").write_bytes(NO_IO_URING)
+        with (self.folder / "filter").open() as rules:
+            self.daemon = Process(self.scene, *words, "--remount-ro", "/", *command, stdin=rules,
+                                  env={"PATH": "/opt:/usr/bin:/bin", **self.service.get("environment", {})})
+        return self
+
+    def stop(self, by: int) -> int:
+        first, = run("pgrep", "--parent", self.daemon.pid).stdout.split()
+        os.kill(int(first), by)
+        return self.daemon.wait(PATIENCE)
+
+
+class Containers(Scene):
+    def ran_in_namespaces(self) -> bool:
+        need("pgrep")
+        if run(need("bwrap"), "--unshare-all", "--ro-bind", "/", "/", "--proc", "/proc", "true", code=None).returncode:
+            self.skipTest("bwrap gets no namespaces")
+        return super().ran_in_namespaces()
+
+    def test_the_recipe_parses(self) -> None:
+        for instruction, rest in RECIPE:
+            self.assertIn(instruction, "FROM WORKDIR COPY RUN USER VOLUME EXPOSE HEALTHCHECK ENTRYPOINT CMD".split())
+            if instruction == "RUN":
+                run("sh", "-nc", rest)
+            if instruction == "COPY" and not rest.startswith("--from=build "):
+                self.assertTrue((ROOT / rest.split()[0]).exists(), rest)
+        self.assertRegex(IMAGE["FROM"] + " " + IMAGE["USER"], r"^debian:\d+-slim [1-9]")
+
+    def test_the_image_serves_stops_and_recovers(self) -> None:
+        if self.ran_in_namespaces():
+            return
+        service = {"entrypoint": json.loads(IMAGE["ENTRYPOINT"]), "command": json.loads(IMAGE["CMD"]),
+                   "volumes": [f"till:{IMAGE['VOLUME']}:rw"]}
+        container = Container(self, service, self.make_folder("/var/tmp"))
+        container.start().daemon.await_words("event=serving")
+        open_accounts(container)
+        container.run(payment(1))
+        container.daemon.await_words("io_uring_refused")
+        run(*json.loads(IMAGE["HEALTHCHECK"].split(" CMD ")[1]), env=container.env)
+        container.stop(signal.SIGKILL)
+        container.start().daemon.await_words("event=serving")
+        self.assertTrue(container.ask(payment(1))[0]["replayed"])
+        self.assertEqual(container.stop(signal.SIGTERM), 0, container.daemon.said())
+
+    def test_the_three_hosts_of_the_compose_file_outlive_their_leader(self) -> None:
+        """They share one network here, so only the first gets the port of the metrics."""
+        compose = need("docker-compose")
+        if self.ran_in_namespaces():
+            return
+        import yaml  # which docker-compose brings
+        services = yaml.safe_load(run(compose, "-f", FOLDER / "compose.yaml", "config").stdout)["services"]
+        volumes = self.make_folder("/var/tmp")
+        key = Container(self, services.pop("key"), volumes)
+        for _ in range(2):
+            self.assertEqual(key.start().daemon.wait(PATIENCE), 0, key.daemon.said())
+        for service in services.values():
+            run(need("ip", "/sbin/ip"), "address", "add", service["networks"]["group"]["ipv4_address"], "dev", "lo")
+        open_accounts(group := Group(Container(self, service, volumes).start() for service in services.values()))
+        group.run(payment(1))
+        former = group.leader()
+        assert isinstance(former, Container)
+        former.stop(signal.SIGKILL)
+        group.run(payment(2))
+        former.start()
+        until(lambda: former.ask("balance till alice", None)[0].get("available") == "2.00", former.daemon.said)
+        self.assertNotIn("room_for", former.daemon.said())
+
+
+main()

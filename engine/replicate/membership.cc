@@ -31,7 +31,8 @@ Error no_member(uint64_t id, const Configuration& configuration) {
 }
 
 bool has_nearly_all(uint64_t id, const MembershipView& view) {
-  return view.is_there(id) && view.match(id) + Membership::kLagMax >= view.last_index;
+  return view.is_there(id) && view.match(id) != 0 &&
+         view.match(id) + Membership::kLagMax >= view.last_index;
 }
 
 // The voter that is there and has most; 0: none is.

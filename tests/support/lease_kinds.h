@@ -69,7 +69,7 @@ class LeaseKinds {
   static constexpr std::chrono::minutes kTtl{60};
   static constexpr const char* kStepNames[] = {"step 1", "step 2", "step 3"};  // a wide commit
 
-  static std::string value() { return std::string(130, '\xfe') + '\0' + "end"; }
+  static std::string value() { return std::string(130, '\xfe').append("\0end", 4); }
   static void expect(bool is_right, const std::string& name, const char* otherwise) {
     if (!is_right) throw std::runtime_error(name + " " + otherwise);
   }

@@ -78,7 +78,9 @@ TEST(Add, JoinsThenVotesWhenItHasNearlyAll) {
   node.take(node.next(), false);
   EXPECT_EQ(node.configuration.find(4)->role, ServerRole::joining);
   EXPECT_EQ(node.next().kind, Step::Kind::none);
-  node.commit = node.last, node.may_change = true, node.last = 1000;
+  node.commit = node.last, node.may_change = true;
+  EXPECT_EQ(node.next().kind, Step::Kind::none) << "nothing is not nearly all of a short log";
+  node.last = 1000;
   EXPECT_EQ(node.next().kind, Step::Kind::none) << "it has nothing yet";
   node.match[4] = node.last - Membership::kLagMax - 1;
   EXPECT_EQ(node.next().kind, Step::Kind::none);

@@ -25,7 +25,7 @@ casbook_add_sources(casbook_test_support 8 ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(casbook_test_support PRIVATE -O1 -g1)
 target_link_libraries(casbook_test_support
-  PUBLIC casbook_workload casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
+  PUBLIC casbook_workload casbook_gateway_core casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.
@@ -86,6 +86,8 @@ foreach(kind unit schedule crash property sim fuzz stress)
 endforeach()
 
 add_custom_target(tests_threads DEPENDS tests_unit)  # those for ThreadSanitizer
+
+add_subdirectory(gateway)
 
 # Style: seconds, and counted like any other test.
 foreach(check check-layers check-order-tags)

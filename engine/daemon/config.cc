@@ -229,7 +229,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   Config config;
   Section top(file, "", fault);
   top.text("book", config.book);
-  top.refuse_others({"arena", "journal", "checkpoint", "cluster", "metrics", "log"});
+  top.refuse_others({"arena", "journal", "checkpoint", "cluster", "metrics", "log", "gateway"});
   read_arena(file, config, fault);
   Section journal(file, "journal", fault);
   journal.text("directory", config.journal.directory);

@@ -1,0 +1,16 @@
+// Where the users come from, and what a change of them does to open connections.
+#pragma once
+
+#include "gateway/service.h"
+
+namespace casbook::gateway {
+
+// Reads the file of users. Without one, the default user has every right and no password.
+Result<Users> read_users(const GatewayConfig& config);
+// bad_argument: other hosts could reach an address, and no user has a password or a certificate.
+Result<void> check_exposure(const GatewayConfig& config, const Users& users);
+// New rights count from the next request. A connection whose user is gone, or has other
+// credentials, is dismissed.
+void install_users(Service& service, Users users);
+
+}  // namespace casbook::gateway

@@ -1,0 +1,79 @@
+// The answers of one connection, in the order of its requests.
+//
+//  A1  An answer becomes sendable only when the log that it may show has reached its level.
+//  A2  One that does not get there is never sent: an error takes its place, or the queue ends
+//  there. A3  All conditions and watermarks are of one file of the book, within which an LSN never
+//  names
+//      two records. Before the gateway leaves a file it empties each queue by final watermarks.
+#pragma once
+
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include <casbook/types.h>
+
+namespace casbook::gateway {
+
+// What a request does to the book, which decides what is said in place of a lost answer.
+enum class Effect : uint8_t {
+  reads,          // wait_timeout
+  pays,           // outcome_unknown
+  changes_leases  // the same; but in a group the connection ends, as with a Redis that died,
+                  // for that is the only "outcome unknown" that lock clients go on from
+};
+
+struct Condition {
+  Level level = Level::memory;
+  Effect effect = Effect::reads;
+  uint64_t lsn = 0;
+  uint64_t deadline_ms = 0;
+};
+
+struct Watermarks {
+  uint64_t quorum_lsn = 0, durable_lsn = 0;
+  bool are_final = false;  // nothing more is to be expected of this file
+  bool are_of_group = false;
+
+  bool cover(Level level, uint64_t lsn) const {
+    return level == Level::memory || lsn <= durable_lsn ||
+           (level == Level::quorum && lsn <= quorum_lsn);
+  }
+};
+
+class AnswerQueue {
+ public:
+  void push(std::string_view answer, const Condition& condition = {});
+  // Makes sendable what the watermarks allow, and gives up what is overdue. False: the rest was
+  // dropped, and the connection has to end after what is sendable.
+  [[nodiscard]] bool settle(const Watermarks& watermarks, uint64_t now_ms);
+
+  std::string_view sendable() const { return sendable_.view(); }
+  void note_sent(size_t bytes) { sendable_.drop(bytes); }
+  // Returns the condition of the first answer that is held back; null: none is.
+  const Condition* awaited() const { return held_.empty() ? nullptr : &held_.front().condition; }
+  bool is_empty() const { return held_.empty() && sendable().empty(); }
+  size_t memory_bytes() const;
+
+ private:
+  // First in, first out; each byte is moved once on average.
+  class Bytes {
+   public:
+    void append(std::string_view bytes) { bytes_ += bytes; }
+    std::string_view view() const { return std::string_view(bytes_).substr(dropped_); }
+    void drop(size_t count);
+
+   private:
+    std::string bytes_;
+    size_t dropped_ = 0;
+  };
+  struct Held {
+    Condition condition;
+    size_t bytes;
+  };
+
+  std::deque<Held> held_;
+  Bytes held_bytes_, sendable_;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,18 @@
+// Finding what a request names, for a call that has entered the book.
+#pragma once
+
+#include "gateway/call.h"
+
+namespace casbook::gateway {
+
+// Returns the account if the user has `right` over it.
+Result<AccountInfo> check_account(const Call& call, Account account, Right right);
+
+enum class Reach { window, journal };
+
+// Returns the last use of a payment id, within the window or as far back as this host's journal and
+// archive go. A record that has left the ring is read from there, while the request is postponed;
+// `record_held` is false where they lack it. Errors: payment_missing.
+Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
+
+}  // namespace casbook::gateway

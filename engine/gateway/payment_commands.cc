@@ -1,0 +1,256 @@
+// CASBOOK.PAY, .HOLD, .CAPTURE, .REFUND and .VOID.
+//
+// The right `pay` is needed over each account that money is taken from. A receipt shows no balance,
+// for its payer may have no right to read the payee's.
+#include <boost/container/static_vector.hpp>
+
+#include "book/postings.h"
+#include "gateway/lookups.h"
+#include "gateway/options.h"
+#include "lease/arguments.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// A list with room for N, without the heap.
+template <class T, size_t N>
+using Few = boost::container::static_vector<T, N>;
+
+// A request as it was sent: judged without the book.
+struct Instruction {
+  struct Leg {
+    Side side;
+    AccountId account;
+    std::string_view amount, ledger;
+  };
+  struct Fence {
+    std::string_view lease;
+    std::optional<Position> token;
+  };
+
+  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
+
+  Call& call;
+  Payment payment;          // postings and guards come with resolve()
+  std::string_view ledger;  // of the legs that follow
+  Few<Leg, kPaymentPostingsMax> legs;
+  Few<Fence, kPaymentGuardsMax> fences;
+  PaymentId related;
+  std::chrono::milliseconds ttl{};
+  std::optional<std::string_view> amount;
+};
+
+template <Side Which>
+Result<void> take_leg(Instruction& into, Words values) {
+  if (into.legs.size() == kPaymentPostingsMax)
+    return base::bad_argument("DEBIT, CREDIT: expected at most 8 postings");
+  into.legs.push_back({Which, {}, values[1], into.ledger});
+  return parse_id("account", values[0], into.legs.back().account);
+}
+
+Result<void> take_ledger(Instruction& into, Words values) {
+  into.ledger = values[0];
+  return {};
+}
+
+Result<void> take_guard(Instruction& into, Words values) {
+  if (into.fences.size() == kPaymentGuardsMax)
+    return base::bad_argument("GUARD: expected at most 4");
+  if (auto named = lease::check_name(values[0]); !named) return named;
+  into.fences.push_back({values[0], {}});
+  return parse_position("token", values[1], into.fences.back().token);
+}
+
+Result<void> take_code(Instruction& into, Words values) {
+  uint32_t code = 0;
+  auto parsed = parse_within("CODE", values[0], 0, UINT32_MAX, code);
+  into.payment.code(code);
+  return parsed;
+}
+
+Result<void> take_reference(Instruction& into, Words values) {
+  into.payment.reference(values[0]);
+  return {};
+}
+
+Result<void> take_ttl(Instruction& into, Words values) {
+  into.ttl = kHoldForever;
+  if (is_keyword(values[0], "forever")) return {};
+  return parse_within("TTL in ms", values[0], 1, kLeaseTtlMax.count(), into.ttl);
+}
+
+Result<void> take_related(Instruction& into, Words values) {
+  return parse_id("OF", values[0], into.related);
+}
+
+Result<void> take_amount(Instruction& into, Words values) {
+  into.amount = values[0];
+  return {};
+}
+
+using PayOption = Option<Instruction>;
+
+template <class... More>
+constexpr auto pay_options_and(More... more) {
+  return std::array{PayOption{"debit", 2, take_leg<Side::debit>, true},
+                    PayOption{"credit", 2, take_leg<Side::credit>, true},
+                    PayOption{"ledger", 1, take_ledger, true},
+                    PayOption{"guard", 2, take_guard, true},
+                    PayOption{"code", 1, take_code},
+                    PayOption{"reference", 1, take_reference},
+                    kLevelOption<Instruction>,
+                    kTimeoutOption<Instruction>,
+                    more...};
+}
+
+// An account or a lease that is not there gets no handle, and the engine refuses it in its order of
+// precedence: after the first answer to this payment id.
+Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payment) {
+  if (leg.side == Side::debit && !call.user().has_over_account(Right::pay, leg.ledger, leg.account))
+    return call.user().lacks(Right::pay, leg.account.value.text());
+  const auto ledger = call.file->find_ledger(leg.ledger);
+  if (!ledger) return ledger.error();
+  const auto amount = parse_amount(leg.amount, (*ledger)->scale);
+  if (!amount) return amount.error();
+  const auto found = call.file->core().accounts.find(leg.account);
+  // The session may go on to the next file, where that handle could be another account's.
+  if (found && !call.file->is_handle_stable(*found))
+    return call.postpone(
+        base::error_of(Code::wait_timeout, "a majority lacks the account's opening"));
+  payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
+  return {};
+}
+
+Result<void> add_guard(const Call& call, const Instruction::Fence& fence, Payment& payment) {
+  if (!call.user().has_over_lease(Right::read, fence.lease))
+    return call.user().lacks(Right::lease, fence.lease);
+  Lease guard{.token = *fence.token};
+  for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
+    if (holder.lease.token == guard.token || guard.place == Lease{}.place)
+      guard.place = holder.lease.place;
+  payment.guard(guard);
+  return {};
+}
+
+Result<void> resolve(Instruction& sent) {
+  Call& call = sent.call;
+  if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  for (const auto& leg : sent.legs)
+    if (auto added = add_posting(call, leg, sent.payment); !added) return added;
+  for (const auto& fence : sent.fences)
+    if (auto added = add_guard(call, fence, sent.payment); !added) return added;
+  return {};
+}
+
+// Runs "COMMAND id [ledger] options".
+template <class Send>
+Result<void> run_instruction(Call& call, size_t first_option, std::span<const PayOption> options,
+                             Send send) {
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  Instruction sent(call, id);
+  if (first_option > 2) sent.ledger = call.words[2];
+  if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)
+    return parsed;
+  if (auto resolved = resolve(sent); !resolved) return resolved;
+  const Result<Receipt> receipt = send(call.file->session(), sent);
+  if (!receipt) return receipt.error();
+  Reply& reply = call.reply.map(4);
+  reply.text("position").position(receipt->position);
+  reply.text("replayed").integer(receipt->replayed);
+  reply.text("time_ms").integer(receipt->time_ms);
+  return answered(reply.text("level").text(level_name(call.condition.level)));
+}
+
+// A refund without postings takes money from the accounts that the original credited, and its
+// AMOUNT has the decimals of the ledger that the request names.
+Result<void> check_original(const Instruction& sent, const PaymentInfo& original) {
+  if (!sent.legs.empty()) return {};
+  for (const Posting& posting : book::postings_of(original)) {
+    if (posting.side != Side::credit) continue;
+    const auto account = check_account(sent.call, posting.account, Right::pay);
+    if (!account) return account.error();
+    if (sent.amount && account->ledger != sent.ledger) return Code::ledger_mismatch;
+  }
+  return {};
+}
+
+Result<Receipt> send_refund(Session& session, const Instruction& sent) {
+  Call& call = sent.call;
+  Refund refund{.of = sent.related};
+  if (refund.of == PaymentId{}) return base::bad_argument("OF: expected the id of a payment");
+  const auto ledger = call.file->find_ledger(sent.ledger);
+  if (!ledger) return ledger.error();
+  if (sent.amount) {
+    const auto amount = parse_amount(*sent.amount, (*ledger)->scale);
+    if (!amount) return amount.error();
+    refund.amount = *amount;
+  }
+  const auto original = find_payment(call, refund.of, Reach::journal);
+  if (!original && original.error().code != Code::payment_missing) return original.error();
+  if (original && original->record_held) {
+    if (auto allowed = check_original(sent, *original); !allowed) return allowed.error();
+    refund.original = *original;
+  }
+  // Without the original there is only the first answer to give again.
+  if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
+  return session.refund(refund, sent.payment);
+}
+
+Result<Receipt> send_void(Session& session, const Instruction& sent) {
+  const auto before = sent.call.file->book().hold(sent.payment.id());
+  if (!before) return before.error();
+  if (auto own = check_account(sent.call, before->account, Right::pay); !own) return own.error();
+  const auto hold = session.void_hold(sent.payment.id());
+  if (!hold) return hold.error();
+  return Receipt{hold->ended, hold->ended_ms, before->state != HoldState::open};
+}
+
+constexpr PayOption kOfOption{"of", 1, take_related};
+
+Result<void> run_pay(Call& call) {
+  static constexpr auto kOptions = pay_options_and();
+  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
+    return session.pay(sent.payment);
+  });
+}
+
+Result<void> run_hold(Call& call) {
+  static constexpr auto kOptions = pay_options_and(PayOption{"ttl", 1, take_ttl});
+  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
+    return session.hold(sent.payment, sent.ttl);
+  });
+}
+
+Result<void> run_capture(Call& call) {
+  static constexpr auto kOptions = pay_options_and(kOfOption);
+  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
+    return session.capture(sent.related, sent.payment);
+  });
+}
+
+Result<void> run_refund(Call& call) {
+  static constexpr auto kOptions = pay_options_and(kOfOption, PayOption{"amount", 1, take_amount});
+  return run_instruction(call, 3, kOptions, send_refund);
+}
+
+Result<void> run_void(Call& call) {
+  static constexpr PayOption kOptions[] = {kLevelOption<Instruction>, kTimeoutOption<Instruction>};
+  return run_instruction(call, 2, kOptions, send_void);
+}
+
+constexpr Command kPaymentCommands[] = {
+    {"casbook.pay", -3, run_pay, kWrites, kOneKey},
+    {"casbook.hold", -3, run_hold, kWrites, kOneKey},
+    {"casbook.capture", -3, run_capture, kWrites, kOneKey},
+    {"casbook.refund", -3, run_refund, kWrites, kOneKey},
+    {"casbook.void", -2, run_void, kWrites, kOneKey},
+};
+
+}  // namespace
+
+Commands payment_commands() { return kPaymentCommands; }
+
+}  // namespace casbook::gateway

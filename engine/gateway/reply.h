@@ -1,0 +1,52 @@
+// Writes one answer in RESP2 or RESP3, and words errors.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <casbook/types.h>
+
+namespace casbook::gateway {
+
+enum class Protocol { resp2 = 2, resp3 = 3 };
+
+class Reply {
+ public:
+  void set_protocol(Protocol protocol) { protocol_ = protocol; }
+  void clear() { bytes_.clear(); }
+  std::string_view bytes() const { return bytes_; }
+
+  Reply& ok() { return append("+OK\r\n"); }
+  Reply& status(std::string_view text) { return line('+', text); }
+  Reply& error(std::string_view text) { return line('-', text); }
+  Reply& integer(int64_t number) { return head(':', number); }
+  Reply& text(std::string_view text) {
+    return head('$', std::ssize(text)).append(text).append("\r\n");
+  }
+  // As text: the numbers of JavaScript and Lua have 53 bits.
+  Reply& position(Position position);
+  Reply& nil() { return append(is_resp3() ? "_\r\n" : "$-1\r\n"); }
+  Reply& nil_array() { return append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
+  // The elements follow; of a map, key and value in turn.
+  Reply& array(size_t count) { return head('*', static_cast<int64_t>(count)); }
+  Reply& map(uint32_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }
+
+ private:
+  bool is_resp3() const { return protocol_ == Protocol::resp3; }
+  Reply& head(char type, int64_t number);
+  Reply& line(char type, std::string_view text);
+  Reply& append(std::string_view bytes) {
+    bytes_ += bytes;
+    return *this;
+  }
+
+  Protocol protocol_ = Protocol::resp2;
+  std::string bytes_;
+};
+
+// Returns an error that is sent word for word, because clients look for it: "NOSCRIPT ...".
+Error redis_error(std::string_view line);
+// Returns those words, "NOPERM ...", or "CASBOOK CODE retry=WHEN [KEY=VALUE]... - SENTENCE".
+std::string error_line(const Error& error);
+
+}  // namespace casbook::gateway

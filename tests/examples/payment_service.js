@@ -1,0 +1,43 @@
+// A payment service on casbook's gateway, with ioredis.
+//
+//   node payment_service.js 8080 10.0.0.1:7379 10.0.0.2:7379 10.0.0.3:7379
+//   curl -X PUT localhost:8080/payments/order-17 -d '{"ledger":"EUR","from":"bank","to":"alice","amount":"2.50"}'
+const { createServer } = require("node:http");
+const { json } = require("node:stream/consumers");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { Cluster } = require("ioredis");
+
+const [port, ...gateways] = process.argv.slice(2);
+const book = new Cluster(
+  gateways.map((address) => `redis://${address}`),
+  { enableOfflineQueue: false, redisOptions: { commandTimeout: 10000 } },
+);
+book.on("error", (error) => console.error(error.message));
+
+// Sends the same id until the book says yes or no: however often it arrives, it is paid once.
+async function pay(id, ledger, payer, payee, amount) {
+  const deadline = performance.now() + 60000;
+  for (let pause = 50; performance.now() < deadline; pause = Math.min(2 * pause, 1000)) {
+    try {
+      const receipt = await book.call("CASBOOK.PAY", id, ledger, "DEBIT", payer, amount, "CREDIT", payee, amount);
+      return [200, { position: receipt[receipt.indexOf("position") + 1] }];
+    } catch (error) {
+      const [source, code, retry] = error.message.split(" ");
+      if (source === "CASBOOK" && retry !== "retry=now") return [422, { error: code }];
+      console.error(error.message);
+    }
+    await sleep(pause);
+  }
+  return [503, { error: "outcome_unknown" }]; // not "failed": the caller sends the same id again
+}
+
+const server = createServer(async (request, response) => {
+  const order = await json(request).catch(() => null);
+  const words = ["ledger", "from", "to", "amount"].map((key) => order?.[key]);
+  const [status, body] =
+    request.method === "PUT" && words.every((word) => typeof word === "string") // money is never a float
+      ? await pay(request.url.replace("/payments/", ""), ...words)
+      : [400, { error: "expected a PUT of ledger, from, to and amount as strings" }];
+  response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
+});
+server.listen(Number(port), "127.0.0.1", () => console.log(`listening on ${server.address().port}`));

@@ -1,0 +1,34 @@
+# The gateway as a program, with real clients. Each class of FILE.py is a test: gateway_FILE.Class.
+
+find_program(CASBOOK_SYSTEM_PYTHON python3 HINTS /usr/bin)  # the one that sees python3-redis
+if(NOT CASBOOK_SYSTEM_PYTHON)
+  return()
+endif()
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(lock_client IMPORTED_TARGET hiredis)
+if(lock_client_FOUND)
+  add_executable(hiredis_lock hiredis_lock.cc)
+  target_link_libraries(hiredis_lock PRIVATE PkgConfig::lock_client)
+endif()
+
+add_test(NAME gateway.install-clients
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install-clients ${CMAKE_CURRENT_BINARY_DIR})
+set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_SETUP redis_clients TIMEOUT 300)
+
+foreach(file access clients examples failover levels limits locks payments protocol scripts)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
+  file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")
+  list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
+  foreach(class IN LISTS classes)
+    add_test(NAME gateway_${file}.${class} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+      COMMAND ${CASBOOK_SYSTEM_PYTHON} -B -m unittest -v ${file}.${class})
+    set_tests_properties(gateway_${file}.${class} PROPERTIES LABELS gateway TIMEOUT 300
+      ENVIRONMENT CASBOOK_BUILD=${PROJECT_BINARY_DIR} FIXTURES_REQUIRED redis_clients
+      SKIP_REGULAR_EXPRESSION "OK \\(skipped=")
+  endforeach()
+endforeach()
+
+add_test(NAME install.gateway-unit
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/install/unit
+          ${PROJECT_SOURCE_DIR}/scripts/package/casbook-gateway@.service.in $<TARGET_FILE:casbook_cli>)
+set_tests_properties(install.gateway-unit PROPERTIES LABELS install TIMEOUT 60 SKIP_RETURN_CODE 77)

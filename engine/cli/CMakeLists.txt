@@ -32,7 +32,7 @@ function(add_command target library)
   add_executable(${target} $<TARGET_OBJECTS:casbook_cli_objects>)
   casbook_add_sources(${target} 8 ${probed_sources})
   compile_command(${target})
-  target_link_libraries(${target} PRIVATE ${library} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
+  target_link_libraries(${target} PRIVATE casbook_gateway_core ${library} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()
 
 add_command(casbook_cli casbook_daemon)

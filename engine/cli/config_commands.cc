@@ -5,6 +5,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/time_text.h"
+#include "gateway/users.h"
 
 namespace casbook::cli {
 
@@ -56,7 +57,7 @@ struct ConfigArguments {
 std::string shown_value(std::string_view key, std::string_view value) {
   constexpr std::string_view kSecret = "password=";
   std::string shown(value);
-  if (!key.starts_with("gateway.user.")) return shown;
+  if (!key.starts_with(gateway::kUserSettingPrefix)) return shown;
   for (size_t at = shown.find(kSecret); at != shown.npos; at = shown.find(kSecret, at)) {
     at += kSecret.size();
     shown.replace(at, shown.find(' ', at) - at, "...");
@@ -131,6 +132,11 @@ ExitCode show_setting_history(const ConfigArguments& arguments, const Common& co
 
 ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
                          const std::vector<SettingChange>& changes) {
+  for (const auto& [key, value] : changes) {
+    if (!value || !key.starts_with(gateway::kUserSettingPrefix)) continue;
+    const auto user = gateway::parse_user(key.substr(gateway::kUserSettingPrefix.size()), *value);
+    if (!user) return refuse(common, user.error());
+  }
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
   std::optional<Position> expected;

@@ -3,9 +3,28 @@
 #include <cerrno>
 #include <fstream>
 
+#include "daemon/event_log.h"
 #include "daemon/listen_address.h"
 
 namespace casbook::gateway {
+
+namespace {
+
+// Leaves out a user whose text is wrong: it must not keep another's revocation from counting.
+Users users_among(const Settings& settings) {
+  Users users;
+  for (const Setting& setting : settings.in_force) {
+    if (!setting.key.starts_with(kUserSettingPrefix)) continue;
+    const std::string name = setting.key.substr(kUserSettingPrefix.size());
+    if (auto user = parse_user(name, setting.value.value_or("")))
+      users.emplace(name, std::make_shared<const User>(std::move(*user)));
+    else
+      daemon::log_event(daemon::Severity::error, "user_ignored", {{"error", user.error().detail}});
+  }
+  return users;
+}
+
+}  // namespace
 
 Result<Users> read_users(const GatewayConfig& config) {
   constexpr size_t kUsersBytesMax = 1 << 20;
@@ -43,6 +62,26 @@ void install_users(Service& service, Users users) {
     else
       client->is_dismissed = true;
   }
+}
+
+void BookUsers::follow(Service& service) {
+  const BookFile* const file = service.file();
+  if (!file) return;
+  if (service.file_number == file_number_ && file->book().settings_position() == installed_) return;
+  const auto settings = file->book().settings();
+  if (!settings || file->core().has_moved() ||
+      !file->read_watermarks().cover(file->best_level(), settings->position.lsn()))
+    return;
+  // A follower that rebuilds its book passes through earlier settings, with users that were
+  // revoked since. After a restore positions are lower too, but a new change has a later date.
+  const int64_t date_ms = settings->history.empty() ? 0 : settings->history.back().time_ms;
+  if (!file->leads() && settings->position < installed_ && date_ms <= installed_date_ms_) return;
+  file_number_ = service.file_number;
+  installed_ = settings->position;
+  installed_date_ms_ = date_ms;
+  install_users(service, users_among(*settings));
+  daemon::log_event(daemon::Severity::info, "users_changed",
+                    {{"users", service.users.size()}, {"position", installed_.value}});
 }
 
 }  // namespace casbook::gateway

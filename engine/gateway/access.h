@@ -13,4 +13,16 @@ Result<void> check_exposure(const GatewayConfig& config, const Users& users);
 // credentials, is dismissed.
 void install_users(Service& service, Users users);
 
+// Follows the users among the book's settings (casbook config).
+class BookUsers {
+ public:
+  // Installs them if they have changed, once the change has the book's best level.
+  void follow(Service& service);
+
+ private:
+  uint64_t file_number_ = 0;
+  Position installed_;
+  int64_t installed_date_ms_ = 0;
+};
+
 }  // namespace casbook::gateway

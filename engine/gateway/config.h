@@ -36,6 +36,8 @@ struct GatewayConfig {
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
   size_t clients_max = 10'000, memory_bytes_max = 256 << 20;
+
+  bool has_users_in_book() const { return users_file == "book"; }
 };
 
 using ConfigTexts = std::map<std::string, std::vector<std::string>>;

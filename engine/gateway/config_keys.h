@@ -15,7 +15,7 @@ constexpr ConfigKey kConfigKeys[] = {
     {"listen", "ADDRESS:PORT", "Where to listen, or none; default 127.0.0.1:7379", true},
     {"socket", "PATH", "The Unix socket, or none; default DIR/casbook-gateway.BOOK.sock"},
     {"peers", "NODE=HOST:PORT", "A node's gateway; default its cluster address, this port", true},
-    {"users", "FILE", "Users and their rights; without, local clients may do everything"},
+    {"users", "FILE|book", "Users and rights; without, local clients may do everything"},
     {"tls_certificate", "FILE", "Speak TLS on every address, with this chain (PEM)"},
     {"tls_key", "FILE", "Its private key (PEM)"},
     {"tls_client_ca", "FILE", "Demand client certificates signed by these authorities (PEM)"},

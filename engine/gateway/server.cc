@@ -65,6 +65,7 @@ class GatewayServer {
   Service service_;
   Workbench bench_{RequestReader(config().request), [this] { shed_memory(); }};
   TlsContext tls_;
+  BookUsers book_users_;
   std::map<uint64_t, Connection> connections_;
   std::list<Listener> listeners_;
   std::list<Handle<uv_signal_t>> signals_;
@@ -105,13 +106,15 @@ void GatewayServer::run() {
 
 // Takes all files or none.
 Result<void> GatewayServer::load_access() {
-  auto users = read_users(config());
-  if (!users) return users.error();
-  if (auto safe = check_exposure(config(), *users); !safe) return safe;
   auto tls = load_tls(config().tls);
   if (!tls) return tls.error();
+  if (!config().has_users_in_book()) {
+    auto users = read_users(config());
+    if (!users) return users.error();
+    if (auto safe = check_exposure(config(), *users); !safe) return safe;
+    install_users(service_, std::move(*users));
+  }
   tls_ = std::move(*tls);
-  install_users(service_, std::move(*users));
   return {};
 }
 
@@ -171,6 +174,7 @@ void GatewayServer::attach() {
   ++service_.file_number;
   service_.shut_since_ms.reset();
   service_.observe_topology();
+  if (config().has_users_in_book()) book_users_.follow(service_);
   log_event(Severity::info, "book_attached", {{"book", config().book}});
 }
 
@@ -238,6 +242,7 @@ void GatewayServer::shed_memory() {
 
 void GatewayServer::tick() {
   service_.observe_topology();
+  if (config().has_users_in_book()) book_users_.follow(service_);
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
     connection.check_standing();

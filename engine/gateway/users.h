@@ -17,6 +17,9 @@ namespace casbook::gateway {
 // The user of a connection that has not authenticated, and of AUTH without a name.
 constexpr std::string_view kDefaultUser = "default";
 
+// Among the settings of a book, a user's name follows this.
+constexpr std::string_view kUserSettingPrefix = "gateway.user.";
+
 enum class Right { read, lease, pay, operate };
 
 struct Permission {

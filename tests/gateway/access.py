@@ -3,7 +3,8 @@ import signal
 import socket
 import ssl
 
-from harness import CASBOOK, BookCase, Gateway, needs, payment, run
+from group import GroupCase
+from harness import CASBOOK, BookCase, Gateway, eventually, needs, payment, run
 from wire import Refusal, Wire
 
 
@@ -94,6 +95,43 @@ class Users(BookCase):
         self.assert_refused(self.guarded.connect()("GET k"), "^NOAUTH")
         self.assert_refused(self.guarded.connect()("AUTH default x"), "^WRONGPASS")
         self.assertIsNone(self.log_in("ann")("GET k"))
+
+
+class UsersInTheBook(BookCase):
+    is_served = True
+
+    def configure(self, text: str, *options: str, status: int = 0) -> str:
+        return run(CASBOOK, "config", "set", "b", "gateway.user.ann", text, "--dir", self.host.folder, *options,
+                   status=status)
+
+    def test_durable_changes_count_without_a_restart_and_no_user_means_no_client(self) -> None:
+        gateway, secret = self.another_gateway("--users", "book"), hashed("secret")
+        self.assertIn("word 2: expected", self.configure(secret + " leese", status=2))
+        self.configure(secret + " read")
+        self.assertNotIn("argon2", self.host.casbook("config show b"))
+        gateway.expect("users_changed users=1")
+        ann = gateway.connect()
+        self.assertEqual((ann("AUTH ann secret"), ann("CASBOOK.LEVEL memory")), ("OK", "OK"))
+        self.host.daemon.pause()
+        self.configure(secret + " lease", "--timeout", "300ms", status=4)
+        self.assert_refused(ann("SET k v"), "^NOPERM")
+        self.host.daemon.send_signal(signal.SIGCONT)
+        gateway.expect("users_changed users=1", 2)
+        reload(gateway)
+        self.assertEqual(ann("SET k v"), "OK")
+        self.host.casbook("config unset b gateway.user.ann")
+        self.assert_closed(ann)
+        self.assert_refused(gateway.connect()("GET k"), "^NOAUTH")
+
+
+class UsersOfAGroup(GroupCase):
+    def test_every_host_has_them(self) -> None:
+        gateways = [Gateway(self, host.config, "--listen", "127.0.0.1:0", "--socket", "none", "--users", "book")
+                    for host in self.hosts]
+        eventually(lambda: self.leader().casbook("config set b gateway.user.ann=nopass", None))
+        for gateway in gateways:
+            gateway.expect("users_changed users=1")
+            self.assertEqual(gateway.connect()("AUTH ann any"), "OK")
 
 
 @needs("openssl")

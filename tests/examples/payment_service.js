@@ -23,7 +23,8 @@ async function pay(id, ledger, payer, payee, amount) {
       return [200, { position: receipt[receipt.indexOf("position") + 1] }];
     } catch (error) {
       const [source, code, retry] = error.message.split(" ");
-      if (source === "CASBOOK" && retry !== "retry=now") return [422, { error: code }];
+      // Only "never" is a no: an earlier try, also one of the client library's, may have paid.
+      if (source === "CASBOOK" && retry !== "retry=now") return [retry === "retry=never" ? 422 : 503, { error: code }];
       console.error(error.message);
     }
     await sleep(pause);

@@ -27,7 +27,8 @@ def pay(payment_id: str, ledger: str, payer: str, payee: str, amount: str) -> tu
         except (RedisError, RedisClusterException) as error:
             words = str(error).split()
             if words[:1] == ["CASBOOK"] and words[2] != "retry=now":
-                return 422, {"error": words[1]}
+                # Only "never" is a no: an earlier try, also one of the client library's, may have paid.
+                return (422 if words[2] == "retry=never" else 503), {"error": words[1]}
             print(error, file=sys.stderr)
         time.sleep(pause := min(2 * pause, 1))
     return 503, {"error": "outcome_unknown"}  # not "failed": the caller sends the same id again

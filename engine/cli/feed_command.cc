@@ -11,7 +11,7 @@ constexpr CommandText kFeedText{
     "feed", "Keep PostgreSQL, a Redis cache or a stream of JSON in step with the book",
     "Sends what is durable, on any host of the book, and holds no payment back. PostgreSQL gets\n"
     "accounts, payments, holds and balances, each payment once whatever crashes; Redis gets the\n"
-    "balances. It runs until it is killed, and waits for a store or a book that is away.\n"
+    "balances. It runs until it is killed, and waits for a store that is away.\n"
     "Passwords: PGPASSWORD or ~/.pgpass; REDISCLI_AUTH.\n"
     "\n"
     "Examples:\n"

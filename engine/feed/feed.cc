@@ -84,7 +84,6 @@ Result<void> Feed::check_cursor() const {
   else if (past::Timeline timeline(core_); is_held && timeline.open())
     (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // else its term has to do
   if (is_held) return {};
-  if (core_->has_moved_by_now()) return Code::book_moved;  // another feed is in the next file
   return base::error_of(Code::undone, "the target has position " + std::to_string(sent_.value) +
                                           ", and this book does not, as after a restore: keep that "
                                           "target to see what was lost, and feed an empty one");

@@ -68,7 +68,15 @@ class Runner {
     auto core = api::open_core(options_.directory, options_.book, arena::Access::read_only);
     if (!core) return core.error();
     has_seen_book_ = true;
-    Feed feed(*core, target_, options_.refuses_gaps);
+    auto done = follow_file(*core);
+    // Journal and target may be of the next file by now, and look wrong from this one.
+    const bool is_outdated =
+        !done && done.error().code != Code::no_space && (*core)->has_moved_by_now();
+    return is_outdated ? Result<void>(Code::book_moved) : done;
+  }
+
+  Result<void> follow_file(const std::shared_ptr<api::Core>& core) {
+    Feed feed(core, target_, options_.refuses_gaps);
     if (auto resumed = feed.resume(); !resumed) return resumed;
     if (options_.once) feed.wait_for_commits();
     for (;; std::this_thread::sleep_for(kPollPause)) {

@@ -13,7 +13,7 @@
 
 namespace casbook::feed {
 
-struct Rows {
+struct Rows {  // NOLINT(bugprone-exception-escape): the constructor of an empty Json throws nothing
   std::array<Json, kRowKindNames.size()> by_kind;
   // The newest commit that they show: accounts are read as they are today.
   Position shown{};

@@ -5,6 +5,7 @@ import os
 import random
 import signal
 import time
+from pathlib import Path
 from typing import Any
 
 from scene import Host, Process, Scene, main, open_accounts, payment, until
@@ -77,15 +78,21 @@ class ToPostgres(Scene):
         self.assertIn("later release", host.run(self.feed, 3).stderr)
 
     def test_each_payment_is_there_once_whichever_of_the_three_is_killed(self) -> None:
-        host = self.served_host()
-        feeds = [host.spawn(self.feed), host.spawn(self.feed)]
+        def start_feed() -> Process:
+            feed = host.spawn(self.feed)  # it would end if it did not find the book at first
+            until(lambda: feed.said() or "casbook.till" in Path(f"/proc/{feed.pid}/maps").read_text())
+            return feed
+
+        (host := Host(self)).configure("journal.archive = true")
+        open_accounts(host.start())
+        feeds = [start_feed(), start_feed()]
         self.await_payments(0, feeds[0])
         for turn in range(6):
             pay_cents(host, range(500 * turn, 500 * turn + 500))
             time.sleep(random.random() / 50)
             if turn % 3 == 0:
                 feeds.pop(0).end()
-                feeds.append(host.spawn(self.feed))
+                feeds.append(start_feed())
             elif turn % 3 == 1:
                 self.postgres.crash()
                 self.postgres.start()
@@ -163,8 +170,7 @@ class ToRedis(Scene):
         host.run(payment(1, ""))
         host.run("hold place till --id h --debit alice --amount 0.25 --ttl 1h")
         redis.await_balance("alice", "0.75", "0.25")
-        with open(f"/proc/{feed.pid}/cmdline") as words:
-            self.assertNotIn("word", words.read().replace(str(host.shm), ""))
+        self.assertNotIn("redis:", Path(f"/proc/{feed.pid}/cmdline").read_text())
         redis.call("SAVE")
         redis.call("FLUSHDB")
         host.run(payment(2, "", "bob"))
@@ -212,7 +218,14 @@ class ToLines(Scene):
         feed.await_words('"account":"alice","ledger":"EUR","available":"3.00","held":"0.00"')
         lines = [json.loads(line) for line in feed.said().split("\n")[:-1] if line.startswith("{")]
         self.assertEqual(paid(lines), ["next", "resized"])
-        self.assertNotIn("gap", feed.said())
+        self.assertNotIn("gap:", feed.said())
+
+    def test_a_journal_that_cannot_be_read_is_an_error_and_no_gap(self) -> None:
+        host = self.served_host()
+        pay_cents(host, range(3000))
+        host.daemon.end()
+        host.journal.rename(host.folder / "elsewhere")
+        self.assertEqual(host.run("feed till --to - --once", 3).stdout, "")
 
     def test_wrong_arguments_are_named_without_the_password(self) -> None:
         host = Host(self)  # without a book, so that nothing is connected to

@@ -93,11 +93,6 @@ Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
 }
 
 Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
-  if (renewal_.thread) {
-    auto opened = book_.open_session();
-    if (!opened) return opened.error();
-    session_ = &own_session_.emplace(std::move(*opened));
-  }
   if (options.owner_id == 0 && !options.detached) options.owner_id = base::random_word() | 1;
   const auto grant = session_->wait_acquire(name_, options);
   if (!grant) return grant.error();
@@ -106,12 +101,17 @@ Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
   const auto status = book_.lease_status(name_, lease_.token);
   if (!status) return status.error();
   confirmed_ = {grant->position, now, after(now, status->remaining)};
-  if (auto reached = wait_for_majority(grant->position, kGrantWait); !reached) return reached;
+  // A recovery that lacks the grant would make a second holder. One that lacks a renewal gives the
+  // lease its whole TTL.
+  if (auto kept = book_.wait(grant->position, book_.best_level(), kGrantWait); !kept) return kept;
   if (until_ns() <= base::boot_clock_ns()) return Code::lease_expired;
   return renewal_.thread ? start_thread() : Result<void>();
 }
 
 Result<void> LeaseHandle::Impl::start_thread() {
+  auto opened = book_.open_session();  // only now: a waiter takes one session, not two
+  if (!opened) return opened.error();
+  session_ = &own_session_.emplace(std::move(*opened));
   // The signals of the host program are not for this thread.
   sigset_t all, before;
   sigfillset(&all);
@@ -158,6 +158,8 @@ LeaseState LeaseHandle::Impl::judge(int64_t now_ns) {
     lease_ = status->lease;
     seen_until_ns_ = after(now_ns, status->remaining);
     is_revoking = status->state == LeaseState::revoking;
+  } else if (status.error().code == Code::book_moved) {
+    return LeaseState::expired;  // what has the name now may be another book
   }
   if (until_ns() <= now_ns) return is_revoking ? LeaseState::revoked : LeaseState::expired;
   if (is_revoking) return LeaseState::revoking;

@@ -228,6 +228,34 @@ class Leases(Till):
             with self.refused("wait_timeout"), self.book.lease("pool", permits=2, wait=0.01):
                 pass
 
+    def test_a_grant_waits_for_the_disk_and_ends_with_the_file(self) -> None:
+        self.host.start()
+        with self.assertRaises(casbook.LeaseLost), self.book.lease("nightly") as lease:
+            self.host.daemon.end()
+            with self.refused("outcome_unknown"), self.book.lease("undurable"):
+                pass
+            self.assertEqual([each["name"] for each in self.host.ask("lease list till")], ["nightly"])
+            (self.host.shm / "casbook.till").unlink()
+            until(lambda: not lease.held)
+
+    def test_many_waiters_leave_the_holder_a_session_and_other_leases(self) -> None:
+        async def work(id: int) -> None:
+            async with self.book.lease("nightly") as lease, self.book.lease("inner"):
+                await self.book.pay_async(transfer(str(id), 1, "bank").guard(lease))
+
+        async def crowd() -> None:
+            async with self.book.lease("nightly"):
+                tasks = asyncio.gather(*map(work, range(150)))
+                await asyncio.to_thread(until, lambda: self.waiters() >= 4)
+                for wait, code in (0, "lease_held"), (0.05, "wait_timeout"):
+                    with self.refused(code), self.book.lease("nightly", wait=wait):
+                        pass
+            await tasks
+
+        self.host.run("config set till lease.wait=5m")
+        asyncio.run(crowd())
+        self.assertEqual(self.funds("bob"), (150, 0))
+
     def test_it_is_renewed(self) -> None:
         def outlasts_its_ttl() -> bool:
             with contextlib.suppress(casbook.Error), self.book.lease("nightly", ttl=0.2):

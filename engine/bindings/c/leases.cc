@@ -59,6 +59,7 @@ CASBOOK_EXPORT int casbook_acquire(casbook_session* session, casbook_lease* leas
     auto lock = lock_lease(lease);
     expect(!lease->handle, "lease", "one that was not acquired before");
     asked.stop = lease->released.get_token();
+    if (asked.stop.stop_requested()) return Code::wait_cancelled;
     lock.unlock();
     auto handle =
         LeaseHandle::acquire(session->session, given(name, "name"), asked, {.thread = true});

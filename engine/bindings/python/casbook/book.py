@@ -4,11 +4,12 @@ from __future__ import annotations
 import asyncio
 import ctypes
 import os
+from functools import partial
 from typing import Any, Callable, Sequence
 
 from . import _c
 from .errors import BadArgument, Refused
-from .lease import Lease
+from .lease import Lease, WaitingRoom
 from .payment import Payment
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
 
@@ -18,6 +19,7 @@ _SIDES = {"debit": _c.DEBIT, "credit": _c.CREDIT}
 _KINDS = dict(enumerate(["payment", "capture", "refund", "hold", "hold_void", "hold_expiry"]))
 _HOLD_STATES = dict(enumerate(["open", "captured", "voided", "expired"], 1))
 _LEVELS, _UINT128 = range(len(Level)), range(2**128)
+_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
 
 
@@ -32,6 +34,7 @@ class Book:
         self._open: _c.Handle | None = handle
         self._sessions: list[_c.Handle] = []  # idle ones; pop() and append() are atomic
         self._accounts: dict[str, _c.Account] = {}
+        self._waiting_room = WaitingRoom()
 
     @classmethod
     def attach(cls, name: str, directory: Directory = None) -> Book:
@@ -145,7 +148,7 @@ class Book:
 
     def lease(self, name: str, *, ttl: float | None = None, wait: float | None = None,
               permits: int = 1, value: str = "") -> Lease:
-        """Returns a lease that `with` acquires, first come, first served. It is not re-entrant.
+        """Returns a lease that `with` acquires, at the book's best level. It is not re-entrant.
 
         `ttl` and `wait` may be math.inf. Left out they are the book's settings lease.ttl and
         lease.wait, or 5 s and no wait. So many as `permits` may hold it; `value` says who does.
@@ -153,10 +156,16 @@ class Book:
         claim = _c.Claim(_c.whole(permits, "permits", range(1, 1025)), value=_c.text(value, "value"))
         if ttl is not None:
             claim.ttl_ms = _c.milliseconds(ttl, "ttl", _c.POSITIVE)
-        if wait is not None:
-            claim.wait_ms = _c.milliseconds(wait, "wait") or _c.NO_WAIT
-        encoded = _c.text(name, "lease")
-        return Lease(name, lambda handle: self._commit(_c.acquire, handle, encoded, claim))
+        if wait is None:
+            preset = self.setting("lease.wait") or "0s"
+            wait = int(preset.rstrip("mshd")) * _SECONDS[preset.lstrip("0123456789")]
+        encoded, seconds = _c.text(name, "lease"), _c.milliseconds(wait, "wait") / 1000
+
+        def attempt(handle: _c.Handle, left: float) -> None:
+            claim.wait_ms = _c.milliseconds(left, "wait") or _c.NO_WAIT
+            self._commit(_c.acquire, handle, encoded, claim)
+
+        return Lease(name, lambda handle: self._waiting_room.acquire(partial(attempt, handle), seconds))
 
     # Reading.
 

@@ -6,11 +6,12 @@ import contextlib
 import enum
 import math
 import threading
+import time
 from concurrent.futures import Future
 from typing import Callable, Iterator
 
 from . import _c
-from .errors import BadArgument, Error, LeaseLost
+from .errors import BadArgument, Error, LeaseLost, Refused
 
 
 class LeaseState(enum.IntEnum):
@@ -21,6 +22,33 @@ class LeaseState(enum.IntEnum):
     REVOKED = 4
     SUPERSEDED = 5
     RELEASED = 6
+
+
+class WaitingRoom:
+    """Bounds the sessions that one Book's waiters take, so that a holder finds one to pay with.
+
+    Four wait in the book's lines. The others wait here, and try now and then: their lease may be
+    free, and the very one that the holder of those four needs next.
+    """
+
+    def __init__(self) -> None:
+        self._in_line, self._trying = threading.Semaphore(4), threading.Semaphore(2)
+
+    def acquire(self, attempt: Callable[[float], None], wait: float) -> None:
+        """Calls attempt(seconds to wait) until it succeeds, or `wait` is over."""
+        deadline, pause = time.monotonic() + wait, 0.0
+        while not self._in_line.acquire(timeout=pause):
+            pause = min(deadline - time.monotonic(), 0.1)
+            try:
+                with self._trying:  # the last try waits a moment, for the book's wait_timeout
+                    return attempt(0 if pause > 0 else min(wait, 0.001))
+            except Refused as refusal:
+                if refusal.code != "lease_held" or pause <= 0:
+                    raise
+        try:
+            attempt(max(deadline - time.monotonic(), min(wait, 0.001)))
+        finally:
+            self._in_line.release()
 
 
 class Lease:

@@ -40,8 +40,13 @@ void add_feed_command(Menu& menu) {
       ->type_name("NAME");
   add_whole_number(command, "--after", options->after,
                    "With --to -: position of the last commit line");
-  command.add_flag("--refuse-gaps", options->refuses_gaps,
-                   "Wait rather than skip payments that this host no longer has");
+  const auto add_gaps = [&](const char* name, Gaps gaps, const char* purpose) {
+    return command.add_flag_callback(
+        name, [options, gaps] { options->gaps = gaps; }, purpose);
+  };
+  add_gaps("--accept-gaps", Gaps::accepted, "Skip payments that this host no longer has")
+      ->excludes(
+          add_gaps("--refuse-gaps", Gaps::refused, "Wait instead: a group's default, once begun"));
   command.add_flag("--once", options->once, "End when all that is durable now is sent");
 }
 

@@ -10,10 +10,14 @@
 
 namespace casbook::cli {
 
+// by_book: refused where another host may have the payments, and the target has begun.
+enum class Gaps { by_book, refused, accepted };
+
 struct FeedOptions {
   std::string book, directory, to, schema = "casbook";
   uint64_t after = 0;
-  bool once = false, refuses_gaps = false;
+  bool once = false;
+  Gaps gaps = Gaps::by_book;
 
   // The URL goes by the environment: other users can read the words, and it may have a password.
   static constexpr const char* kTargetVariable = "CASBOOK_FEED_TO";
@@ -24,7 +28,7 @@ struct FeedOptions {
             schema,
             std::to_string(after),
             once ? "once" : "follow",
-            refuses_gaps ? "refuse" : "bridge"};
+            std::to_string(static_cast<int>(gaps))};
   }
   static std::optional<FeedOptions> of_words(std::span<const char* const> words) {
     const char* const url = std::getenv(kTargetVariable);
@@ -35,7 +39,7 @@ struct FeedOptions {
                        .schema = words[2],
                        .after = std::strtoull(words[3], nullptr, 10),
                        .once = words[4] == std::string("once"),
-                       .refuses_gaps = words[5] == std::string("refuse")};
+                       .gaps = static_cast<Gaps>(std::strtol(words[5], nullptr, 10))};
   }
 };
 

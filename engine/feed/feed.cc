@@ -23,11 +23,8 @@ constexpr int64_t kHeartbeatNs = 1'000'000'000;
 
 }  // namespace
 
-Feed::Feed(std::shared_ptr<api::Core> core, Target& target, bool refuses_gaps)
-    : core_(std::move(core)),
-      target_(target),
-      refuses_gaps_(refuses_gaps),
-      rows_(*core_, target.is_cache()) {}
+Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps)
+    : core_(std::move(core)), target_(target), gaps_(gaps), rows_(*core_, target.is_cache()) {}
 
 Result<void> Feed::resume() {
   const auto book_id = identify();
@@ -137,7 +134,10 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
 Result<void> Feed::bridge_gap(uint64_t next_kept_lsn) {
   const std::string lack = "this host no longer has the records from lsn " +
                            std::to_string(next_lsn()) + " to " + std::to_string(next_kept_lsn - 1);
-  if (refuses_gaps_) return base::error_of(Code::past_missing, lack);
+  const bool may_be_elsewhere = core_->store.is_replicated() && sent_ != Position{};
+  if (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused)
+    return base::error_of(Code::past_missing,
+                          lack + ": feed from a host that has, or give --accept-gaps");
   const auto snapshot = take_snapshot();
   if (!snapshot) return snapshot.error();
   cli::print_error("gap: " + lack + ": their payments are not sent, balances come from a snapshot");

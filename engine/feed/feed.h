@@ -8,13 +8,14 @@
 // It has no state that the target lacks: after any error it is destroyed, and another begins.
 #pragma once
 
+#include "cli/feed_options.h"
 #include "feed/rows.h"
 
 namespace casbook::feed {
 
 class Feed {
  public:
-  Feed(std::shared_ptr<api::Core> core, Target& target, bool refuses_gaps);
+  Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps);
 
   // Opens the target. Errors, beside its own: account_missing: the book has none yet; undone: the
   // target has records that the book has given up; wait_timeout: this host is behind the target.
@@ -46,7 +47,7 @@ class Feed {
 
   const std::shared_ptr<api::Core> core_;
   Target& target_;
-  const bool refuses_gaps_;
+  const cli::Gaps gaps_;
   RowMaker rows_;
   const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
   Cursor cursor_;  // the last record taken

@@ -76,7 +76,7 @@ class Runner {
   }
 
   Result<void> follow_file(const std::shared_ptr<api::Core>& core) {
-    Feed feed(core, target_, options_.refuses_gaps);
+    Feed feed(core, target_, options_.gaps);
     if (auto resumed = feed.resume(); !resumed) return resumed;
     if (options_.once) feed.wait_for_commits();
     for (;; std::this_thread::sleep_for(kPollPause)) {

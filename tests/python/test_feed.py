@@ -220,6 +220,18 @@ class ToLines(Scene):
         self.assertEqual(paid(lines), ["next", "resized"])
         self.assertNotIn("gap:", feed.said())
 
+    def test_in_a_group_a_gap_behind_a_position_has_to_be_asked_for(self) -> None:
+        alone = self.served_host()
+        alone.run(payment("sent"))
+        feed = f"feed till --to - --after {alone.ask('feed till --to - --once')[-1]['position']}"
+        alone.run(payment("in-the-gap"))
+        alone.run(f"backup till {alone.folder}/backup")
+        host = self.served_group(alone.folder / "backup").follower()
+        (waiting := host.spawn(feed)).await_words("--accept-gaps")
+        self.assertNotIn('"commit"', waiting.said())
+        for line in feed + " --accept-gaps", "feed till --to -":
+            host.spawn(line).await_words('"type":"gap"')
+
     def test_a_journal_that_cannot_be_read_is_an_error_and_no_gap(self) -> None:
         host = self.served_host()
         pay_cents(host, range(3000))

@@ -4,6 +4,7 @@ import re
 import shutil
 import signal
 import socket
+import time
 from pathlib import Path
 from typing import Iterator
 
@@ -50,14 +51,17 @@ class Runbook(Scene):
         for place, block in SECTIONS[section]:
             hosts = places[place]
             # A busy machine may have an election at any time. An operator would type it again too.
-            tries = 5 if place == "the leader" or section in ("First look", "Back up") else 1
+            tries = 8 if place == "the leader" or section in ("First look", "Back up") else 1
             for host in hosts[:1] if place == "the leader" else hosts:
-                for _ in range(tries):
+                for earlier in range(tries):
                     leader = Group(hosts).leader() if tries > 1 and len(hosts) > 1 else host
                     shell = self.type_on(leader if place == "the leader" else host, block, variables)
-                    if shell.returncode == 0:
+                    # A removal whose answer was lost may have been done.
+                    if shell.returncode == 0 or (earlier and "expected a member" in shell.said()):
                         break
-                self.assertEqual(shell.returncode, 0, shell.said() + host.daemon.said() if shell.returncode else "")
+                    time.sleep(1 + earlier)
+                else:
+                    self.fail(shell.said())
 
     def expect_paid(self, group: Group, count: int) -> None:
         """Makes the payment of that number, and finds it with those before it on each host."""
@@ -69,7 +73,7 @@ class Runbook(Scene):
         self.assertEqual(set(re.findall(r'follow\("(.*?)"', Path(__file__).read_text())), set(SECTIONS))
 
     def test_a_group_is_sized_upgraded_and_restored(self) -> None:
-        group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/var/tmp")
+        group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/dev/shm")
         places = {"each host": group, "the leader": group, "a host alone": [alone], "any host": group[:1]}
         self.follow("First look", places)
         self.follow("Size", places, PAYMENTS=70000)

@@ -88,7 +88,8 @@ class Host:
 
     def __init__(self, scene: "Scene", node: int = 0) -> None:
         self.scene, self.node, self.address = scene, node, own_address()
-        self.folder, self.shm = scene.make_folder("/var/tmp"), scene.make_folder("/dev/shm")
+        self.folder = scene.make_folder("/dev/shm")  # a busy disk would bring time-outs and elections
+        self.shm = scene.make_folder("/dev/shm")
         self.config, self.journal = self.folder / "till.toml", self.folder / "journal"
         self.url, self.program = f"http://{self.address}:19464", BUILD / "casbook"
         self.env = {**os.environ, "CASBOOK_DIR": str(self.shm), "PATH": f"{BUILD}:{os.environ['PATH']}"}
@@ -183,11 +184,13 @@ class Scene(unittest.TestCase):
         open_accounts(host := Host(self).start())
         return host
 
-    def served_group(self) -> Group:
+    def served_group(self, backup: Path | None = None) -> Group:
         group = Group(Host(self, node) for node in (1, 2, 3))
         group[0].run(f"cluster keygen {self.folder}/key")
         for host in group:
             host.configure_group(group)
+            if backup:
+                host.run(f"restore {backup} --dir {host.journal}")
             host.start()
         for host in group:
             host.daemon.await_words("event=serving")

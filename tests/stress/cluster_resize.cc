@@ -261,7 +261,10 @@ TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
   upgrade(first % 3 + 1);
   await_payments();
   std::printf("the stop: %.0f ms\n", gaps.longest_ms());
-  expect_everywhere({{"format", 8}});  // rebuilt already: the leader may send wide commits
+  // A wide commit, for which no host had room before it rebuilt its book.
+  run_on_leader({"lease", "acquire", "b", "x", "--ttl", "1h", "--with", "y", "--with", "z",
+                 "--value", std::string(130, 'v')});
+  expect_everywhere({{"quarantined", false}});
   run_on_leader({"upgrade", "b"});
   run_->end({});
   expect_everywhere({{"format", 8}});

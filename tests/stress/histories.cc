@@ -199,17 +199,21 @@ std::string find(Look&& look) {
     return std::string("by an error: ") + error.what();
   }
 }
-std::string find_in_small_ones(base::Mutant mutant) {
-  for (uint64_t seed = 1;; ++seed) {
-    HistoryRounds histories(seed, mutant);
-    for (uint32_t i = 0; i < 40; ++i)
-      if (const std::string problem = histories.run_round(); !problem.empty())
-        return "by answers: " + problem;
-    const auto problems = histories.check();
-    if (!problems.empty()) return "by the log: " + problems.front();
-  }
+std::string judge_small_ones(uint64_t seed, base::Mutant mutant) {
+  HistoryRounds histories(seed, mutant);
+  for (uint32_t i = 0; i < 40; ++i)
+    if (const std::string problem = histories.run_round(); !problem.empty())
+      return "by answers: " + problem;
+  const auto problems = histories.check();
+  return problems.empty() ? "" : "by the log: " + problems.front();
 }
-std::string find_in_large_ones(base::Mutant mutant) {
+// Goes on until the judge that is meant has seen it: which of them comes first is chance.
+std::string find_in_small_ones(base::Mutant mutant, const char* seen) {
+  for (uint64_t seed = 1;; ++seed)
+    if (std::string found = judge_small_ones(seed, mutant); found.find(seen) != found.npos)
+      return found;
+}
+std::string find_in_large_ones(base::Mutant mutant, const char*) {
   for (uint64_t seed = 1;; ++seed) {
     LargeHistory history(seed, mutant);
     history.run(monotonic_ns() + 1'000'000'000);
@@ -220,7 +224,7 @@ std::string find_in_large_ones(base::Mutant mutant) {
 
 struct Seeded {
   base::Mutant mutant;
-  std::string (*find)(base::Mutant);
+  std::string (*find)(base::Mutant, const char* seen);
   const char* seen;
 };
 void PrintTo(const Seeded& seeded, std::ostream* out) { *out << base::mutant_name(seeded.mutant); }
@@ -229,8 +233,8 @@ class HistoryMutants : public testing::TestWithParam<Seeded> {};
 
 TEST_P(HistoryMutants, IsFound) {
   const Seeded& seeded = GetParam();
-  const std::string found =
-      test::hunt_in_child(60, [&] { return find([&] { return seeded.find(seeded.mutant); }); });
+  const std::string found = test::hunt_in_child(
+      60, [&] { return find([&] { return seeded.find(seeded.mutant, seeded.seen); }); });
   std::printf("%s\n", found.c_str());
   EXPECT_THAT(found, HasSubstr(seeded.seen));
 }

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "lease/arguments.h"
+#include "lease/with_write_set.h"
 
 namespace casbook::lease {
 
@@ -63,9 +64,10 @@ Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
     return grant_share(at, {key.at_seat(1), request.options, request.ticket}, slot, exists);
   if (!exists) return grant_new_name(at, request, slot);
   const int64_t deadline = plan_grant(at, slot, key.name, request.options);
-  WriteSet set;
-  slot.add_to(set);
-  return commit_grant(at, set, request, slot.unit(), deadline);
+  return with_write_set([&](WriteSet& set) -> Result<Grant> {
+    slot.add_to(set);
+    return commit_grant(at, set, request, slot.unit(), deadline);
+  });
 }
 
 Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) {
@@ -95,13 +97,14 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
   slot.put_deadline(deadline, at.now_ns);
   slot.put(kCount, count);
   slot.put(kAcquireOperation, options.operation_id);
-  WriteSet set;
-  slot.add_to(set);
-  base::fault_point(FaultPoint::lease_before_acquire);
-  const auto position = commit(at, set, Kind::lease_acquire);
-  if (!position) return position.error().code;
-  base::fault_point(FaultPoint::lease_after_acquire);
-  return grant_of(slot.lease(), deadline, count, *position);
+  return with_write_set([&](WriteSet& set) -> Result<Grant> {
+    slot.add_to(set);
+    base::fault_point(FaultPoint::lease_before_acquire);
+    const auto position = commit(at, set, Kind::lease_acquire);
+    if (!position) return position.error().code;
+    base::fault_point(FaultPoint::lease_after_acquire);
+    return grant_of(slot.lease(), deadline, count, *position);
+  });
 }
 
 // An owner that takes its lease again writes two words: holder and deadline.
@@ -141,9 +144,10 @@ Result<Grant> Leases::commit_grant(const Moment& at, WriteSet& set, const Reques
   if (!slot) return slot.error();
   const int64_t deadline = plan_grant(at, **slot, request.key.name, request.options);
   if (draft.is_torn()) return kConflict;
-  WriteSet set;
-  draft.add_to(set);
-  return commit_grant(at, set, request, (*slot)->unit(), deadline);
+  return with_write_set([&](WriteSet& set) -> Result<Grant> {
+    draft.add_to(set);
+    return commit_grant(at, set, request, (*slot)->unit(), deadline);
+  });
 }
 
 Result<Slot*> Leases::insert(const Moment& at, Draft& draft, const Key& key, const Slot& home) {

@@ -2,10 +2,12 @@
 // was read, so what it saw of the other seats afterwards still holds.
 #include "lease/arguments.h"
 #include "lease/leases.h"
+#include "lease/with_write_set.h"
 
 namespace casbook::lease {
 
-Result<Grant> Leases::meet_shares(const Moment& at, const Request& request, const Slot& own) {
+[[gnu::noinline]] Result<Grant> Leases::meet_shares(const Moment& at, const Request& request,
+                                                    const Slot& own) {
   const AcquireOptions& options = request.options;
   const Shares shares = own.shares();
   uint32_t vacant = shares.seats + 1u;
@@ -45,8 +47,8 @@ Result<void> Leases::evict_lapsed_shares(const Moment& at, const Key& key) {
 
 // `request` names the seat; `own` is seat 0, or its home unless it `exists`. At most 45 entries:
 // 29 of the seat, 14 of seat 0, two homes.
-Result<Grant> Leases::grant_share(const Moment& at, const Request& request, const Slot& own,
-                                  bool exists) {
+[[gnu::noinline]] Result<Grant> Leases::grant_share(const Moment& at, const Request& request,
+                                                    const Slot& own, bool exists) {
   const Key& key = request.key;
   Slot room[4], found;
   Draft draft(room);
@@ -68,9 +70,10 @@ Result<Grant> Leases::grant_share(const Moment& at, const Request& request, cons
   shares.seats = std::max(shares.seats, static_cast<uint16_t>(key.seat));
   (*counter)->put_shares(shares);
   const int64_t deadline = plan_grant(at, **seat, key.name, request.options);
-  commit::WriteSet set;
-  draft.add_to(set);
-  return commit_grant(at, set, request, (*seat)->unit(), deadline);
+  return with_write_set([&](commit::WriteSet& set) -> Result<Grant> {
+    draft.add_to(set);
+    return commit_grant(at, set, request, (*seat)->unit(), deadline);
+  });
 }
 
 Result<void> Leases::uncount_share(const Moment& at, const Slot& seat,

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "lease/arguments.h"
+#include "lease/with_write_set.h"
 
 namespace casbook::lease {
 
@@ -136,13 +137,14 @@ Result<Position> Step::finish(const Result<void>& work) {
   Slot room[Draft::kSlotsMax];
   Draft draft(room);
   if (auto planned = plan(draft); !planned) return planned.error();
-  commit::WriteSet set;
-  draft.add_to(set);
-  note_text(set, first->key.name);
-  note_text(set, first->write == Write::grant ? first->granted->value : std::string_view());
-  if (set.entries().front().unit() != set.entries().back().unit()) note_grants(set);
-  base::fault_point(base::FaultPoint::lease_before_step);
-  auto position = leases_.commit(at_, set, commit::Kind::lease_change);
+  auto position = with_write_set([&](commit::WriteSet& set) {
+    draft.add_to(set);
+    note_text(set, first->key.name);
+    note_text(set, first->write == Write::grant ? first->granted->value : std::string_view());
+    if (set.entries().front().unit() != set.entries().back().unit()) note_grants(set);
+    base::fault_point(base::FaultPoint::lease_before_step);
+    return leases_.commit(at_, set, commit::Kind::lease_change);
+  });
   if (!position) return position;
   base::fault_point(base::FaultPoint::lease_after_step);
   for (const Name& name : names())

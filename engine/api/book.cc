@@ -90,10 +90,6 @@ Result<Book> Book::observe(std::string_view name, const std::string& directory) 
   return Book(std::make_shared<Impl>(std::move(*core)));
 }
 
-namespace {
-
-}  // namespace
-
 Result<Session> Book::open_session() {
   const auto core = impl_->share();
   if (core->is_forked()) return Code::forked;

@@ -27,7 +27,7 @@ enum class Answer { executed, replayed, refused };
 // In a group an answer counts only when a majority has it: the next leader may lack it otherwise.
 struct UnconfirmedStep {
   uint64_t end, rows;  // end: in the spool
-  Position position;  // {}: there is nothing to wait for
+  Position position;   // {}: there is nothing to wait for
   Answer answer;
   Code code{};
   std::string detail{};

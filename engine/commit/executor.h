@@ -24,7 +24,7 @@ struct Decision {
 struct Body {
   uint64_t reference = 0, epoch = 0;
   base::AtomicPair* status = nullptr;
-  uint64_t undecided = 0;            // the status word while it is undecided, with all its bits
+  uint64_t undecided = 0;              // the status word while it is undecided, with all its bits
   base::AtomicPair* agreed = nullptr;  // one for each entry; null: a payment record
   uint32_t count = 0, judged_count = 0, event_1 = 0;
   const EntryValue* entries = nullptr;

@@ -1,9 +1,8 @@
 // The answers of one connection, in the order of its requests.
 //
 //  A1  An answer becomes sendable only when the log that it may show has reached its level.
-//  A2  One that does not get there is never sent: an error takes its place, or the queue ends
-//  there. A3  All conditions and watermarks are of one file of the book, within which an LSN never
-//  names
+//  A2  One that does not get there is never sent: an error takes its place, or the queue ends.
+//  A3  All conditions and watermarks are of one file of the book, in which an LSN never names
 //      two records. Before the gateway leaves a file it empties each queue by final watermarks.
 #pragma once
 

@@ -74,10 +74,12 @@ class Payment {
   std::array<uint64_t, 2> user_data_{};
   std::array<Posting, kPaymentPostingsMax> postings_{};
   std::array<Lease, kPaymentGuardsMax> guards_{};
+  // NOLINTBEGIN(readability-identifier-naming): the members of an anonymous union are private here
   union {  // a payment without a reference does not fill it
     char no_reference_ = 0;
     char reference_[kReferenceBytesMax + 1];  // one too many is refused by pay()
   };
+  // NOLINTEND(readability-identifier-naming)
 };
 
 // The answer to an executed payment. `memory` is the level reached: it dies with the host.
@@ -109,9 +111,9 @@ struct PaymentInfo {
   uint32_t code = 0;
   std::array<uint64_t, 2> user_data{};
   PaymentKind kind = PaymentKind::payment;
-  PaymentId related{};  // the hold of a capture; the payment that a refund gives back
+  PaymentId related{};              // the hold of a capture; the payment that a refund gives back
   std::chrono::milliseconds ttl{};  // that a hold was placed with
-  bool linked = false;  // one of a list: the others have the same position
+  bool linked = false;              // one of a list: the others have the same position
   std::array<char, kReferenceBytesMax + 1> reference_bytes{};  // a zero ends them
 
   std::string_view reference() const { return reference_bytes.data(); }

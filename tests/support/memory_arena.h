@@ -16,7 +16,7 @@ struct ArenaShape {
   uint64_t ring = 64;  // log slots; more than log_margin(sessions)
   uint64_t blocks = 8;
   uint64_t block_bytes = 2048;
-  uint64_t payment_blocks = 0;  // 0: no payment records
+  uint64_t payment_blocks = 0;   // 0: no payment records
   bool has_wide_bodies = false;  // only beside those
   auto operator<=>(const ArenaShape&) const = default;
 };

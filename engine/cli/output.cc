@@ -7,6 +7,7 @@
 
 #include "base/visible_text.h"
 #include "cli/csv_cell.h"
+#include "cli/readable_message.h"
 
 namespace casbook::cli {
 
@@ -63,7 +64,7 @@ bool finish_output() {
 }
 
 void print_error(std::string_view text) {
-  std::fprintf(stderr, "casbook: %s\n", base::visible(text).c_str());
+  std::fprintf(stderr, "casbook: %s\n", base::visible(restore_letters(text)).c_str());
 }
 
 std::string json_line(const Json& object) {

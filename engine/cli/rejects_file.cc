@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/csv_cell.h"
+#include "cli/readable_message.h"
 
 namespace casbook::cli {
 
@@ -50,7 +51,7 @@ void RejectsFile::add(const FileHeader& header, const PlannedRow& row, const Err
   has_rows_ = true;
   text += "\n" + std::to_string(row.line) + "," +
           (id < row.fields.size() ? csv_cell(row.fields[id]) : "") + "," + code_name(why.code) +
-          "," + csv_cell(why.detail.empty() ? code_text(why.code) : why.detail) +
+          "," + csv_cell(why.detail.empty() ? code_text(why.code) : restore_letters(why.detail)) +
           (why.is_final() ? ",true" : ",false");
   for (size_t i = first; i < row.fields.size(); ++i)
     if (i != id) text += "," + csv_cell(row.fields[i]);

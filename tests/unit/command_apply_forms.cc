@@ -167,6 +167,15 @@ TEST_F(ApplyForms, RejectsAreCorrectedAndAppliedAsTheyAre) {
   EXPECT_EQ(apply("line,payment_id,reason,detail,final\n").exit_code, 0);
 }
 
+TEST_F(ApplyForms, ReasonsQuoteAFieldInItsLetters) {
+  const Ended ended =
+      apply(kCommas + "a,bank,bob,1,Kč\nb,bank,bob,1 €,CZK\nc,bank,bob,1,\\xc4\\x8d\n");
+  EXPECT_THAT(ended.err, testing::AllOf(HasSubstr(R"(ledger "Kč")"), HasSubstr(R"(amount "1 €")"),
+                                        HasSubstr(R"(ledger "\\xc4\\x8d")")));
+  EXPECT_THAT(rejects(),
+              testing::AllOf(HasSubstr(R"(ledger ""Kč"")"), HasSubstr(R"(amount ""1 €"")")));
+}
+
 TEST_F(ApplyForms, Pain001IsPaidOnceAndNotBeforeItsDay) {
   EXPECT_EQ(fields_of(apply(pain("M", "2999-01-01")), "executed reasons/payment_from_future"),
             "2 2");

@@ -1,0 +1,30 @@
+// The library's messages are ASCII (base/quote.h); people read their names in letters.
+#pragma once
+
+#include <charconv>
+#include <string>
+#include <string_view>
+
+namespace casbook::cli {
+
+// Turns each \xNN above ASCII back into its byte. The result has to pass base::visible(), which
+// escapes again what is no UTF-8 or could act.
+inline std::string restore_letters(std::string_view message) {
+  std::string text;
+  while (!message.empty()) {
+    unsigned byte = 0;
+    if (message.starts_with("\\x") && message.size() >= 4)
+      std::from_chars(message.data() + 2, message.data() + 4, byte, 16);
+    if (byte >= 0x80) {
+      text += static_cast<char>(byte);
+      message.remove_prefix(4);
+    } else {
+      const size_t bytes = message.starts_with("\\\\") ? 2 : 1;  // which begins no escape
+      text += message.substr(0, bytes);
+      message.remove_prefix(bytes);
+    }
+  }
+  return text;
+}
+
+}  // namespace casbook::cli

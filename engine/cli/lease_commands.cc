@@ -16,7 +16,8 @@ namespace {
 constexpr CommandText kAcquireText{
     "acquire", "Take a lease",
     "It outlives this command: it is kept until it is released or its time is over. The token is\n"
-    "what `pay --lease NAME --token T`, renew and release ask for.\n"
+    "what `pay --lease NAME --token T`, renew and release ask for. Where a daemon keeps the book,\n"
+    "it is printed once the grant is durable; exit code 4 if that takes more than 5 s.\n"
     "\n"
     "Examples:\n"
     "  casbook lease acquire demo settlement --ttl 5s\n"
@@ -62,11 +63,37 @@ Json grant_json(const std::string& name, const Grant& grant, bool as_json) {
           {"remaining_seconds", remaining_seconds(grant.remaining)}};
 }
 
-ExitCode acquire_all(Session& session, const LeaseArguments& arguments, const Common& common) {
+// Waits until no recovery or failover can undo these grants or renewals, which would make a second
+// holder, and takes the wait off their time. Errors: those of Book::wait(); lease_expired.
+Result<void> await_kept(const Book& book, std::span<Grant> grants) {
+  constexpr std::chrono::seconds kGrantWait{5};
+  const Level level = book.best_level();
+  if (level == Level::memory) return {};
+  const auto began = std::chrono::steady_clock::now();
+  for (Grant& grant : grants) {
+    if (auto kept = book.wait(grant.position, level, kGrantWait); !kept) return kept;
+    if (grant.remaining == kNoEndRemaining) continue;
+    grant.remaining -= std::chrono::steady_clock::now() - began;
+    if (grant.remaining.count() <= 0) return Code::lease_expired;
+  }
+  return {};
+}
+
+// As await_kept(), but releases the grants if that fails: the user gets no token to do so. A
+// replayed grant may have been answered before, and stays.
+Result<void> keep_or_release(Writer& writer, std::span<Grant> grants) {
+  auto kept = await_kept(writer.book, grants);
+  for (const Grant& grant : grants)
+    if (!kept && !grant.replayed) (void)!writer.session.release(grant.lease);  // else by its TTL
+  return kept;
+}
+
+ExitCode acquire_all(Writer& writer, const LeaseArguments& arguments, const Common& common) {
   std::vector<std::string_view> names{arguments.name};
   names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
-  const auto grants = session.wait_acquire_all(names, arguments.options);
+  auto grants = writer.session.wait_acquire_all(names, arguments.options);
   if (!grants) return refuse(common, grants.error());
+  if (auto kept = keep_or_release(writer, *grants); !kept) return refuse(common, kept.error());
   Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
   for (size_t i = 0; i < names.size(); ++i)
     table.add(grant_json(std::string(names[i]), (*grants)[i], common.json));
@@ -77,9 +104,11 @@ ExitCode acquire_all(Session& session, const LeaseArguments& arguments, const Co
 ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
-  if (!arguments.more_names.empty()) return acquire_all(writer->session, arguments, common);
+  if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
   if (!grant) return refuse(common, grant.error());
+  if (auto kept = keep_or_release(*writer, {&*grant, 1}); !kept)
+    return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
   return ExitCode::done;
 }
@@ -91,6 +120,8 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
   if (!grant) return refuse(common, grant.error());
+  if (auto kept = await_kept(writer->book, {&*grant, 1}); !kept)
+    return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
   return ExitCode::done;
 }

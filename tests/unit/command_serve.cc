@@ -109,6 +109,27 @@ TEST_F(CommandServe, ADurablePaymentOutlivesTheArena) {
   EXPECT_EQ(stop(*daemon).exit_code, 0);
 }
 
+// F65, F66: a recovery that lacks the grant would make a second holder.
+TEST_F(CommandServe, ALeaseIsAnsweredOnlyWhenItsGrantIsDurable) {
+  auto daemon = serve();
+  const Words acquire{"lease", "acquire", "b", "kept", "--ttl", "1h", "--json"};
+  const std::string token = run(acquire).object().at("token");
+  daemon->signal(SIGKILL);
+  daemon->wait();
+  Started one(bench_.program(), bench_.words({"lease", "acquire", "b", "x", "--ttl", "1h"}));
+  Started several(bench_.program(),
+                  bench_.words({"lease", "acquire", "b", "y", "--with", "z", "--ttl", "1h"}));
+  EXPECT_EQ(run({"lease", "renew", "b", "kept", "--token", token, "--ttl", "2h"}).exit_code, 4);
+  EXPECT_EQ(one.wait().exit_code, 4);
+  EXPECT_EQ(several.wait().exit_code, 4);
+  EXPECT_EQ(run({"lease", "list", "b", "--json"}).object().at("name"), "kept") << "and no other";
+
+  ASSERT_TRUE(fs::remove(arena_file()));
+  daemon = serve();
+  EXPECT_EQ(run(acquire).object().at("outcome"), "lease_held");
+  EXPECT_EQ(stop(*daemon).exit_code, 0);
+}
+
 TEST_F(CommandServe, AKilledDaemonIsDeadUntilTheNextResumes) {
   auto daemon = serve();
   open_accounts();

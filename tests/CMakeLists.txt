@@ -25,7 +25,7 @@ casbook_add_sources(casbook_test_support 8 ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(casbook_test_support PRIVATE -O1 -g1)
 target_link_libraries(casbook_test_support
-  PUBLIC casbook_workload casbook_gateway_core casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
+  PUBLIC casbook_workload casbook_gateway_core casbook_cluster_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.

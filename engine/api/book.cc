@@ -144,6 +144,19 @@ Result<AccountInfo> Book::account_info(Account account) const {
   return read_in(*core, core->accounts.info(account));
 }
 
+Result<Route> Book::route(const AccountId& id) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  book::SlotHead head;
+  Route route{.slot = slot_of(id)};
+  const book::SlotState state = book::SlotTable(core->store).state(route.slot, head);
+  if (head.is_member()) {
+    route.group = state.group, route.is_here = state.group == head.group;
+    route.is_moving = state.is_moving;
+  }
+  return read_in<Route>(*core, route);
+}
+
 Result<Balance> Book::balance(Account account) const {
   const auto view = impl_->view();
   const api::Core& core = *view;

@@ -38,6 +38,7 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::linked_refusal, commit::Kind::linked_refusal) &&
               is_same(RecordKind::forget_refunds, commit::Kind::forget_refunds) &&
               is_same(RecordKind::configure, commit::Kind::configure) &&
+              is_same(RecordKind::place_slots, commit::Kind::place_slots) &&
               is_same(RecordKind::seal, commit::Kind::seal) &&
               is_same(RecordKind::open, commit::Kind::open));
 
@@ -143,6 +144,8 @@ const char* record_kind_name(RecordKind kind) {
       return "linked_refusal";
     case RecordKind::forget_refunds:
       return "forget_refunds";
+    case RecordKind::place_slots:
+      return "place_slots";
     case RecordKind::configure:
       return "configure";
     case RecordKind::seal: return "seal";

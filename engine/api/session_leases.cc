@@ -90,9 +90,19 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
 Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {
   return impl_->commit([&](Impl::Place& at) -> Result<Position> {
     if (auto ok = lease::check_format(at.core->store, "change_leases"); !ok) return ok.error();
-    auto position = lease::retry_conflicts([&] {
+    auto position = lease::retry_conflicts([&]() -> Result<Position> {
       lease::Step step(at.leases, at.writer);
-      return step.finish(work(step));
+      book::SlotCheck slots(at.core->store, at.core->tables);
+      slots.begin();
+      // In a cluster these names are keys, and belong to slots.
+      const auto admit = [&slots](std::string_view name) {
+        return slots.is_member() ? slots.admit_slot(slot_of(name)) : Result<void>();
+      };
+      const book::SlotTable table(at.core->store);
+      if (table.exists()) step.demand({admit, table.unit(0), slots.head().version});
+      auto done = step.finish(work(step));
+      const bool has_committed = done && done->value != 0;
+      return has_committed || table.version() == slots.head().version ? done : lease::kConflict;
     });
     if (position && position->value == 0) return log::last_position(at.core->store);
     return position;

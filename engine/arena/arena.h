@@ -65,9 +65,9 @@ class Mapping {
   CellTableExtent cells(CellTable table) const {
     const CellTableExtent extent = extent_of(header_, table);
     const bool is_missing =
-        table >= CellTable::holds &&
-        (geometry().payment_blocks == 0 ||
-         header_.regions[static_cast<uint32_t>(Region::cells)].bytes < bytes_of_all_cells(header_));
+        table >= CellTable::holds && (geometry().payment_blocks == 0 ||
+                                      header_.regions[static_cast<uint32_t>(Region::cells)].bytes <
+                                          bytes_through(header_, table));
     return {extent.first_unit, is_missing ? 0 : extent.count};
   }
   Access access() const { return access_; }

@@ -50,9 +50,11 @@ enum class CellTable : uint32_t {
   leases,     // 512 bytes each
   holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
   settings,   // 512 bytes each; likewise
+  slots,      // the same
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
+constexpr uint64_t kSlotCells = 298;  // book/slot_table.h
 constexpr uint32_t kListedTableCount = static_cast<uint32_t>(CellTable::holds);
 
 struct RegionExtent {
@@ -114,12 +116,20 @@ constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
   const CellTableExtent holds{leases.first_unit + 8 * leases.count,
                               1 + holds_of(header.geometry) * 5 / 4};
   if (table == CellTable::holds) return holds;
-  return {holds.first_unit + 4 * holds.count, 1 + 8 + 4 * header.geometry.ledgers};
+  const CellTableExtent settings{holds.first_unit + 4 * holds.count,
+                                 1 + 8 + 4 * header.geometry.ledgers};
+  if (table == CellTable::settings) return settings;
+  return {settings.first_unit + 8 * settings.count, kSlotCells};
+}
+// Returns where one of those three ends.
+template <class Header>
+constexpr uint64_t bytes_through(const Header& header, CellTable table) {
+  const CellTableExtent last = extent_of(header, table);
+  return (last.first_unit + (table == CellTable::holds ? 4 : 8) * last.count) * 64;
 }
 template <class Header>
 constexpr uint64_t bytes_of_all_cells(const Header& header) {
-  const CellTableExtent last = extent_of(header, CellTable::settings);
-  return (last.first_unit + 8 * last.count) * 64;
+  return bytes_through(header, CellTable::slots);
 }
 
 // What changes while the book lives, a cache line each. Writer: any session, by CAS.

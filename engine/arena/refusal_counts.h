@@ -19,7 +19,8 @@ constexpr Code kCountedRefusals[] = {
     Code::account_missing,     Code::ledger_mismatch,  Code::amount_overflow,
     Code::payment_window_full, Code::backpressure,     Code::book_full,
     Code::level_unavailable,   Code::sessions_full,    Code::hold_missing,
-    Code::hold_ended,          Code::hold_exceeded,    Code::refund_exceeded};
+    Code::hold_ended,          Code::hold_exceeded,    Code::refund_exceeded,
+    Code::slot_moved,          Code::slot_moving};
 constexpr Code kCountedDenials[] = {Code::account_closed, Code::account_frozen,
                                     Code::insufficient_available, Code::ceiling_exceeded};
 constexpr uint64_t kRefusalsOffset = 512, kDenialsOffset = 896;

@@ -56,6 +56,7 @@ bool code_is_final(Code code) {
 Retry code_retry(Code code) {
   switch (code) {
     case Code::book_closed:  // until its daemon is back
+    case Code::slot_moving:
     case Code::level_unavailable:
     case Code::backpressure:
     case Code::lease_held:

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/older_ids.h"
 #include "base/quote.h"
+#include "book/slot_check.h"
 
 namespace casbook::book {
 
@@ -68,6 +69,14 @@ Result<void> check_limits(const AccountLimits& limits) {
   if (limits.min_available && limits.max_available && *limits.min_available > *limits.max_available)
     return bad_argument("max_available: expected at least min_available");
   return {};
+}
+
+// Returns the traits that name an account of a cluster.
+Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
+  if (id.value.text().starts_with(kTransitPrefix))
+    return bad_argument("account id: expected none that begins with casbook:transit:");
+  if (auto admitted = slots.admit_slot(slot_of(id)); !admitted) return admitted.error();
+  return traits_of_name(name_of(id));
 }
 
 }  // namespace
@@ -277,7 +286,8 @@ Result<Account> Accounts::confirm_same(uint64_t index, const AccountOptions& opt
 }
 
 Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
-                               const AccountOptions& options, int64_t now_ms) const {
+                               const AccountOptions& options, int64_t now_ms,
+                               uint64_t cluster_traits) const {
   if (id.value.kind() == ExternalId::Kind::none) return bad_argument("account id: expected one");
   if (auto ok = check_limits(options.limits); !ok) return ok.error();
   auto ledger = find_ledger(options.ledger);
@@ -288,6 +298,10 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     // First: an account that is opened meanwhile, with another form of the id, changes this cell.
     CellImage book;
     commit::read_cell(store_, writer.executor(), tables_.book(), 3, book);
+    SlotCheck slots(store_, tables_);
+    if (cluster_traits == 0) slots.begin();
+    const auto named = slots.is_member() ? admit_new(slots, id) : cluster_traits;
+    if (!named) return named.error();
     const uint64_t found = index_of(id, &writer.executor());
     if (found != UINT64_MAX) return confirm_same(found, options, ledger->index);
     const Place place = locate(text, &writer.executor());
@@ -303,7 +317,8 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     set.set(place.bucket, 2 * place.entry, place.image.version, hash_of(text), 0);
     set.set(place.bucket, 2 * place.entry + 1, place.image.version, index + 1, 0);
     set.set(tables_.account(index), kTraits, hot.version,
-            traits_of(ledger->index, options.limits, false), 0);
+            traits_of(ledger->index, options.limits, false) | *named, 0);
+    slots.add_to(set);
     const auto put = [&](uint32_t word, uint64_t value) {
       if (value != 0) set.set(tables_.profile(index), word, profile.version, value, 0);
     };
@@ -337,8 +352,12 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
                       profile);
     const uint64_t traits = hot.value[kTraits];
     if (!(traits & kOpened)) return Code::account_missing;
+    SlotCheck slots(store_, tables_);
+    slots.begin();
+    if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
     if (traits & kClosed) return Code::account_closed;
     WriteSet set;
+    slots.add_to(set);
     set.describe(change.code || change.frozen ? Kind::change_account : Kind::set_limits, now_ms);
     const auto put = [&](uint32_t word, uint64_t value) {
       set.set(tables_.profile(account.index), word, profile.version, value, profile.value[word]);
@@ -346,7 +365,7 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
     uint64_t changed = traits;
     if (const auto& limits = change.limits) {
       changed = traits_of(static_cast<uint32_t>(traits & kLedgerMask), *limits, false) |
-                (traits & kFrozenMask);
+                (traits & (kFrozenMask | kClusterTraits));
       put(kMinAvailable, static_cast<uint64_t>(limits->min_available.value_or(0)));
       put(kMaxAvailable, static_cast<uint64_t>(limits->max_available.value_or(0)));
     }
@@ -377,9 +396,13 @@ Result<void> Accounts::close(log::LogWriter& writer, Account account, int64_t no
     commit::read_cell(store_, writer.executor(), tables_.account(account.index), 3, hot);
     const uint64_t traits = hot.value[kTraits];
     if (!(traits & kOpened)) return Code::account_missing;
+    SlotCheck slots(store_, tables_);
+    slots.begin();
+    if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
     if (traits & kClosed) return {};
     if (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0) return Code::account_not_empty;
     WriteSet set;
+    slots.add_to(set);
     set.describe(Kind::close_account, now_ms);
     set.set(tables_.account(account.index), kTraits, hot.version, traits | kClosed, traits);
     const auto result = writer.commit(set);

@@ -12,6 +12,9 @@
 
 namespace casbook::book {
 
+// In a cluster the ledger's name follows this, for the id of its transit account.
+constexpr std::string_view kTransitPrefix = "casbook:transit:";
+
 class Accounts {
  public:
   Accounts(const commit::Store& store, const Tables& tables);
@@ -29,8 +32,10 @@ class Accounts {
   // account_exists. Also: bad_argument, book_full, ledger_missing, book_closed, backpressure.
   Result<LedgerInfo> open_ledger(log::LogWriter& writer, std::string_view name, uint32_t scale,
                                  int64_t now_ms) const;
+  // In a cluster a caller opens only what its group serves; `cluster_traits` are those of an
+  // account that the cluster opens for itself, wherever that belongs.
   Result<Account> open(log::LogWriter& writer, const AccountId& id, const AccountOptions& options,
-                       int64_t now_ms) const;
+                       int64_t now_ms, uint64_t cluster_traits = 0) const;
   // Judged by payments that commit later. What is available may lie outside the new limits.
   Result<void> change(log::LogWriter& writer, Account account, const AccountChange& change,
                       int64_t now_ms) const;

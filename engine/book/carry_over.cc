@@ -8,6 +8,7 @@
 #include "book/id_entry.h"
 #include "book/payment_ids.h"
 #include "book/settings.h"
+#include "book/slot_table.h"
 #include "commit/fresh_cells.h"
 
 namespace casbook::book {
@@ -86,6 +87,7 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   if (auto carried = carry_ids(); !carried) return carried.error();
   if (auto carried = carry_holds(from_, to_, horizon_); !carried) return carried.error();
   if (auto carried = carry_settings(from_, to_); !carried) return carried.error();
+  carry_slots(from_, to_);
   return CarryTime{date_ms_, horizon_};
 }
 

@@ -165,7 +165,7 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
   // Apart: the ledger of a handle may be any number.
   if ((traits & kLedgerMask) != account.ledger ||
-      (traits & (kOpened | kClosed | frozen)) != kOpened)
+      (traits & (kOpened | kClosed | kNamed | frozen)) != kOpened)
     return false;
   const auto before = static_cast<int64_t>(run_.words.before[i]);
   const auto amount = static_cast<int64_t>(run_.words.amount);

@@ -10,12 +10,20 @@ namespace casbook::book {
 
 constexpr uint32_t kLinkedPaymentsMax = kLinkedPostingsMax / 2;
 
+// What makes a hold the first step of a payment across groups: crossings.h.
+struct Payee {
+  AccountId account;
+  uint32_t group = 0;
+  uint64_t content = 0;  // of the whole payment
+};
+
 struct Compound {
   PaymentKind kind;                   // payment: a list
   std::span<const Payment> payments;  // of any other kind one
   PaymentId related{};                // as PaymentInfo::related
   std::chrono::milliseconds ttl{};    // of a hold
   const Refund* refund = nullptr;
+  const Payee* payee = nullptr;
 
   bool is_list() const { return kind == PaymentKind::payment; }
   // Names the payment in a refusal, where there are several.

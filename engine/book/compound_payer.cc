@@ -2,12 +2,22 @@
 
 #include "base/error.h"
 #include "book/accounts.h"
+#include "book/crossings.h"
 #include "book/refunds.h"
 
 namespace casbook::book {
 
 using commit::Kind;
 using commit::Outcome;
+
+namespace {
+
+Relation relation_of(const Compound& request) {
+  return {request.kind, request.related,
+          request.refund ? request.refund->amount.value_or(0) : request.ttl.count()};
+}
+
+}  // namespace
 
 void CompoundPayer::Attempt::refuse(Error error) {
   if (!refusal || error.code < refusal->code) refusal = std::move(error);
@@ -21,11 +31,10 @@ uint8_t CompoundPayer::Attempt::answer_of(size_t payment) const {
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
-  const int64_t term = request.refund ? request.refund->amount.value_or(0) : request.ttl.count();
   for (size_t p = 0; p < request.payments.size(); ++p) {
     PaymentContent content;
     content.take(request.payments[p]);
-    content.relate(request.kind, request.related, term);
+    content.relate(request.kind, request.related, relation_of(request).term);
     contents_[p] = content.hash();
   }
   balances_.clear();
@@ -45,14 +54,20 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   // [gate] Before everything but bad arguments.
   if (!(store_.control().gate.load_acquire() & 1)) return store_.closed_code();
   ids_.keep_age(writer_, now.date_ms);
+  slots_.begin();
+  choose_contents(now);
   if (now.request.kind == PaymentKind::hold)
     if (auto step = read_hold(now); !goes_on(step)) return step;
   if (now.request.kind == PaymentKind::capture)
     if (auto step = read_captured(now); !goes_on(step)) return step;
   if (now.request.kind == PaymentKind::refund)
     if (auto read = read_refunded(now); !read) now.refuse(read.error());
+  if (now.request.refund) choose_contents(now);  // by now it has its postings
   judge(now);
+  // A book that has joined a cluster meanwhile may have named the accounts before they were read.
+  if (!slots_.is_member() && SlotTable(store_).head().is_member()) return Step::again;
   set_.clear();
+  slots_.add_to(set_);
   add_notes(now);
   if (!now.refusal) add_guards(set_, now.guards);
   if (auto step = add_ids(now); !goes_on(step)) return step;
@@ -64,6 +79,19 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
     if (*was_due) return Step::again;
   }
   return commit(now);
+}
+
+// The hash is of the request as it was sent, the slot of the payment as it is made.
+void CompoundPayer::choose_contents(const Attempt& now) {
+  const Compound& request = now.request;
+  for (size_t p = 0; p < request.payments.size(); ++p) {
+    uint64_t& kept = kept_contents_[p] = request.payee ? request.payee->content : contents_[p];
+    if (!slots_.is_placed() || request.payee) continue;
+    kept = placed_content(store_, tables_, request.payments[p], relation_of(request));
+    if (request.refund && now.payments[p].posting_count() <= kPostingsMax)
+      kept = (kept & kContentHashMask) |
+             (placed_content(store_, tables_, now.payments[p]) & ~kContentHashMask);
+  }
 }
 
 // The table answers for a hold that it has, also when its id has long left the window.
@@ -84,6 +112,7 @@ Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
     now.refuse(hold.index == 0 ? hold_missing(now.request.related) : hold_ended(hold));
     return Step::go_on;
   }
+  if (hold.payee_group() != 0) now.refuse(hold_is_crossing());
   // By a commit, so that the answer stays whatever another session's clock says.
   if (holds_.is_due(hold)) {
     const auto ended = holds_.try_end(hold, HoldState::expired);
@@ -127,6 +156,8 @@ void CompoundPayer::judge(Attempt& now) {
         verdict.payment));
   auto guards = now.guards;
   for (size_t p = 0; p < now.payments.size(); ++p) {
+    if (auto admitted = slots_.admit(now.payments[p]); !admitted)
+      now.refuse(now.request.at_payment(admitted.error(), p));
     const uint32_t count = now.payments[p].guard_count();
     if (const Code code = check_guards(writer_, guards.first(count)); code != Code{})
       now.refuse(now.request.at_payment({.code = code}, p));
@@ -161,8 +192,13 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     older_.plan(now.payments[p].id(), key, now.date_ms, plan);
     if (plan.kind == IdPlan::Kind::raced) return Step::again;
     if (plan.kind == IdPlan::Kind::found) return replay(now);
+    if (slots_.is_placed() && holds_.table().has_crossing(now.payments[p].id()))
+      return now.request.at_payment(still_crossing(), p);
+    slots_.judge_date(key, plan);
     if (plan.kind == IdPlan::Kind::fresh) {
-      ids_.insert(id_set_, now.answer_of(p), contents_[p], now.date_ms);
+      const bool is_crossing = now.request.payee && now.answer_of(p) == 0;
+      ids_.insert(id_set_, is_crossing ? kCrossing : now.answer_of(p), kept_contents_[p],
+                  now.date_ms);
       if (set_.has_room(id_set_.entries().size() + balances_.entries(), 0)) {
         set_.merge(id_set_);
         continue;
@@ -187,11 +223,15 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
   }
   const bool is_hold = now.request.kind == PaymentKind::hold, is_new = now.cell.index == 0;
   const HoldKey key = is_hold ? HoldKey::of_hold(payment.id()) : refund_.key;
-  const Result<HoldCell> cell = is_new ? holds_.take_cell(set_, key, now.home) : now.cell;
+  const Room room = now.request.payee ? Room::of_crossings : Room::all;
+  const Result<HoldCell> cell = is_new ? holds_.take_cell(set_, key, now.home, room) : now.cell;
   if (!cell) return cell.error();
   if (is_hold) {
-    holds_.add_open(set_, *cell, {payment, now.request.ttl, contents_[0], now.date_ms});
-    return {};
+    const Payee* const payee = now.request.payee;
+    holds_.add_open(
+        set_, *cell,
+        {payment, now.request.ttl, kept_contents_[0], now.date_ms, payee ? payee->group : 0});
+    return payee ? add_order(holds_, set_, payment, payee->account) : Result<void>();
   }
   if (is_new) {
     holds_.put(set_, *cell, kHoldInfo, kRefundsState);
@@ -240,13 +280,19 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
   size_t known = 0;
   while (known < answers.size() && !answers[known]) ++known;
   if (known == answers.size()) return Step::again;  // evicted meanwhile
-  for (const auto& answer : answers)
-    if (!answer || answer->position != answers[known]->position)
-      return now.request.at_payment({.code = Code::payment_conflict,
-                                     .position = answers[known]->position,
-                                     .time_ms = answers[known]->time_ms,
-                                     .detail = "differs in: the payments that it is linked with"},
-                                    known);
+  // Ids that have come from another group have its date, and positions of this one.
+  const auto is_linked = [&](const std::optional<IdAnswer>& answer) {
+    return answer && (slots_.is_placed() ? answer->time_ms == answers[known]->time_ms
+                                         : answer->position == answers[known]->position);
+  };
+  if (!std::all_of(answers.begin(), answers.end(), is_linked)) {
+    if (now.refusal && is_slot_refusal(*now.refusal)) return *now.refusal;
+    return now.request.at_payment({.code = Code::payment_conflict,
+                                   .position = answers[known]->position,
+                                   .time_ms = answers[known]->time_ms,
+                                   .detail = "differs in: the payments that it is linked with"},
+                                  known);
+  }
   Result<Step> first = Step::answered;
   for (size_t p = 0; p < answers.size(); ++p) {
     const auto step = replay_one(now, p, *answers[p]);
@@ -258,9 +304,12 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
 Result<CompoundPayer::Step> CompoundPayer::replay_one(const Attempt& now, size_t payment,
                                                       const IdAnswer& answer) const {
   const Compound& request = now.request;
+  PaymentIds::Key key;
+  ids_.make_key(request.payments[payment].id(), key);
   const auto receipt = answer_again(
       store_, tables_,
-      {request.payments[payment], contents_[payment], request.kind, request.related}, answer);
+      {request.payments[payment], contents_[payment], request.kind, request.related},
+      slots_.recognise(ids_, key, answer, contents_[payment], kept_contents_[payment]));
   if (!receipt) return request.at_payment(receipt.error(), payment);
   now.receipts[payment] = *receipt;
   return Step::answered;

@@ -20,7 +20,8 @@ class CompoundPayer {
         ids_(store_, tables),
         older_(writer, tables),
         holds_(writer, tables, ids_.age()),
-        balances_(writer, tables) {}
+        balances_(writer, tables),
+        slots_(store_, tables) {}
 
   // Precondition: check_compound(). `guards` stand for those of all payments, in order; there is a
   // receipt for each payment.
@@ -48,6 +49,7 @@ class CompoundPayer {
   };
 
   Result<Step> attempt(Attempt& now);
+  void choose_contents(const Attempt& now);
   Result<Step> read_hold(Attempt& now);
   Result<Step> read_captured(Attempt& now);
   Result<void> read_refunded(Attempt& now);
@@ -66,7 +68,9 @@ class CompoundPayer {
   OlderPayments older_;
   Holds holds_;
   RunningBalances balances_;
+  SlotCheck slots_;
   uint64_t contents_[kLinkedPaymentsMax];
+  uint64_t kept_contents_[kLinkedPaymentsMax];  // under the ids: the same, or placed
   // Of the refund that is planned.
   struct {
     Payment payment{PaymentId{}};

@@ -14,7 +14,8 @@ namespace {
 const char* look_at_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
   const HoldTable table(store, tables);
   const HoldCell cell = table.read(index);
-  if (cell.state() > kRefundsState) return "has a state that there is not";
+  if (cell.state() > kSpentState) return "has a state that there is not";
+  if (cell.state() == kSpentState) return nullptr;
   if (table.find(HoldKey::of(cell)).index != index) return "is not found by its id";
   if (!cell.is_open()) return nullptr;
   if (cell.account() >= tables.account_count()) return "is of an account that there is not";
@@ -34,6 +35,10 @@ Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, con
   const HoldTable table(store, tables);
   const HoldCell cell = table.find(HoldKey::of_hold(id));
   if (cell.index == 0) return hold_missing(id);
+  // One that arrives is as it was when it was copied.
+  if (auto served = read_balance(store, tables, {cell.account(), 0});
+      !served && served.error().code == Code::slot_moved)
+    return served.error();
   return table.describe(cell, Age(store, tables).peek_ms());
 }
 

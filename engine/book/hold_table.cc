@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "book/slot_table.h"
 #include "commit/fresh_cells.h"
 
 namespace casbook::book {
@@ -28,8 +29,9 @@ HoldKey HoldKey::of_refunds(const PaymentInfo& payment) {
 }
 
 HoldKey HoldKey::of(const HoldCell& cell) {
-  if (cell.state() != kRefundsState) return of_hold(cell.id());
-  return {{cell.image.value[kHoldKey], cell.image.value[kHoldKey + 1]}, 0};
+  if (cell.state() < kRefundsState) return of_hold(cell.id());
+  return {{cell.image.value[kHoldKey], cell.image.value[kHoldKey + 1]},
+          cell.state() == kRefundsState ? 0 : cell.state()};
 }
 
 void HoldTable::read_unit(Unit unit, commit::CellImage& image) const {
@@ -68,6 +70,11 @@ HoldCell HoldTable::find(const HoldKey& key) const {
 
 bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
   if (cell.state() == kRefundsState) return cell.image.value[kHoldKey] < refund_floor();
+  if (cell.state() == kDecisionState) {
+    const auto source = static_cast<uint32_t>(cell.image.value[kHoldKey]);
+    return cell.image.value[kHoldKey + 1] < SlotTable(store_).group_word(source, kSettled);
+  }
+  if (cell.state() > kRefundsState) return cell.state() == kSpentState;
   return !cell.is_open() && cell.image.word_version[kHoldInfo] <= horizon;
 }
 

@@ -1,4 +1,5 @@
-// The table of holds, which also keeps what was refunded of payments. LEDGER.md has the reasons.
+// The table of holds, which also keeps what was refunded of payments, and payments across groups.
+// LEDGER.md has the reasons.
 //
 // A key has a sequence of cells, the first of which is its home. Every insertion writes the home's
 // kReach, so two insertions of one key conflict, and a look-up ends there. A cell is never emptied:
@@ -17,7 +18,8 @@
 namespace casbook::book {
 
 enum HoldWord : uint32_t {
-  kHoldInfo = 0,    // state | id kind << 8 | id bytes << 16 | account << 32; 0 = never used
+  // state | id kind << 8 | id bytes << 16 | payee's group << 24 | account << 32; 0 = never used
+  kHoldInfo = 0,
   kHoldAmount = 1,  // its version is the position at which the hold was placed
   kHoldLinks = 2,   // older << 32 | newer: cells of this table; 0 = the profile
   kHoldDue = 3,     // age in ms; kNeverDue
@@ -34,10 +36,20 @@ enum HoldWord : uint32_t {
   // In cell 0, which holds nothing else: payments before this position are not refunded.
   kRefundFloor = 1,
 };
-constexpr uint64_t kRefundsState = 5;  // beside those of HoldState
+// Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
+constexpr uint64_t kRefundsState = 5;
+constexpr uint64_t kOrderState = 6;
+constexpr uint64_t kDecisionState = 7;
+constexpr uint64_t kSpentState = 8;  // free at once, and found by no key
 constexpr uint64_t kNeverDue = INT64_MAX;
 // In a table that is four fifths full, fewer than one key in 10^12 finds no room.
 constexpr uint64_t kHoldProbesMax = 128;
+
+inline uint64_t hold_info(HoldState state, const ExternalId& id, uint32_t account,
+                          uint32_t payee_group = 0) {
+  return static_cast<uint64_t>(state) | static_cast<uint64_t>(id.kind()) << 8 |
+         uint64_t{id.size()} << 16 | payee_group << 24 | uint64_t{account} << 32;
+}
 
 // One cell as it was read.
 struct HoldCell {
@@ -49,6 +61,9 @@ struct HoldCell {
   bool is_due(int64_t age_ms) const {
     return is_open() && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
   }
+  bool is_hold() const { return state() != 0 && state() < kRefundsState; }
+  // Of a hold that is a payment across groups; else 0.
+  uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
   uint32_t account() const { return static_cast<uint32_t>(image.value[kHoldInfo] >> 32); }
   Amount amount() const { return static_cast<Amount>(image.value[kHoldAmount]); }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
@@ -64,7 +79,7 @@ struct HoldKey {
   bool operator==(const HoldKey&) const = default;
 
   std::array<uint64_t, 5> words;
-  uint64_t kind;  // ExternalId::Kind; of refunds none
+  uint64_t kind;  // ExternalId::Kind; of refunds none, else the state
 };
 
 class HoldTable {
@@ -80,6 +95,10 @@ class HoldTable {
   // Returns the cell that has the key, or none; and its home, as read before.
   HoldCell find(const HoldKey& key, HoldCell& home) const;
   HoldCell find(const HoldKey& key) const;
+  // Returns whether a payment across groups is under way with this id. That may outlast the window.
+  bool has_crossing(const PaymentId& id) const {
+    return find(HoldKey::of_hold(id)).payee_group() != 0;
+  }
   // Whether another key may take the cell. Everything up to `horizon` is older than the window.
   bool is_free(const HoldCell& cell, uint64_t horizon) const;
   uint64_t refund_floor() const { return read(0).image.value[kRefundFloor]; }

@@ -4,6 +4,7 @@
 #include "base/quote.h"
 #include "book/accounts.h"
 #include "book/payment_record.h"
+#include "book/slot_check.h"
 #include "log/log_reader.h"
 
 namespace casbook::book {
@@ -23,6 +24,10 @@ Error hold_ended(const HoldCell& hold) {
           .detail = hold_state_name(static_cast<HoldState>(hold.state()))};
 }
 
+Error hold_is_crossing() {
+  return base::bad_argument("hold: expected none of a payment across groups, which ends by itself");
+}
+
 void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const {
   const uint64_t version = base::mutated(Mutant::hold_read_late)
                                ? table_.read(cell.index).image.version
@@ -30,13 +35,19 @@ void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t val
   set.amend(tables_.hold(cell.index), word, version, value, cell.image.value[word]);
 }
 
-Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home) {
+Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home,
+                                  Room room) {
   for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
     const HoldCell cell = table_.read(table_.probe(key, k));
+    if (room == Room::of_crossings && cell.index % 8 == 0) continue;
     // Else a hold whose money nobody needs would keep its cell for ever.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
     if (!table_.is_free(cell, age_.horizon())) continue;
-    put(set, home, kReach, std::max(home.image.value[kReach], k + 1));
+    const auto planned = set.entries_of(tables_.hold(cell.index));
+    if (!planned.empty() && planned.front().word() == kHoldInfo) continue;
+    commit::CellImage reached = home.image;
+    commit::overlay(set, tables_.hold(home.index), reached);
+    put(set, home, kReach, std::max(reached.value[kReach], k + 1));
     for (uint32_t word = 0; word < kReach; ++word)
       if (cell.image.value[word] != 0) put(set, cell, word, 0);
     return cell;
@@ -64,9 +75,7 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
   const uint32_t account = debit.account.index;
   const uint32_t newest = relink(set, account, 0, Link::older, cell.index);
   relink(set, account, newest, Link::newer, cell.index);
-  put(set, cell, kHoldInfo,
-      static_cast<uint64_t>(HoldState::open) | static_cast<uint64_t>(id.kind()) << 8 |
-          uint64_t{id.size()} << 16 | uint64_t{account} << 32);
+  put(set, cell, kHoldInfo, hold_info(HoldState::open, id, account, hold.payee_group));
   put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount));
   put(set, cell, kHoldLinks, uint64_t{newest} << 32);
   // One more, since age is rounded down.
@@ -88,11 +97,9 @@ void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_
 }
 
 // The account is taken at any version, and no limit binds: the money was its own all the time.
-Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
-  if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
+void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) const {
   const int64_t date_ms = base::wall_clock_ms();
   const bool is_void = state == HoldState::voided;
-  WriteSet set;
   set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
   set.add(tables_.account(hold.account()), kAvailable, hold.amount(), INT64_MIN, INT64_MAX);
   set.add(tables_.account(hold.account()), kHeld, -hold.amount(), 0, INT64_MAX);
@@ -103,6 +110,16 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
   PaymentContent content;
   content.take(back);
   note_payment(set, back, content, 0, is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry);
+}
+
+Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
+  if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
+  SlotCheck slots(writer_.store(), tables_);
+  slots.begin();
+  if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();
+  WriteSet set;
+  add_return(set, hold, state);
+  slots.add_in_any_book(set);
   base::fault_point(base::FaultPoint::payment_planned);
   const Outcome outcome = writer_.commit(set).outcome;
   if (outcome == Outcome::conflict) return false;
@@ -114,13 +131,20 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
 
 Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
   // Progress: another round follows a commit on the account's holds, this one's or another's.
-  for (;;) {
+  for (bool has_ended_it = false;;) {
     const HoldCell hold = table_.find(HoldKey::of_hold(id));
     if (hold.index == 0) return hold_missing(id);
+    if (hold.payee_group() != 0) return hold_is_crossing();
+    SlotCheck slots(writer_.store(), tables_);
+    slots.begin();
+    const auto admitted = slots.admit_account(hold.account());
+    if (!admitted && !has_ended_it) return admitted.error();
+    if (table_.read(hold.index).image.version != hold.image.version) continue;
     if (static_cast<HoldState>(hold.state()) == HoldState::captured) return hold_ended(hold);
     if (!hold.is_open()) return table_.describe(hold, 0);
     const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
     if (!ended) return ended.error();
+    has_ended_it = *ended;
   }
 }
 
@@ -146,6 +170,10 @@ Result<uint64_t> Holds::expire_all_due() {
   table_.visit_all([&](HoldCell hold) {
     for (; hold.is_due(age_ms); hold = table_.read(hold.index)) {  // as in void_hold()
       ended = try_end(hold, HoldState::expired);
+      if (!ended && is_slot_refusal(ended.error())) {
+        ended = false;  // the group that serves the account expires it
+        break;
+      }
       if (!ended) return false;
       count += *ended;
     }

@@ -16,7 +16,12 @@ struct NewHold {
   std::chrono::milliseconds ttl;
   uint64_t content;
   int64_t date_ms;
+  uint32_t payee_group = 0;  // of a payment across groups
 };
+
+// Payments to other groups leave an eighth of the table. Else two groups that are full of them had
+// no room for each other's decisions, and none would ever end.
+enum class Room { all, of_crossings };
 
 class Holds {
  public:
@@ -29,17 +34,22 @@ class Holds {
   const HoldTable& table() const { return table_; }
   bool is_due(const HoldCell& hold) const { return hold.is_due(age_.now_ms()); }
 
-  // These four add to `set` and commit nothing of it.
+  // These five add to `set` and commit nothing of it.
   void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
-  // Takes a cell for a key that find() did not find from `home`. Errors: book_full.
-  Result<HoldCell> take_cell(commit::WriteSet& set, const HoldKey& key, const HoldCell& home);
+  // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
+  // is taken. Errors: book_full.
+  Result<HoldCell> take_cell(commit::WriteSet& set, const HoldKey& key, const HoldCell& home,
+                             Room room = Room::all);
   void add_open(commit::WriteSet& set, const HoldCell& cell, const NewHold& hold) const;
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
+  // Ends it, gives its money back, and describes the commit.
+  void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state) const;
 
   // As Session::void_hold().
   Result<HoldInfo> void_hold(const PaymentId& id);
   // Tries once to void or expire a hold that was read open; false: another commit came first.
-  // Errors: those of failure_of(); amount_overflow: the account has no room for the money.
+  // Errors: those of failure_of(); amount_overflow: the account has no room for the money;
+  // slot_moved, slot_moving.
   Result<bool> try_end(const HoldCell& hold, HoldState state);
   // Tries to expire the oldest hold of an account that is due; false: there is none.
   Result<bool> expire_first_due(uint32_t account);
@@ -60,5 +70,7 @@ class Holds {
 
 Error hold_missing(const PaymentId& id);
 Error hold_ended(const HoldCell& hold);
+// Returns what a caller is told who would end the hold of a payment across groups.
+Error hold_is_crossing();
 
 }  // namespace casbook::book

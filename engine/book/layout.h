@@ -47,7 +47,11 @@ enum Trait : uint64_t {
   kHasMax = 1 << 20,
   kDebitsFrozen = 1 << 21,  // these two are Frozen, times the first
   kCreditsFrozen = 1 << 22,
+  kNamed = 1 << 23,    // in a cluster: its name stands from kNameShift on, see slot_check.h
+  kTransit = 1 << 24,  // it stands for the accounts of the other groups: transit.h
 };
+constexpr uint32_t kNameShift = 25;
+constexpr uint64_t kClusterTraits = ~(uint64_t{kNamed} - 1);
 
 // An account's profile (15 words): what a payment seldom needs.
 enum ProfileWord : uint32_t {

@@ -1,6 +1,7 @@
 #include "book/pay.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 
 #include "base/assert.h"
@@ -66,6 +67,10 @@ bool is_recorded(Code code) {
                 std::to_string(geometry.payments / kLongIdWeight) +
                 " with ids of more than 16 bytes";
   return full;
+}
+
+Error still_crossing() {
+  return {.code = Code::outcome_unknown, .detail = "it is on its way to the payee's group"};
 }
 
 void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,
@@ -181,14 +186,22 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   // Read before the id, though the id's answer comes first: its bucket is most often still on its
   // way from memory. What decides is compared again inside the commit.
   read_legs();
+  begin_slot_check(payment);
   const Judgement judged = judge(payment);
   const Code guarded = check_guards(writer_, guards);
   IdPlan plan = ids_.plan(writer_.executor(), key, now, set_);
   older_.plan(payment.id(), key, now, plan);
   if (plan.kind == IdPlan::Kind::raced) return Step::again;
   if (plan.kind == IdPlan::Kind::found) {
-    answer = answer_again(store_, tables_, {payment, content_.hash()}, plan.answer);
+    answer = answer_again(store_, tables_, {payment, content_.hash()},
+                          slots_.recognise(ids_, key, plan.answer, content_.hash(), kept_content_));
     return Step::answered;
+  }
+  if (slots_.is_member()) [[unlikely]] {
+    if (const auto admitted = admit_in_cluster(payment, key, plan); !admitted) {
+      answer = admitted.error();
+      return Step::answered;
+    }
   }
   const Code first = plan.kind == IdPlan::Kind::too_old          ? Code::payment_too_old
                      : plan.kind == IdPlan::Kind::from_future    ? Code::payment_from_future
@@ -236,6 +249,23 @@ void add_guards(commit::WriteSet& set, std::span<const Guard> guards) {
       is_repeated |= other.unit == guard.unit;
     if (!is_repeated) set.check(guard.unit, guard.word, guard.word_version);
   }
+}
+
+void Payer::begin_slot_check(const Payment& payment) {
+  kept_content_ = content_.hash();
+  const auto is_named = [](const Leg& leg) { return (leg.traits & kNamed) != 0; };
+  if (std::none_of(legs_, legs_ + leg_count_, is_named)) [[likely]]
+    return slots_.skip();
+  slots_.begin();
+  if (slots_.is_placed()) kept_content_ = placed_content(store_, tables_, payment);
+}
+
+// A crossing that ends after the id was planned writes its bucket, so this commit fails.
+Result<void> Payer::admit_in_cluster(const Payment& payment, const Key& key, IdPlan& plan) {
+  const bool has_holds = std::any_of(legs_, legs_ + leg_count_, std::mem_fn(&Leg::has_holds));
+  if (has_holds && holds_.table().has_crossing(payment.id())) return still_crossing();
+  slots_.judge_date(key, plan);
+  return slots_.admit(payment);
 }
 
 [[gnu::flatten]] void Payer::read_legs() {
@@ -337,9 +367,10 @@ void Payer::add_denial(const Judgement& judged) {
 Payer::Step Payer::finish(const Payment& payment, std::span<const Guard> guards,
                           const Judgement& judged, int64_t now_ms, Result<Receipt>& answer) {
   const auto refused = static_cast<uint8_t>(judged.code);
-  ids_.insert(set_, refused, content_.hash(), now_ms);
+  ids_.insert(set_, refused, kept_content_, now_ms);
   add_guards(set_, guards);
-  older_.insert(set_, refused, content_.hash(), now_ms);
+  slots_.add_to(set_);
+  older_.insert(set_, refused, kept_content_, now_ms);
   set_.describe(refused ? commit::Kind::refusal : commit::Kind::payment, now_ms);
   note_payment(set_, payment, content_, refused);
   base::fault_point(FaultPoint::payment_planned);
@@ -408,10 +439,11 @@ Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
     conflict.time_ms = recorded.time_ms;
     return conflict;
   }
+  if (recorded.code == kCrossing) return still_crossing();
   if (recorded.code != 0) {
     Error refused{
         static_cast<Code>(recorded.code), true, recorded.position, recorded.time_ms, {}, true};
-    if (!held || refused.code == Code::linked_refused) return refused;
+    if (!held || info.executed || refused.code == Code::linked_refused) return refused;
     add_ledgers(store, tables, info);
     refused.posting = refused_posting(tables, record, info);
     if (refused.posting) refused.account = info.postings[*refused.posting].account;

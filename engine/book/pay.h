@@ -1,9 +1,10 @@
 // Executing a payment: plan, judge, commit, answer. One Payer per session; allocates nothing.
 //
 // Order of precedence, fixed and tested: bad argument; book closed; the answer under the id, or
-// payment_conflict; payment_too_old, payment_from_future; lease_missing, lease_superseded;
-// account_missing, ledger_mismatch, account_closed, account_frozen; amount_overflow;
-// insufficient_available, ceiling_exceeded. Then the failures: payment_window_full, backpressure.
+// payment_conflict; slot_moved, slot_moving; payment_too_old, payment_from_future; lease_missing,
+// lease_superseded; account_missing, ledger_mismatch, account_closed, account_frozen;
+// amount_overflow; insufficient_available, ceiling_exceeded. Then the failures:
+// payment_window_full, backpressure.
 //
 // The payment that nearly all are has a short way, common_payment.h: whatever is not as it should
 // be there comes here, and so does everything else.
@@ -20,6 +21,7 @@
 #include "book/older_payments.h"
 #include "book/payment_ids.h"
 #include "book/payment_record.h"
+#include "book/slot_check.h"
 #include "log/log_writer.h"
 
 namespace casbook::book {
@@ -27,6 +29,7 @@ namespace casbook::book {
 // Whether a refusal with this code is kept under the payment id.
 bool is_recorded(Code code);
 Error window_full(const commit::Store& store);
+Error still_crossing();
 // Returns the first refusal in order of precedence, of whichever guard; Code{}: all hold.
 Code check_guards(log::LogWriter& writer, std::span<const Guard> guards);
 void add_guards(commit::WriteSet& set, std::span<const Guard> guards);
@@ -43,7 +46,8 @@ class Payer {
         ids_(store_, tables),
         older_(writer, tables),
         common_(writer, tables, ids_),
-        holds_(writer, tables, ids_.age()) {}
+        holds_(writer, tables, ids_.age()),
+        slots_(store_, tables) {}
 
   using Key = PaymentIds::Key;
 
@@ -90,6 +94,8 @@ class Payer {
                Result<Receipt>& answer);
   bool net_distinct(const Payment& payment);
   void read_legs();
+  void begin_slot_check(const Payment& payment);
+  Result<void> admit_in_cluster(const Payment& payment, const Key& key, IdPlan& plan);
   void read_leg(Leg& leg);
   // The first refusal in order of precedence.
   Judgement judge(const Payment& payment) const;
@@ -109,7 +115,9 @@ class Payer {
   OlderPayments older_;
   CommonPayer common_;
   Holds holds_;
+  SlotCheck slots_;
   PaymentContent content_;
+  uint64_t kept_content_ = 0;  // what stands under its id: the hash of content_, or placed
   commit::WriteSet set_;
   Leg legs_[kPostingsMax];
   uint32_t leg_count_ = 0;

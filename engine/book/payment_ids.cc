@@ -18,8 +18,6 @@ namespace {
 
 constexpr uint32_t kNoEntry = UINT32_MAX;
 
-uint8_t answer_code(uint64_t answer) { return (answer >> 12) & 0xff; }
-
 bool holds(const CellImage& image, uint32_t entry, const IdForm& id, uint32_t entries) {
   const auto& words = id.words;
   const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
@@ -35,12 +33,6 @@ bool holds(const CellImage& image, uint32_t entry, const IdForm& id, uint32_t en
          image.value[word_of(rest, kIdContent)] == words[4];
 }
 
-IdAnswer answer_of(const CellImage& image, uint32_t entry) {
-  const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
-  return {answer_code(answer), answer_time(answer),
-          image.word_version[word_of(entry, kIdAnswer)], image.value[word_of(entry, kIdContent)]};
-}
-
 uint32_t find_entry(const CellImage& image, const PaymentIds::Key& key, const IdBucket& bucket) {
   const uint64_t prints = image.value[kSummary];
   for (uint32_t i = 0; i < bucket.entries; ++i)
@@ -50,6 +42,12 @@ uint32_t find_entry(const CellImage& image, const PaymentIds::Key& key, const Id
 }
 
 }  // namespace
+
+IdAnswer answer_of(const CellImage& image, uint32_t entry) {
+  const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
+  return {static_cast<uint8_t>(answer >> 12), answer_time(answer),
+          image.word_version[word_of(entry, kIdAnswer)], image.value[word_of(entry, kIdContent)]};
+}
 
 PaymentIds::PaymentIds(const commit::Store& store, const Tables& tables)
     : store_(store),
@@ -106,6 +104,57 @@ std::optional<IdAnswer> PaymentIds::find(const Key& key) const {
     if (image.value[kOver] == 0) break;
   }
   return std::nullopt;
+}
+
+std::optional<PaymentIds::Location> PaymentIds::locate(const Key& key, IdScope scope,
+                                                       CellImage& image) const {
+  for (uint32_t k = 0; k < kIdChainMax; ++k) {
+    commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
+    for (uint32_t i = 0; i < bucket_.entries; ++i) {
+      if (bucket_.print_at(image.value[kSummary], i) != key.fingerprint) continue;
+      const IdAnswer answer = answer_of(image, i);
+      if (holds(image, i, key.form, bucket_.entries) && answer.position > scope.placed &&
+          (slot_in_content(answer.content) == scope.slot) != scope.is_inverse)
+        return Location{k, i};
+    }
+    if (image.value[kOver] == 0) break;
+  }
+  return std::nullopt;
+}
+
+std::optional<IdAnswer> PaymentIds::find_in_slot(const Key& key, IdScope scope) const {
+  CellImage image;
+  const auto found = locate(key, scope, image);
+  return found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
+}
+
+IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_t placed,
+                             const IdAnswer& answer, commit::WriteSet& set) {
+  CellImage image;
+  const auto found = locate(key, {slot_in_content(answer.content), placed}, image);
+  if (!found) {
+    takes_any_ = true;
+    const IdPlan::Kind planned = plan_slow(executor, key, answer.time_ms, set).kind;
+    takes_any_ = false;
+    if (planned == IdPlan::Kind::fresh) insert(set, answer.code, answer.content, answer.time_ms);
+    return planned;
+  }
+  const auto write = [&](uint32_t word, uint64_t value) {
+    word = word_of(found->entry, word);
+    set.set(bucket(key, found->k), word, image.version, value, image.value[word]);
+  };
+  const uint32_t rest_1 = image.value[word_of(found->entry, kIdAnswer)] & kContinuationMask;
+  write(kIdAnswer, pack_answer(answer.time_ms, answer.code, key.form, rest_1));
+  write(kIdContent, answer.content);
+  // Its window begins anew, and so does that of each OVER that leads to it.
+  const int64_t latest =
+      std::max({date_of(key.form, latest_date_ms()), age_.date_ms(), int64_t{1}});
+  for (uint32_t k = 0; k < found->k; ++k) {
+    const auto head = commit::read_cell<1>(store_, executor, bucket(key, k));
+    set.set(bucket(key, k), kOver, head.version, std::max<uint64_t>(latest, head.value[kOver]),
+            head.value[kOver]);
+  }
+  return IdPlan::Kind::fresh;
 }
 
 bool PaymentIds::has_older_forms() const {
@@ -174,7 +223,7 @@ IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t
   // 1. Every bucket that may hold the id.
   do {
     read_bucket(read, kEntries);
-    if (bucket_.has(heads[read].value[kSummary], key.fingerprint)) {
+    if (bucket_.has(heads[read].value[kSummary], key.fingerprint) && !takes_any_) {
       read_bucket(read, all_words);
       const uint32_t entry = find_entry(heads[read], key, bucket_);
       if (entry != kNoEntry) return {IdPlan::Kind::found, answer_of(heads[read], entry)};
@@ -183,7 +232,7 @@ IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t
   } while (read < kIdChainMax && heads[read - 1].value[kOver] != 0 &&
            !base::mutated(Mutant::ids_over_ignored));
   // 2. GONE of what was read: the id may have been there.
-  const int64_t own = key.form.own_time_ms();
+  const int64_t own = takes_any_ ? -1 : key.form.own_time_ms();
   const auto is_gone = [&](uint32_t k) {
     auto gone = static_cast<int64_t>(heads[k].value[kGone]);
     // Of a time when the clock was far ahead. What went since then has an ordinary date, or one

@@ -28,12 +28,25 @@
 
 namespace casbook::book {
 
+// In place of an answer, while the payee's group is being asked: crossings.h.
+constexpr auto kCrossing = static_cast<uint8_t>(Code::outcome_unknown);
+
 // What stands under an id: 0 for executed, else the number of a recorded refusal.
 struct IdAnswer {
   uint8_t code = 0;
   int64_t time_ms = 0;
   uint64_t position = 0;
   uint64_t content = 0;
+};
+IdAnswer answer_of(const commit::CellImage& bucket, uint32_t entry);
+
+// In a cluster the content of an entry says a slot, if it stands after the position `placed`.
+constexpr uint32_t kContentSlotShift = 50;
+constexpr uint32_t slot_in_content(uint64_t content) { return content >> kContentSlotShift; }
+struct IdScope {
+  uint32_t slot;
+  uint64_t placed;
+  bool is_inverse = false;  // any slot but that one
 };
 
 struct IdPlan {
@@ -76,7 +89,14 @@ class PaymentIds {
   // Adds the entry itself: the answer `code` and the content hash.
   void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) const;
 
+  // Adds an answer to `set` that was given elsewhere, or earlier: in place of the one that the id
+  // has in that slot, else beside those of other slots, and whatever its date. Returns fresh, raced
+  // or window_full.
+  IdPlan::Kind put(commit::Executor& executor, const Key& key, uint64_t placed,
+                   const IdAnswer& answer, commit::WriteSet& set);
+
   // Without a session; writes nothing.
+  std::optional<IdAnswer> find_in_slot(const Key& key, IdScope scope) const;
   std::optional<IdAnswer> find(const PaymentId& id) const;
   std::optional<IdAnswer> find(const Key& key) const;
   // Whether an entry stands under a form in which only release 0.1 keeps it. Looks at all of them.
@@ -101,6 +121,10 @@ class PaymentIds {
   Fill fill() const;
 
  private:
+  struct Location {
+    uint32_t k, entry;
+  };
+  std::optional<Location> locate(const Key& key, IdScope scope, commit::CellImage& image) const;
   bool is_from_future(int64_t own_ms, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
   bool plan_common(const Key& key, int64_t now_ms);
@@ -118,6 +142,7 @@ class PaymentIds {
   Age age_;
 
   const commit::WriteSet* earlier_ = nullptr;  // within plan_behind()
+  bool takes_any_ = false;                     // within put()
   // The buckets of the id that is planned, as read.
   commit::CellImage heads_[kIdChainMax];
   // Where the planned entry goes.

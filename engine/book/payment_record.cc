@@ -134,6 +134,17 @@ void PaymentContent::take(const Payment& payment) {
     words_[2 + 2 * i] = posting_word(posting);
     words_[3 + 2 * i] = static_cast<uint64_t>(posting.amount);
   }
+  hash_words(payment);
+}
+
+void PaymentContent::take(const Payment& payment, std::span<const uint64_t> names) {
+  take(payment);
+  for (uint32_t i = 0; i < payment.posting_count(); ++i)
+    words_[2 + 2 * i] = names[i] << 1 | (words_[2 + 2 * i] & 1);
+  hash_words(payment);
+}
+
+void PaymentContent::hash_words(const Payment& payment) {
   hash_ = base::hash_bytes(words_, count_ * sizeof(uint64_t), payment.code());
   if (const std::string_view text = payment.reference(); !text.empty())
     hash_ = base::hash_bytes(text.data(), text.size(), hash_);

@@ -27,6 +27,8 @@ namespace casbook::book {
 class PaymentContent {
  public:
   void take(const Payment& payment);  // hashes it too
+  // For the hash alone: with a name in place of each posting's account.
+  void take(const Payment& payment, std::span<const uint64_t> names);
   // Adds what is no plain payment to the hash. `term`: the TTL of a hold, the amount of a refund.
   void relate(PaymentKind kind, const PaymentId& related, int64_t term);
 
@@ -34,6 +36,8 @@ class PaymentContent {
   std::span<const uint64_t> words() const { return {words_, count_}; }
 
  private:
+  void hash_words(const Payment& payment);
+
   uint64_t hash_ = 0;
   uint32_t count_ = 0;
   uint64_t words_[2 + 2 * kPostingsMax];  // as in the notes: user data, then the postings

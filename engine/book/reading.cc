@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "book/hold_table.h"
 #include "book/payment_record.h"
+#include "book/slot_check.h"
 
 namespace casbook::book {
 
@@ -21,22 +23,47 @@ Result<log::Snapshot> snapshot(const commit::Store& store, const log::UnitList& 
                        : log::take_snapshot_at(store, units, kBalanceWords, at);
 }
 
+[[gnu::noinline]] Result<Balance> read_balance_slow(const commit::Store& store,
+                                                    const Tables& tables, Account account) {
+  const SlotTable slots(store);
+  // Progress: another round means a commit on the table of slots.
+  for (;;) {
+    const uint64_t version = slots.version();
+    commit::CellImage image;
+    commit::peek_cell(store, tables.account(account.index), 3, image);
+    if (!(image.value[kTraits] & kOpened)) return Code::account_missing;
+    const auto readable = check_readable(slots, version, image.value[kTraits]);
+    if (!readable) continue;
+    if (!*readable) return readable->error();
+    return Balance{static_cast<Amount>(image.value[kAvailable]),
+                   static_cast<Amount>(image.value[kHeld]),
+                   {image.version}};
+  }
+}
+
+// Checks that all accounts were served here since the table of slots had `version`.
+Result<void> check_served(const commit::Store& store, const Tables& tables,
+                          std::span<const Account> accounts, uint64_t version) {
+  const SlotTable slots(store);
+  for (const Account& account : accounts) {
+    const uint64_t traits = commit::peek_word(store, tables.account(account.index), kTraits).value;
+    const auto readable = check_readable(slots, version, traits);
+    if (!readable || !*readable) return readable.value_or(Code::slot_moving);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Balance> read_balance(const commit::Store& store, const Tables& tables, Account account) {
   if (account.index >= tables.account_count()) return Code::account_missing;
   uint64_t values[3], version;
   if (commit::try_peek(store, tables.account(account.index), values, version)) {
-    if (!(values[kTraits] & kOpened)) return Code::account_missing;
-    return Balance{
-        static_cast<Amount>(values[kAvailable]), static_cast<Amount>(values[kHeld]), {version}};
+    if ((values[kTraits] & (kOpened | kNamed)) == kOpened)
+      return Balance{
+          static_cast<Amount>(values[kAvailable]), static_cast<Amount>(values[kHeld]), {version}};
   }
-  commit::CellImage image;
-  commit::peek_cell(store, tables.account(account.index), 3, image);
-  if (!(image.value[kTraits] & kOpened)) return Code::account_missing;
-  return Balance{static_cast<Amount>(image.value[kAvailable]),
-                 static_cast<Amount>(image.value[kHeld]),
-                 {image.version}};
+  return read_balance_slow(store, tables, account);
 }
 
 Result<std::vector<Balance>> read_balances(const commit::Store& store, const Tables& tables,
@@ -58,8 +85,12 @@ Result<std::vector<Balance>> read_balances(const commit::Store& store, const Tab
     if (!(commit::peek_word(store, unit, kTraits).value & kOpened)) return missing(account);
     places.push_back(units.add(unit));
   }
+  const uint64_t slots_version = SlotTable(store).version();
   auto taken = snapshot(store, units, at);
   if (!taken) return taken.error();
+  if (slots_version != 0 && at.value == 0)
+    if (auto served = check_served(store, tables, accounts, slots_version); !served)
+      return served.error();
   std::vector<Balance> balances;
   balances.reserve(accounts.size());
   for (const uint64_t place : places) {
@@ -108,15 +139,25 @@ void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& 
 }
 
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
-                            const PaymentId& id) {
-  const auto answer = ids.find(id);
+                            const PaymentId& id, std::optional<uint32_t> slot) {
+  const SlotHead head = SlotTable(store).head();
+  // Before the id, which a crossing that ends writes anew.
+  const bool is_crossing = head.is_placed() && HoldTable(store, tables).has_crossing(id);
+  auto answer = ids.find(id);
+  if (slot && head.is_placed() && answer && answer->position > head.placed) {
+    PaymentIds::Key key;
+    ids.make_key(id, key);
+    answer = ids.find_in_slot(key, {*slot, head.placed});
+  }
+  if (!answer && is_crossing) return PaymentInfo{.id = id, .refusal = Code::outcome_unknown};
   if (!answer) return Code::payment_missing;
   PaymentInfo info;
   log::Record record;
   const bool held =
       log::fetch(store, Position{answer->position}.lsn(), record) == log::Fetch::got &&
       record.position.value == answer->position && find_payment(tables, record, id, info);
-  if (held) {
+  // Of a payment across groups that is under way or was refused, the record is of its hold.
+  if (held && info.executed == (answer->code == 0)) {
     add_ledgers(store, tables, info);
     return info;
   }

@@ -30,8 +30,9 @@ Result<BookSnapshot> read_book(const commit::Store& store, const Tables& tables,
 void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& payment);
 
 // payment_missing: not in the window.
-Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables,
-                            const PaymentIds& ids, const PaymentId& id);
+// With `slot`: in a cluster, the payment of a payer there.
+Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
+                            const PaymentId& id, std::optional<uint32_t> slot = {});
 
 // Adds a line for each payment of the record that has moved the account.
 void append_history(const Tables& tables, const log::Record& record, Account account,

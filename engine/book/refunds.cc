@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "book/payment_record.h"
 #include "book/reading.h"
+#include "book/slot_check.h"
 #include "log/terms.h"
 
 namespace casbook::book {
@@ -28,14 +29,28 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   PaymentContent content;
   content.take(again);
   content.relate(given.kind, given.related, 0);
+  const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
   const auto answer = ids.find(refund.of);
   const bool fits = answer ? answer->position == given.position.value && answer->code == 0 &&
-                                 answer->content == content.hash()
+                                 (answer->content == content.hash() || answer->content == placed)
                            : given.position.value != 0 &&
                                  given.position <= log::last_position(store) &&
                                  log::standing_of(store, given.position) != log::Standing::undone;
   if (fits) return {};
   return base::bad_argument("original: expected a payment or a capture that this book has made");
+}
+
+// Payers of two groups have used the id, and a move has brought them together.
+bool is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
+  const SlotHead head = SlotTable(store).head();
+  if (!head.is_placed()) return false;
+  PaymentIds::Key key;
+  ids.make_key(id, key);
+  const auto first = ids.find(key);
+  if (!first) return false;
+  const uint32_t slot =
+      first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
+  return ids.find_in_slot(key, {slot, head.placed, true}).has_value();
 }
 
 Error exceeded(WideAmount left) {
@@ -63,6 +78,8 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
 
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund) {
+  if (is_ambiguous(store, ids, refund.of))
+    return base::bad_argument("refund: payers of two slots have used that id; pay it back");
   Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
   const bool is_in_ring = found && found->record_held;
   if (refund.original && !(is_in_ring && found->position == refund.original->position)) {

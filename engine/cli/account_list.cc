@@ -98,6 +98,10 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
                                {line.available, line.held, taken->position});
     const bool is_marked = info->closed || info->frozen != Frozen::no || info->code != 0;
     if (arguments.at.is_now() && (is_marked || !common.json)) add_state(*info, object);
+    // What a slot has left behind is empty, and no balance.
+    if (const auto now = book->balance(line.account);
+        arguments.at.is_now() && !now && now.error().code == Code::slot_moved)
+      object["state"] = "moved";
     if (!table.add(object)) break;
   }
   for (const auto& [ledger, sum] : ledgers)

@@ -1,7 +1,7 @@
 // gateway: parses the options, and becomes the program that serves Redis clients.
 #include "cli/answers.h"
+#include "cli/key_option.h"
 #include "cli/own_program.h"
-#include "gateway/config_keys.h"
 
 namespace casbook::cli {
 
@@ -46,17 +46,8 @@ void add_gateway_command(Menu& menu) {
       .add_flag("--hash-password", arguments->hashes_password,
                 "Serve nothing: hash a line of standard input, for the file of users")
       ->excludes(target);
-  for (const gateway::ConfigKey& key : gateway::kConfigKeys) {
-    std::string name = std::string("--") + key.name;
-    std::replace(name.begin(), name.end(), '_', '-');
-    const auto store = [&words = arguments->keys_and_values, key](const CLI::results_t& values) {
-      for (const std::string& value : values) words.insert(words.end(), {key.name, value});
-      return true;
-    };
-    CLI::Option* option = command.add_option(name, CLI::callback_t(store), key.purpose);
-    option->type_name(key.type);
-    if (key.is_list) option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  }
+  for (const gateway::ConfigKey& key : gateway::kConfigKeys)
+    add_key_option(command, key, arguments->keys_and_values);
 }
 
 }  // namespace casbook::cli

@@ -48,6 +48,7 @@ int main(int argc, char** argv) {
   add_lease_commands(menu);
   add_serve_command(menu);
   add_gateway_command(menu);
+  add_groups_commands(menu);
   add_backup_commands(menu);
   add_journal_commands(menu);
   add_cluster_commands(menu);

@@ -76,6 +76,7 @@ void add_demo_command(Menu& menu);
 void add_document_commands(Menu& menu);
 void add_serve_command(Menu& menu);
 void add_gateway_command(Menu& menu);
+void add_groups_commands(Menu& menu);
 void add_backup_commands(Menu& menu);
 void add_journal_commands(Menu& menu);
 void add_cluster_commands(Menu& menu);

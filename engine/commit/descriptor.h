@@ -87,6 +87,7 @@ enum class Kind : uint8_t {
   linked_refusal = 25,
   forget_refunds = 26,
   configure = 32,
+  place_slots = 33,  // a change of the table of slots, or what a move brings beside money
   seal = 64,
   open = 65,
 };

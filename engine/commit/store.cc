@@ -101,7 +101,7 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
              sizeof(base::AtomicU64)) ||
       !holds(Region::blocks, geometry.blocks + geometry.payment_blocks, geometry.block_bytes))
     return "blocks: more than their regions hold";
-  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1, 0, 0};
+  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1, 0, 0, 0};
   const uint64_t units =
       mapping.header().regions[static_cast<uint32_t>(Region::cells)].bytes / kUnitBytes;
   uint64_t end = 0;

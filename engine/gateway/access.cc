@@ -29,7 +29,7 @@ Users users_among(const Settings& settings) {
 Result<Users> read_users(const GatewayConfig& config) {
   constexpr size_t kUsersBytesMax = 1 << 20;
   const std::string& path = config.users_file;
-  if (path.empty()) return parse_users("default nopass read lease pay operate");
+  if (path.empty()) return parse_users("default nopass read lease pay operate cluster");
   std::ifstream file(path);
   if (!file) return arena::os_error(errno, "open", path);
   std::string text(kUsersBytesMax, '\0');

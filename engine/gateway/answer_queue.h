@@ -7,6 +7,9 @@
 #pragma once
 
 #include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,17 +25,26 @@ enum class Effect : uint8_t {
                   // for that is the only "outcome unknown" that lock clients go on from
 };
 
+// An answer that is not known when its request has run. It is asked for at each turn of the loop.
+struct LateAnswer {
+  std::string bytes;
+  uint64_t lsn = 0;
+};
+using Promise = std::function<std::optional<LateAnswer>()>;
+
 struct Condition {
   Level level = Level::memory;
   Effect effect = Effect::reads;
   uint64_t lsn = 0;
   uint64_t deadline_ms = 0;
+  std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
 };
 
 struct Watermarks {
   uint64_t quorum_lsn = 0, durable_lsn = 0;
   bool are_final = false;  // nothing more is to be expected of this file
   bool are_of_group = false;
+  bool is_file_left = false;
 
   bool cover(Level level, uint64_t lsn) const {
     return level == Level::memory || lsn <= durable_lsn ||
@@ -69,6 +81,7 @@ class AnswerQueue {
   struct Held {
     Condition condition;
     size_t bytes;
+    std::string late{};
   };
 
   std::deque<Held> held_;

@@ -22,6 +22,13 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
       session_(std::move(session)),
       wake_(wake) {}
 
+Result<cluster::Seat*> BookFile::seat() {
+  if (seat_) return seat_.get();
+  auto opened = cluster::Seat::open(core_);
+  if (!opened) return opened.error();
+  return (seat_ = std::move(*opened)).get();
+}
+
 Level BookFile::best_level() const {
   return is_of_group() || log::is_journaled(core_->store) ? Level::durable : Level::memory;
 }

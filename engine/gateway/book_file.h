@@ -9,6 +9,7 @@
 #include <casbook/session.h>
 
 #include "api/core.h"
+#include "cluster/seat.h"
 #include "gateway/answer_queue.h"
 #include "gateway/event_relay.h"
 
@@ -23,7 +24,10 @@ class BookFile {
   const api::Core& core() const { return *core_; }
   const Book& book() const { return *book_; }
   std::shared_ptr<const Book> share_book() const { return book_; }
+  std::shared_ptr<api::Core> share_core() const { return core_; }
   Session& session() { return session_; }
+  // Opens it at the first call. Errors: those of Seat::open().
+  Result<cluster::Seat*> seat();
 
   bool is_of_group() const { return core_->store.is_replicated(); }
   bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
@@ -50,6 +54,7 @@ class BookFile {
   const std::shared_ptr<api::Core> core_;
   const std::shared_ptr<const Book> book_;
   Session session_;
+  std::unique_ptr<cluster::Seat> seat_;
   uv_async_t* const wake_;
   std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes
   std::optional<EventRelay> quorum_relay_, durable_relay_;

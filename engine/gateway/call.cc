@@ -1,6 +1,7 @@
 #include "gateway/call.h"
 
 #include "api/refusal.h"
+#include "gateway/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 
@@ -30,6 +31,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
   }
+  if (auto own = check_route(*this); !own) return own;
   if (needs_leader && !current->leads()) return Code::not_leader;
   if (current->core().has_diverged()) return api::diverged(current->core());
   const Level best = current->best_level(), level = patience.level.value_or(best);

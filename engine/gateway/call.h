@@ -15,6 +15,8 @@ struct Call {
   Reply& reply;
   std::string_view routing_key{};  // whose slot MOVED names
   Patience patience = client.patience;
+  // In a cluster, before the book is entered: the slot that it is about, or else the group.
+  std::optional<uint32_t> slot{}, group{};
 
   BookFile* file = nullptr;   // once entered
   LeaseStep* step = nullptr;  // within a step
@@ -27,7 +29,7 @@ struct Call {
   const User& user() const { return *client.user; }
   uint64_t deadline_ms() const;
 
-  // Errors: not_leader, book_moved; level_unavailable, before anything is done.
+  // Errors: not_leader, slot_moved, book_moved; level_unavailable, before anything is done.
   Result<void> enter_to_change(Effect effect);
   // Enters on the leader; on any host after READONLY, or once it has the position `after`.
   Result<void> enter_to_read(std::optional<Position> after);

@@ -30,14 +30,8 @@ bool is_tls_over(int status) {
          status != SSL_ERROR_WANT_WRITE;
 }
 
-}  // namespace
-
-Result<TlsContext> load_tls(const TlsFiles& files) {
-  if (files.certificate.empty()) return TlsContext();
+Result<void> set_up_tls(SSL_CTX* tls, const TlsFiles& files) {
   ERR_clear_error();
-  TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
-  SSL_CTX* const tls = context.get();
-  if (!tls) return Code::no_memory;
   SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
   // Without resumption each connection shows its certificate to the authorities of that moment.
   SSL_CTX_set_options(tls,
@@ -47,16 +41,49 @@ Result<TlsContext> load_tls(const TlsFiles& files) {
   SSL_CTX_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return 0; });  // never prompts
+  if (files.certificate.empty()) return {};
   if (SSL_CTX_use_certificate_chain_file(tls, files.certificate.c_str()) != 1)
     return tls_file_error("tls_certificate", files.certificate);
   if (SSL_CTX_use_PrivateKey_file(tls, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
       SSL_CTX_check_private_key(tls) != 1)
     return tls_file_error("tls_key", files.key);
+  return {};
+}
+
+}  // namespace
+
+Result<TlsContext> load_tls(const TlsFiles& files) {
+  if (files.certificate.empty()) return TlsContext();
+  TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  SSL_CTX* const tls = context.get();
+  if (!tls) return Code::no_memory;
+  if (auto loaded = set_up_tls(tls, files); !loaded) return loaded.error();
   if (files.client_ca.empty()) return context;
   if (SSL_CTX_load_verify_file(tls, files.client_ca.c_str()) != 1)
     return tls_file_error("tls_client_ca", files.client_ca);
   SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
+}
+
+Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& authorities) {
+  if (files.certificate.empty() && authorities.empty()) return TlsContext();
+  TlsContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+  SSL_CTX* const tls = context.get();
+  if (!tls) return Code::no_memory;
+  if (auto loaded = set_up_tls(tls, files); !loaded) return loaded.error();
+  const int is_loaded = authorities.empty() ? SSL_CTX_set_default_verify_paths(tls)
+                                            : SSL_CTX_load_verify_file(tls, authorities.c_str());
+  if (is_loaded != 1) return tls_file_error("peer_ca", authorities);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, nullptr);
+  return context;
+}
+
+Channel::Channel(arena::OsFile socket, SSL_CTX* tls, const std::string& host)
+    : Channel(std::move(socket), tls) {
+  if (!tls) return;
+  const bool is_set_up = SSL_set1_host(tls_.get(), host.c_str()) == 1;  // an address too
+  CASBOOK_ASSERT(is_set_up);
+  SSL_set_connect_state(tls_.get());
 }
 
 Channel::Channel(arena::OsFile socket, SSL_CTX* tls)
@@ -84,6 +111,13 @@ Channel::Transfer Channel::write(std::string_view bytes) {
   const int status =
       SSL_get_error(tls_.get(), SSL_write_ex(tls_.get(), bytes.data(), bytes.size(), &taken));
   return {status == SSL_ERROR_NONE ? taken : 0, is_tls_over(status)};
+}
+
+bool Channel::must_read_to_write() const { return tls_ && SSL_want_read(tls_.get()); }
+
+std::string Channel::describe_failure() const {
+  const long verdict = tls_ ? SSL_get_verify_result(tls_.get()) : X509_V_OK;
+  return verdict == X509_V_OK ? "" : std::string(": ") + X509_verify_cert_error_string(verdict);
 }
 
 void Channel::end_writing() {

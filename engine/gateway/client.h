@@ -42,6 +42,7 @@ struct Client {
   Protocol protocol = Protocol::resp2;
   Patience patience{};
   bool accepts_stale_reads = false;  // READONLY
+  bool is_asking = false;            // the request before this one was ASKING
   bool is_dismissed = false;         // no further request is read
   Transaction transaction{};
 

@@ -19,7 +19,7 @@ std::string in_single_quotes(std::string_view word) {
 
 std::string_view Command::first_key(Words words) const {
   if (is(kCountsKeys)) return words.size() > 3 && words[2] != "0" ? words[3] : std::string_view();
-  return keys.first != 0 ? words[keys.first] : std::string_view();
+  return keys.first != 0 && keys.first < std::ssize(words) ? words[keys.first] : std::string_view();
 }
 
 Commands all_commands() {
@@ -27,7 +27,7 @@ Commands all_commands() {
     std::vector<Command> joined;
     for (const Commands part :
          {payment_commands(), lease_commands(), step_commands(), reading_commands(),
-          client_commands(), server_commands(), cluster_commands()})
+          client_commands(), server_commands(), cluster_commands(), group_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;
   }();

@@ -17,6 +17,7 @@ enum Trait : uint32_t {
   kBeforeLogin = 1 << 5,
   kCountsKeys = 1 << 6,  // as EVAL: the third word says how many keys follow
   kWrites = 1 << 7,      // for COMMAND: clients send it to the leader
+  kAsks = 1 << 8,        // the next request has followed an ASK
 };
 
 // Which words are keys, as COMMAND says it. `last` -1: up to the end.
@@ -45,6 +46,7 @@ Commands reading_commands();
 Commands client_commands();
 Commands server_commands();
 Commands cluster_commands();
+Commands group_commands();
 
 Commands all_commands();
 // Returns null for an unknown name.

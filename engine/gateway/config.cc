@@ -53,6 +53,14 @@ Result<void> add_peer(std::string_view text, GatewayConfig& config) {
   return {};
 }
 
+Result<void> add_etcd(const std::string& text, GatewayConfig& config) {
+  if (!(text.starts_with("http://") || text.starts_with("https://")) ||
+      text.find_first_of("@, ") != text.npos)
+    return base::bad_argument("etcd: expected one URL like http://10.0.0.9:2379, without a user");
+  config.etcd.push_back(text.substr(0, text.find_last_not_of('/') + 1));
+  return {};
+}
+
 Result<void> apply_key(std::string_view key, const std::string& text, GatewayConfig& to) {
   if (key == "listen") return add_address(text, to);
   if (key == "socket") return text == "none" ? Result<void>() : set_path(key, text, to.socket);
@@ -67,6 +75,12 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "max_clients") return parse_within(key, text, 1, 1'000'000, to.clients_max);
   if (key == "max_idle") return set_time(key, text, std::chrono::days(365), to.idle_max);
   if (key == "max_memory") return set_size(key, text, 1 << 20, 1ull << 40, to.memory_bytes_max);
+  if (key == "etcd") return add_etcd(text, to);
+  if (key == "etcd_key") return set_path(key, text, to.etcd_key);
+  if (key == "peer_user") return to.peer_user = text, Result<void>();
+  if (key == "peer_password_file") return set_path(key, text, to.peer_password_file);
+  if (key == "peer_ca") return set_path(key, text, to.peer_ca);
+  if (key == "move_pause") return set_time(key, text, std::chrono::seconds(10), to.move_pause);
   return bad_word("key", "one that casbook gateway --help lists", key);
 }
 

@@ -36,6 +36,11 @@ struct GatewayConfig {
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
   size_t clients_max = 10'000, memory_bytes_max = 256 << 20;
+  // In a cluster.
+  std::vector<std::string> etcd;
+  std::string etcd_key = "/casbook/layout";
+  std::string peer_user = "default", peer_password_file, peer_ca;
+  std::chrono::milliseconds move_pause{60};
 
   bool has_users_in_book() const { return users_file == "book"; }
 };

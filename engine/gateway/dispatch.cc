@@ -1,5 +1,6 @@
 #include "gateway/dispatch.h"
 
+#include "gateway/routing.h"
 #include "gateway/steps.h"
 
 namespace casbook::gateway {
@@ -33,6 +34,7 @@ Result<void> run_command(Call& call, const Command& command) {
 // before the end of the log as read here, after it.
 Condition condition_of(const Call& call) {
   Condition condition = call.condition;
+  if (condition.promise) return condition;
   if (!call.file || condition.level == Level::memory) return {};
   if (condition.lsn == 0) condition.lsn = call.file->last_lsn();
   // The answer may be of the next file, of which the watermarks here say nothing: it is lost.
@@ -40,9 +42,7 @@ Condition condition_of(const Call& call) {
   return condition;
 }
 
-void write_refusal(Call& call, Error error) {
-  if (error.code == Code::not_leader)
-    error = call.service.observe_topology().redirect(call.routing_key, call.client.here);
+void write_refusal(Call& call, const Error& error) {
   call.reply.clear();
   call.reply.error(error_line(error));
   ++call.service.tally.errors;
@@ -55,13 +55,17 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   reply.set_protocol(client.protocol);
   Call call{service, client, words, reply};
   const auto command = resolve_command(words);
-  const auto outcome = command ? run_command(call, **command) : command.error();
+  auto outcome = command ? run_command(call, **command) : command.error();
+  if (!outcome &&
+      (outcome.error().code == Code::not_leader || book::is_slot_refusal(outcome.error())))
+    outcome = reroute(call, outcome.error());
   if (call.is_postponed) {
     if (!client.postponed_ms) client.postponed_ms = service.loop.now_ms();
     return std::nullopt;
   }
   client.postponed_ms.reset();
   client.job.reset();
+  client.is_asking = command && (*command)->is(kAsks);
   ++service.tally.requests;
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {

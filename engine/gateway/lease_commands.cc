@@ -1,6 +1,7 @@
 // Redis's commands on strings with a time to live, on leases.
 //
 // A command checks all its keys before it writes one: a script may catch its error and go on.
+#include "gateway/routing.h"
 #include "gateway/steps.h"
 
 namespace casbook::gateway {
@@ -265,7 +266,11 @@ Result<void> run_token(Call& call) {
   if (!view) return view.error();
   if (!view->held || (call.words.size() == 3 && view->value != call.words[2]))
     return answered(call.reply.nil());
-  if (view->lease.token.value != 0) return answered(call.reply.position(view->lease.token));
+  if (view->lease.token.value != 0) {
+    const uint32_t epoch = epoch_of_key(call.service, call.words[1]);
+    const std::string prefix = epoch == 0 ? "" : std::to_string(epoch) + ":";
+    return answered(call.reply.text(prefix + std::to_string(view->lease.token.value)));
+  }
   if (view->native) return answered(call.reply.nil());
   return base::bad_argument(
       "CASBOOK.TOKEN: expected after the script or transaction that takes the lock, whose position "

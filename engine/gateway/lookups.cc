@@ -29,7 +29,9 @@ struct JournalSearch {
     if (!past) return in_window;
     if (in_window) {
       const auto record = past->fetch(in_window->position);
-      return record ? use_in(*record, id).value_or(*in_window) : in_window;
+      const auto use = record ? use_in(*record, id) : std::nullopt;
+      // The record of a payment that is still crossing is that of its hold.
+      return use && use->executed == in_window->executed ? *use : in_window;
     }
     const auto record = past->find_last(
         [&](const LogRecord& one) { return use_in(one, id) || base::monotonic_ns() > until_ns; });
@@ -49,10 +51,19 @@ Result<AccountInfo> check_account(const Call& call, Account account, Right right
   return info;
 }
 
+bool is_of_slot(const Call& call, Account account) {
+  return !call.slot ||
+         slot_of(AccountId{call.file->core().accounts.id_at(account.index)}) == *call.slot;
+}
+
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
-  auto known = call.file->book().lookup(id);
+  const api::Core& core = call.file->core();
+  // The payer of what is refunded may be of any slot.
+  auto known = call.slot && reach == Reach::window
+                   ? book::look_up(core.store, core.tables, core.ids, id, call.slot)
+                   : call.file->book().lookup(id);
   const bool is_older =
-      known ? !known->record_held
+      known ? !known->record_held && known->position.value != 0
             : reach == Reach::journal && known.error().code == Code::payment_missing;
   if (!is_older || call.file->best_level() == Level::memory) return known;
   Service& service = call.service;

@@ -8,6 +8,10 @@ namespace casbook::gateway {
 // Returns the account if the user has `right` over it.
 Result<AccountInfo> check_account(const Call& call, Account account, Right right);
 
+// Returns whether the account is in the call's slot, as all are outside a cluster. Payers of other
+// slots may have used the same ids, in other groups.
+bool is_of_slot(const Call& call, Account account);
+
 enum class Reach { window, journal };
 
 // Returns the last use of a payment id, within the window or as far back as this host's journal and

@@ -36,6 +36,12 @@ template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
                                         return parse_timeout(values[0], into.call.patience);
                                       }};
+// For what has a member `account`.
+template <class Into>
+constexpr Option<Into> kAccountOption{"account", 1, [](Into& into, Words values) {
+                                        return parse_id("ACCOUNT", values[0],
+                                                        into.account.emplace());
+                                      }};
 
 template <class Into>
 Result<void> parse_options(Words words, std::span<const Option<std::type_identity_t<Into>>> known,

@@ -7,6 +7,8 @@
 #include "book/postings.h"
 #include "gateway/lookups.h"
 #include "gateway/options.h"
+#include "gateway/receipts.h"
+#include "gateway/routing.h"
 #include "lease/arguments.h"
 
 namespace casbook::gateway {
@@ -27,6 +29,7 @@ struct Instruction {
   struct Fence {
     std::string_view lease;
     std::optional<Position> token;
+    uint32_t epoch = 0;
   };
 
   Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
@@ -39,6 +42,7 @@ struct Instruction {
   PaymentId related;
   std::chrono::milliseconds ttl{};
   std::optional<std::string_view> amount;
+  std::optional<AccountId> account;  // by which it is routed where it has no debit
 };
 
 template <Side Which>
@@ -59,7 +63,14 @@ Result<void> take_guard(Instruction& into, Words values) {
     return base::bad_argument("GUARD: expected at most 4");
   if (auto named = lease::check_name(values[0]); !named) return named;
   into.fences.push_back({values[0], {}});
-  return parse_position("token", values[1], into.fences.back().token);
+  std::string_view token = values[1];
+  if (const size_t colon = token.find(':'); colon != token.npos) {
+    auto parsed =
+        parse_within("token", token.substr(0, colon), 1, book::kEpochMax, into.fences.back().epoch);
+    if (!parsed) return parsed;
+    token.remove_prefix(colon + 1);
+  }
+  return parse_position("token", token, into.fences.back().token);
 }
 
 Result<void> take_code(Instruction& into, Words values) {
@@ -125,10 +136,16 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
 Result<void> add_guard(const Call& call, const Instruction::Fence& fence, Payment& payment) {
   if (!call.user().has_over_lease(Right::read, fence.lease))
     return call.user().lacks(Right::lease, fence.lease);
+  // Else the lock might move to another group, and have another holder there, before the commit.
+  if (call.slot && slot_of(fence.lease) != *call.slot)
+    return bad_word("GUARD", "a key in the slot of the first debit, by a common {tag}",
+                    fence.lease);
   Lease guard{.token = *fence.token};
   for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
     if (holder.lease.token == guard.token || guard.place == Lease{}.place)
       guard.place = holder.lease.place;
+  // A position of another group: no token here, though it may be the same number.
+  if (fence.epoch != epoch_of_key(call.service, fence.lease)) guard.token = {1};
   payment.guard(guard);
   return {};
 }
@@ -136,6 +153,10 @@ Result<void> add_guard(const Call& call, const Instruction::Fence& fence, Paymen
 Result<void> resolve(Instruction& sent) {
   Call& call = sent.call;
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
+  const auto debit = std::ranges::find(sent.legs, Side::debit, &Instruction::Leg::side);
+  if (auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
+      !routed)
+    return routed;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   for (const auto& leg : sent.legs)
     if (auto added = add_posting(call, leg, sent.payment); !added) return added;
@@ -144,10 +165,36 @@ Result<void> resolve(Instruction& sent) {
   return {};
 }
 
+bool has_leg_elsewhere(const Instruction& sent) {
+  const book::SlotTable table(sent.call.file->core().store);
+  return std::ranges::any_of(sent.legs, [&, own = table.head().group](const Instruction::Leg& leg) {
+    return table.state(slot_of(leg.account)).group != own;
+  });
+}
+
+// The map may change between the look at it and the commit, which then does nothing.
+template <class Send>
+Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send send) {
+  Call& call = sent.call;
+  if (!has_leg_elsewhere(sent)) {
+    const Result<Receipt> receipt = send(call.file->session(), sent);
+    const Code code = receipt ? Code{} : receipt.error().code;
+    if (code == Code::slot_moved && sent.legs.empty() && check_route(call))
+      return base::bad_argument("the payment's accounts are in several groups by now: pay it back");
+    if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
+      return answer_payment(call, receipt);
+  }
+  if (auto own = check_route(call); !own) return own;
+  cluster::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
+  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
+  return answer_across(call, order);
+}
+
 // Runs "COMMAND id [ledger] options".
 template <class Send>
-Result<void> run_instruction(Call& call, size_t first_option, std::span<const PayOption> options,
+Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOption> options,
                              Send send) {
+  const size_t first_option = kind == PaymentKind::hold_void ? 2 : 3;
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   Instruction sent(call, id);
@@ -155,19 +202,19 @@ Result<void> run_instruction(Call& call, size_t first_option, std::span<const Pa
   if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)
     return parsed;
   if (auto resolved = resolve(sent); !resolved) return resolved;
-  const Result<Receipt> receipt = send(call.file->session(), sent);
-  if (!receipt) return receipt.error();
-  Reply& reply = call.reply.map(4);
-  reply.text("position").position(receipt->position);
-  reply.text("replayed").integer(receipt->replayed);
-  reply.text("time_ms").integer(receipt->time_ms);
-  return answered(reply.text("level").text(level_name(call.condition.level)));
+  if (call.slot) return send_in_cluster(sent, kind, send);
+  return answer_payment(call, send(call.file->session(), sent));
 }
 
 // A refund without postings takes money from the accounts that the original credited, and its
 // AMOUNT has the decimals of the ledger that the request names.
 Result<void> check_original(const Instruction& sent, const PaymentInfo& original) {
   if (!sent.legs.empty()) return {};
+  const auto is_debited = [&](const Posting& posting) {
+    return posting.side == Side::credit && is_of_slot(sent.call, posting.account);
+  };
+  if (sent.call.slot && std::ranges::none_of(book::postings_of(original), is_debited))
+    return base::bad_argument("ACCOUNT: expected one that the payment has credited in this group");
   for (const Posting& posting : book::postings_of(original)) {
     if (posting.side != Side::credit) continue;
     const auto account = check_account(sent.call, posting.account, Right::pay);
@@ -202,6 +249,7 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
 Result<Receipt> send_void(Session& session, const Instruction& sent) {
   const auto before = sent.call.file->book().hold(sent.payment.id());
   if (!before) return before.error();
+  if (!is_of_slot(sent.call, before->account)) return book::hold_missing(sent.payment.id());
   if (auto own = check_account(sent.call, before->account, Right::pay); !own) return own.error();
   const auto hold = session.void_hold(sent.payment.id());
   if (!hold) return hold.error();
@@ -212,39 +260,44 @@ constexpr PayOption kOfOption{"of", 1, take_related};
 
 Result<void> run_pay(Call& call) {
   static constexpr auto kOptions = pay_options_and();
-  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
-    return session.pay(sent.payment);
-  });
+  return run_instruction(
+      call, PaymentKind::payment, kOptions,
+      [](Session& session, const Instruction& sent) { return session.pay(sent.payment); });
 }
 
 Result<void> run_hold(Call& call) {
   static constexpr auto kOptions = pay_options_and(PayOption{"ttl", 1, take_ttl});
-  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
-    return session.hold(sent.payment, sent.ttl);
-  });
+  return run_instruction(call, PaymentKind::hold, kOptions,
+                         [](Session& session, const Instruction& sent) {
+                           return session.hold(sent.payment, sent.ttl);
+                         });
 }
 
 Result<void> run_capture(Call& call) {
   static constexpr auto kOptions = pay_options_and(kOfOption);
-  return run_instruction(call, 3, kOptions, [](Session& session, const Instruction& sent) {
-    return session.capture(sent.related, sent.payment);
-  });
+  return run_instruction(call, PaymentKind::capture, kOptions,
+                         [](Session& session, const Instruction& sent) {
+                           return session.capture(sent.related, sent.payment);
+                         });
 }
 
 Result<void> run_refund(Call& call) {
-  static constexpr auto kOptions = pay_options_and(kOfOption, PayOption{"amount", 1, take_amount});
-  return run_instruction(call, 3, kOptions, send_refund);
+  static constexpr auto kOptions =
+      pay_options_and(kOfOption, PayOption{"amount", 1, take_amount}, kAccountOption<Instruction>);
+  return run_instruction(call, PaymentKind::refund, kOptions, send_refund);
 }
 
 Result<void> run_void(Call& call) {
-  static constexpr PayOption kOptions[] = {kLevelOption<Instruction>, kTimeoutOption<Instruction>};
-  return run_instruction(call, 2, kOptions, send_void);
+  static constexpr PayOption kOptions[] = {kLevelOption<Instruction>, kTimeoutOption<Instruction>,
+                                           kAccountOption<Instruction>};
+  return run_instruction(call, PaymentKind::hold_void, kOptions, send_void);
 }
 
+// The key is the payer, where the postings begin with its debit.
 constexpr Command kPaymentCommands[] = {
-    {"casbook.pay", -3, run_pay, kWrites, kOneKey},
-    {"casbook.hold", -3, run_hold, kWrites, kOneKey},
-    {"casbook.capture", -3, run_capture, kWrites, kOneKey},
+    {"casbook.pay", -3, run_pay, kWrites, {4, 4, 1}},
+    {"casbook.hold", -3, run_hold, kWrites, {4, 4, 1}},
+    {"casbook.capture", -3, run_capture, kWrites, {6, 6, 1}},
     {"casbook.refund", -3, run_refund, kWrites, kOneKey},
     {"casbook.void", -2, run_void, kWrites, kOneKey},
 };

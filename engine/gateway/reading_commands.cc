@@ -2,6 +2,7 @@
 #include "book/postings.h"
 #include "gateway/lookups.h"
 #include "gateway/options.h"
+#include "gateway/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 
@@ -15,6 +16,8 @@ struct Query {
   Call& call;
   std::optional<Position> after{}, since{};
   uint32_t count = 100;
+  uint32_t group = 0;  // of those positions
+  std::optional<AccountId> account{};
 };
 
 Result<void> take_after(Query& into, Words values) {
@@ -29,24 +32,36 @@ Result<void> take_count(Query& into, Words values) {
   return parse_within("COUNT", values[0], 1, kHistoryLinesMax, into.count);
 }
 
-constexpr Option<Query> kHistoryOptions[] = {kTimeoutOption<Query>,
-                                             kLevelOption<Query>,
-                                             {"after", 1, take_after},
-                                             {"since", 1, take_since},
-                                             {"count", 1, take_count}};
-constexpr std::span<const Option<Query>> kReadOptions{kHistoryOptions, 3};
-constexpr std::span<const Option<Query>> kWaitOptions{kHistoryOptions, 2};
+Result<void> take_group(Query& into, Words values) {
+  return parse_within("GROUP", values[0], 1, kGroupsMax, into.group);
+}
+
+constexpr Option<Query> kHistoryOptions[] = {kTimeoutOption<Query>,    kLevelOption<Query>,
+                                             {"group", 1, take_group}, {"after", 1, take_after},
+                                             {"since", 1, take_since}, {"count", 1, take_count}};
+constexpr std::span<const Option<Query>> kReadOptions{kHistoryOptions, 4};
+constexpr std::span<const Option<Query>> kWaitOptions{kHistoryOptions, 3};
+constexpr Option<Query> kPaymentOptions[] = {kReadOptions[0], kReadOptions[1], kReadOptions[2],
+                                             kReadOptions[3], kAccountOption<Query>};
 
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
   Call& call = query.call;
   if (auto parsed = parse_options(call.words.subspan(2), options, query); !parsed) return parsed;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
-  return call.enter_to_read(query.after);
+  if (auto routed = route_by(call, query.account); !routed) return routed;
+  if (auto own = check_route(call); !own) return own;
+  if (!call.slot || query.group == slots_of(call.service)->head().group)
+    return call.enter_to_read(query.after);
+  if (query.since.value_or(Position{}).value != 0)
+    return base::bad_argument(
+        "SINCE: expected with GROUP, and of the group that has the account now");
+  // That position says nothing here; the leader has all that was answered.
+  return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
 }
 
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options) {
   Call& call = query.call;
-  AccountId id;
+  AccountId& id = query.account.emplace();
   if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
   if (auto begun = begin_reading(query, options); !begun) return begun.error();
   const auto account = call.file->core().accounts.find(id);
@@ -61,7 +76,8 @@ Result<void> run_balance(Call& call) {
   const Position before = log::last_position(call.file->core().store);
   const auto balance = call.file->book().balance(account->account);
   if (!balance) return balance.error();
-  Reply& reply = call.reply.map(4);
+  Reply& reply = call.reply.map(call.slot ? 5 : 4);
+  if (call.slot) reply.text("group").integer(slots_of(call.service)->head().group);
   reply.text("available").text(format_amount(balance->available, account->scale));
   reply.text("held").text(format_amount(balance->held, account->scale));
   reply.text("ledger").text(account->ledger);
@@ -117,7 +133,7 @@ Result<void> run_payment(Call& call) {
   Query query{call};
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
-  if (auto begun = begin_reading(query, kReadOptions); !begun) return begun;
+  if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
   const auto payment = find_payment(call, id, Reach::window);
   if (!payment) return payment.error();
   write_payment(call.reply, *payment, 1);
@@ -142,6 +158,11 @@ Result<void> run_wait(Call& call) {
   if (query.after->value == 0) return bad_word("position", "that of a commit", call.words[1]);
   if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions, query); !parsed)
     return parsed;
+  if (slots_of(call.service)) {
+    if (query.group == 0)
+      return base::bad_argument("GROUP: expected in a cluster, as the receipt has it");
+    call.group = query.group;
+  }
   if (auto entered = call.enter_to_read(query.after); !entered) return entered;
   if (log::standing_of(call.file->core().store, *query.after) != log::Standing::held)
     return base::error_of(Code::outcome_unknown, "its term ended more than 64 terms ago");

@@ -10,6 +10,7 @@
 #include "daemon/listen_address.h"
 #include "daemon/service_manager.h"
 #include "gateway/access.h"
+#include "gateway/agents.h"
 #include "gateway/connection.h"
 #include "gateway/listener.h"
 
@@ -66,6 +67,8 @@ class GatewayServer {
   Workbench bench_{RequestReader(config().request), [this] { shed_memory(); }};
   TlsContext tls_;
   BookUsers book_users_;
+  PeerAccess peer_access_;
+  Agents agents_{config(), service_.board, [this] { uv_async_send(wake_.get()); }};
   std::map<uint64_t, Connection> connections_;
   std::list<Listener> listeners_;
   std::list<Handle<uv_signal_t>> signals_;
@@ -83,6 +86,9 @@ Result<void> GatewayServer::start() {
         [](uv_signal_t* handle, int got) { owner_of<GatewayServer>(handle).handle_signal(got); },
         number);
   if (auto loaded = load_access(); !loaded) return loaded;
+  auto peer_access = load_peer_access(config());
+  if (!peer_access) return peer_access.error();
+  peer_access_ = std::move(*peer_access);
   attach();
   if (!service_.attached) return service_.attached.error();
   if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
@@ -172,6 +178,8 @@ void GatewayServer::attach() {
   service_.attached = BookFile::open(config().directory, config().book, wake_.get());
   if (!service_.attached) return;
   ++service_.file_number;
+  service_.board.with([&](auto& state) { state.core = service_.file()->share_core(); });
+  service_.board.wake_all();
   service_.shut_since_ms.reset();
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
@@ -183,6 +191,8 @@ void GatewayServer::follow_book() {
   if (service_.file() && service_.file()->is_abandoned()) {
     send_answers(true);
     service_.attached = Code::book_missing;
+    service_.board.with([](auto& state) { state.core.reset(); });
+    service_.board.wake_all();
     log_event(Severity::info, "book_left", {{"book", config().book}});
   }
   if (!service_.file() && loop_.now_ms() >= attach_ms_) attach();
@@ -207,6 +217,7 @@ void GatewayServer::send_answers(bool is_leaving_file) {
   if (bench_.agenda.empty()) return;
   Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};
   watermarks.are_final |= is_leaving_file;  // A3 of answer_queue.h
+  watermarks.is_file_left = is_leaving_file;
   for (size_t i = bench_.agenda.size(); i-- > 0;) bench_.agenda[i]->send(watermarks);
 }
 
@@ -215,7 +226,7 @@ void GatewayServer::arrange_wake() {
   uint64_t quorum_lsn = kNone, durable_lsn = kNone, resume_ms = kNone;
   for (const Connection* connection : bench_.agenda) {
     resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
-    if (const Condition* awaited = connection->awaited()) {
+    if (const Condition* awaited = connection->awaited(); awaited && !awaited->promise) {
       uint64_t& first = awaited->level == Level::quorum ? quorum_lsn : durable_lsn;
       first = std::min(first, awaited->lsn);
     }
@@ -243,6 +254,7 @@ void GatewayServer::shed_memory() {
 void GatewayServer::tick() {
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
+  if (service_.file()) agents_.staff(service_.file()->core(), peer_access_);
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
     connection.check_standing();

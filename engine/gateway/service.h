@@ -1,6 +1,7 @@
 // What all commands share. Used by the loop's thread only.
 #pragma once
 
+#include "gateway/agent_board.h"
 #include "gateway/client.h"
 #include "gateway/passwords.h"
 #include "gateway/scripts.h"
@@ -21,7 +22,9 @@ struct Service {
   Result<std::unique_ptr<BookFile>> attached = Code::book_missing;
   uint64_t file_number = 0;                 // counts the files that were attached
   std::optional<uint64_t> shut_since_ms{};  // since when requests have found the book moving
+  uint64_t crossing_begun_ms = 0;           // the last one
   Topology topology{config};
+  AgentBoard board{};
 
   Users users{};
   VerifiedPasswords passwords{};

@@ -1,5 +1,7 @@
 #include "gateway/steps.h"
 
+#include "gateway/routing.h"
+
 namespace casbook::gateway {
 
 namespace {
@@ -169,6 +171,7 @@ constexpr Command kStepCommands[] = {
 Commands step_commands() { return kStepCommands; }
 
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
+  if (!call.routing_key.empty() && slots_of(call.service)) call.slot = slot_of(call.routing_key);
   if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
   call.service.scripts.renew_budget();
   uint32_t tries = 0;

@@ -1,18 +1,6 @@
 #include "gateway/topology.h"
 
-#include <boost/crc.hpp>
-
-#include "gateway/reply.h"
-
 namespace casbook::gateway {
-
-uint16_t slot_of(std::string_view key) {
-  const size_t open = key.find('{'), close = key.find('}', open);
-  if (close != key.npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
-  boost::crc_optimal<16, 0x1021> crc;
-  crc.process_bytes(key.data(), key.size());
-  return crc.checksum() % kSlotCount;
-}
 
 void Topology::observe(const BookFile* file, uint64_t now_ms) {
   constexpr uint64_t kElectionMs = 1000;
@@ -37,15 +25,12 @@ bool Topology::is_in_doubt(uint64_t span_ms) const {
   });
 }
 
-Error Topology::redirect(std::string_view key, const Endpoint& here) const {
-  if (leader_ != 0 && leader_ != own_node())
-    if (const auto gateway = find_gateway(leader_, here))
-      return redis_error("MOVED " + std::to_string(slot_of(key)) + " " + gateway->text());
-  return redis_error("CLUSTERDOWN not_leader retry=now - no leader is known");
+std::optional<Endpoint> Topology::find_leader(const Endpoint& here) const {
+  return leader_ != 0 && leader_ != own_node() ? find_gateway(leader_, here) : std::nullopt;
 }
 
 std::vector<Peer> Topology::list_peers(const Endpoint& here) {
-  std::vector<Peer> peers{{own_node(), *find_gateway(own_node(), here), true}};
+  std::vector<Peer> peers{own_peer(here)};
   size_t first = 0;
   for (const NodeStatus& node : status_.nodes) {
     const auto gateway = find_gateway(node.id, here);

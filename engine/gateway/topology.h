@@ -1,4 +1,4 @@
-// The group as Redis Cluster clients see it: the leader has all 16,384 slots, the other hosts are
+// The group as Redis Cluster clients see it: the leader has its slots, the other hosts are
 // its replicas. A host alone is a cluster of one, node 0.
 #pragma once
 
@@ -6,11 +6,6 @@
 #include "gateway/config.h"
 
 namespace casbook::gateway {
-
-constexpr uint16_t kSlotCount = 16'384;
-
-// Returns the slot that Redis Cluster gives the key: CRC-16/XMODEM of it, or of its {tag}.
-uint16_t slot_of(std::string_view key);
 
 struct Peer {
   uint64_t node = 0;
@@ -34,8 +29,11 @@ class Topology {
   // Returns whether who leads may be about to change: an election is on, or the leader is another
   // host and was not heard within the last `span_ms`.
   bool is_in_doubt(uint64_t span_ms) const;
-  // Returns MOVED, or CLUSTERDOWN unless another host is known to lead.
-  Error redirect(std::string_view key, const Endpoint& here) const;
+  // Returns nothing unless another host is known to lead.
+  std::optional<Endpoint> find_leader(const Endpoint& here) const;
+  Peer own_peer(const Endpoint& here) const {
+    return {own_node(), *find_gateway(own_node(), here), true};
+  }
   // Returns the members whose gateways are known, first the one that clients shall ask. During an
   // election that is this one, which is sure to answer. A host that has lost its daemon or its
   // group would keep clients for good that way, so it names the others in turn.

@@ -8,7 +8,8 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr std::array<std::string_view, 4> kRightNames = {"read", "lease", "pay", "operate"};
+constexpr std::array<std::string_view, 5> kRightNames = {"read", "lease", "pay", "operate",
+                                                         "cluster"};
 constexpr size_t kUserNameBytesMax = 64;
 constexpr size_t kHashBytesMax = 127;
 
@@ -34,7 +35,7 @@ std::optional<Permission> parse_permission(std::string_view word) {
   if (known == kRightNames.end()) return std::nullopt;
   Permission permission{static_cast<Right>(known - kRightNames.begin())};
   if (!has_more) return permission;
-  if (permission.right == Right::operate) return std::nullopt;
+  if (permission.right >= Right::operate) return std::nullopt;
   if (permission.right != Right::lease) {
     has_more = word.find(':') != word.npos;
     const std::string_view ledger = take_until(word, ":");
@@ -63,7 +64,7 @@ const char* add_user_word(std::string_view word, User& user) {
     user.permissions.push_back(std::move(*permission));
   } else {
     return "password=HASH, certificate, nopass, read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
-           "lease[:PREFIX] or operate; a prefix is no pattern";
+           "lease[:PREFIX], operate or cluster; a prefix is no pattern";
   }
   return nullptr;
 }

@@ -1,7 +1,7 @@
 // Who may do what. A user is a name and one text, whose words USING.md explains:
 //
 //   password=HASH certificate nopass
-//   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate
+//   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ constexpr std::string_view kDefaultUser = "default";
 // Among the settings of a book, a user's name follows this.
 constexpr std::string_view kUserSettingPrefix = "gateway.user.";
 
-enum class Right { read, lease, pay, operate };
+enum class Right { read, lease, pay, operate, cluster };
 
 struct Permission {
   Right right;

@@ -7,7 +7,8 @@ using arena::CellTable;
 CellMap::CellMap(const arena::FixedHeader& header) {
   constexpr CellTable kByUse[] = {CellTable::payments,  CellTable::accounts, CellTable::profiles,
                                   CellTable::directory, CellTable::leases,   CellTable::ledgers,
-                                  CellTable::holds,     CellTable::book,     CellTable::settings};
+                                  CellTable::holds,     CellTable::book,     CellTable::settings,
+                                  CellTable::slots};
   static_assert(std::size(kByUse) == arena::kCellTableCount);
   for (size_t i = 0; i < std::size(kByUse); ++i) {
     const auto table = static_cast<uint32_t>(kByUse[i]);

@@ -20,6 +20,7 @@ Step::Name* Step::open(std::string_view text) {
     accept(base::bad_argument("leases: expected at most 16 names in one step"));
     return nullptr;
   }
+  if (condition_ && !accept(condition_->admit(text))) return nullptr;
   Name& name = names_[count_];
   name.key = leases_.table_.key_of({name.text, text.copy(name.text, sizeof name.text)});
   name.exists = leases_.table_.find(name.key, at_.executor(), name.slot);
@@ -142,6 +143,7 @@ Result<Position> Step::finish(const Result<void>& work) {
     note_text(set, first->key.name);
     note_text(set, first->write == Write::grant ? first->granted->value : std::string_view());
     if (set.entries().front().unit() != set.entries().back().unit()) note_grants(set);
+    if (condition_) set.guard(condition_->unit, condition_->version);
     base::fault_point(base::FaultPoint::lease_before_step);
     return leases_.commit(at_, set, commit::Kind::lease_change);
   });

@@ -5,6 +5,8 @@
 // these versions and is the linearization point; that of a step without writes is its last read.
 #pragma once
 
+#include <functional>
+
 #include <casbook/lease_step.h>
 
 #include "lease/leases.h"
@@ -20,6 +22,14 @@ class Step final : public LeaseStep {
   void grant(std::string_view name, std::string_view value, std::chrono::milliseconds ttl) override;
   void set_deadline(std::string_view name, std::chrono::milliseconds ttl) override;
   void release(std::string_view name) override;
+
+  // Has each name judged before it is read, and the commit expect a cell of another table.
+  struct Condition {
+    std::function<Result<void>(std::string_view name)> admit;
+    commit::Unit unit;
+    uint64_t version;
+  };
+  void demand(Condition condition) { condition_ = std::move(condition); }
 
   // Commits the writes unless the step or its work has failed. {}: there were none. Also kConflict.
   Result<Position> finish(const Result<void>& work = {});
@@ -55,6 +65,7 @@ class Step final : public LeaseStep {
   Leases& leases_;
   const Moment at_;
   Result<void> failure_;
+  std::optional<Condition> condition_;
   uint64_t traits_ = kByStepBit;
   uint32_t count_ = 0;
   Name names_[kLeaseStepNamesMax];

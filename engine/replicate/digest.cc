@@ -12,7 +12,8 @@ namespace {
 
 constexpr uint32_t kUnitWords = commit::kUnitBytes / 8;
 constexpr const char* kTableNames[arena::kCellTableCount] = {
-    "book", "ledger", "directory", "account", "profile", "payments", "lease", "hold", "setting"};
+    "book",     "ledger", "directory", "account", "profile",
+    "payments", "lease",  "hold",      "setting", "slot"};
 
 // visit(unit, words, table) of each cell that begins in these units.
 template <class Visit>

@@ -21,6 +21,7 @@
 #include <casbook/log.h>
 #include <casbook/payment.h>
 #include <casbook/settings.h>
+#include <casbook/slots.h>
 
 namespace casbook {
 
@@ -162,6 +163,10 @@ class CASBOOK_EXPORT Book {
   std::vector<LedgerInfo> ledgers() const;
   Result<Account> find_account(const AccountId& id) const;
   Result<AccountInfo> account_info(Account account) const;
+
+  // Returns the group of a cluster that has the account, or in which it is to be opened. Where that
+  // is another, opening it, its balance and whatever would change it answer slot_moved.
+  Result<Route> route(const AccountId& id) const;
 
   // One balance: a few nanoseconds, no write to the arena.
   Result<Balance> balance(Account account) const;

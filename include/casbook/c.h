@@ -12,7 +12,8 @@ extern "C" {
                                       // clang-format off
 enum {
   CASBOOK_OK=0, CASBOOK_BAD_ARGUMENT=10, CASBOOK_QUARANTINED=20, CASBOOK_BOOK_CLOSED=21,
-  CASBOOK_NOT_LEADER=22, CASBOOK_PAYMENT_CONFLICT=31, CASBOOK_PAYMENT_TOO_OLD=40,
+  CASBOOK_NOT_LEADER=22, CASBOOK_SLOT_MOVED=23, CASBOOK_SLOT_MOVING=24, CASBOOK_PAYEE_MISSING=68,
+  CASBOOK_PAYMENT_CONFLICT=31, CASBOOK_PAYMENT_TOO_OLD=40,
   CASBOOK_PAYMENT_FROM_FUTURE=41, CASBOOK_LEASE_MISSING=50, CASBOOK_LEASE_SUPERSEDED=51,
   CASBOOK_ACCOUNT_MISSING=60, CASBOOK_LEDGER_MISMATCH=61, CASBOOK_ACCOUNT_CLOSED=62,
   CASBOOK_ACCOUNT_FROZEN=63, CASBOOK_HOLD_MISSING=64, CASBOOK_HOLD_ENDED=65,
@@ -111,6 +112,7 @@ int casbook_session_open(casbook_book*, casbook_session**);
 void casbook_session_close(casbook_session*);
 
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
+int casbook_route(casbook_book*, const char* id, uint32_t* slot, uint32_t* group, uint32_t* here);
 int casbook_describe_account(casbook_book*, casbook_account, casbook_account_info*);
 int casbook_balances(casbook_book*, const casbook_account*, uint32_t count, casbook_funds*);
 int casbook_lookup(casbook_book*, const char* id, casbook_payment_info*);

@@ -24,4 +24,5 @@
 #include <casbook/result.h>
 #include <casbook/session.h>
 #include <casbook/settings.h>
+#include <casbook/slots.h>
 #include <casbook/types.h>

@@ -36,6 +36,7 @@ enum class RecordKind : uint8_t {
   linked_refusal = 25,
   forget_refunds = 26,
   configure = 32,
+  place_slots = 33,  // in a cluster: the map of slots, or what a move brings beside money
   seal = 64,
   open = 65,
 };

@@ -25,6 +25,8 @@ namespace casbook {
   CASBOOK_CODE(quarantined, 20, false, "the book is quarantined")                                  \
   CASBOOK_CODE(book_closed, 21, false, "the book is closed")                                       \
   CASBOOK_CODE(not_leader, 22, false, "another host leads this book")                              \
+  CASBOOK_CODE(slot_moved, 23, false, "another group of the cluster has the account or key")       \
+  CASBOOK_CODE(slot_moving, 24, false, "the account or key is moving to another group")            \
   CASBOOK_CODE(payment_conflict, 31, true, "the payment id was used for another payment")          \
   CASBOOK_CODE(payment_too_old, 40, true,                                                          \
                "the payment id is as old as ids that have left the window")                        \
@@ -39,6 +41,7 @@ namespace casbook {
   CASBOOK_CODE(hold_ended, 65, true, "the hold was captured or voided, or has expired")            \
   CASBOOK_CODE(hold_exceeded, 66, true, "more would be captured than is held")                     \
   CASBOOK_CODE(refund_exceeded, 67, true, "more would be refunded than was paid")                  \
+  CASBOOK_CODE(payee_missing, 68, true, "the payee's group has no such account in that ledger")    \
   CASBOOK_CODE(amount_overflow, 70, false, "a sum exceeds 63 bits")                                \
   CASBOOK_CODE(insufficient_available, 80, true, "too little is available")                        \
   CASBOOK_CODE(ceiling_exceeded, 81, true, "the ceiling of an account would be exceeded")          \

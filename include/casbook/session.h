@@ -33,7 +33,9 @@ struct Until {
 // Every call is lock-free unless its name says wait; a killed or stopped process delays nobody. All
 // can answer book_closed, book_moved, backpressure and forked beside what is listed; in a cluster
 // also not_leader with the leader's address, in place of book_closed, and where a daemon had to
-// move the book, what Book::attach() answers.
+// move the book, what Book::attach() answers. Where several groups share the accounts
+// (<casbook/slots.h>), slot_moved or slot_moving for an account, or a name in change_leases(), that
+// this one does not serve; nothing was done, and a payment id that has an answer here gets that.
 //
 // book_moved: the book's file was removed or replaced, which a session sees within 100 ms. Open the
 // book again. Where no daemon served it then, a receipt of level `memory` from those 100 ms may be

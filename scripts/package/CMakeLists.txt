@@ -33,7 +33,7 @@ if(NOT TARGET casbook_cli)
   return()
 endif()
 install(TARGETS casbook_cli)
-install(TARGETS casbook_gateway DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
+install(TARGETS casbook_gateway casbook_groups DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 if(TARGET casbook_demo)  # `casbook demo` starts it
   install(TARGETS casbook_demo DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 endif()

@@ -15,11 +15,14 @@ add_test(NAME gateway.install-clients
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install-clients ${CMAKE_CURRENT_BINARY_DIR})
 set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_SETUP redis_clients TIMEOUT 300)
 
-foreach(file access clients examples failover levels limits locks payments protocol scripts)
+foreach(file access clients examples failover groups levels limits locks payments protocol scripts)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
   file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
   foreach(class IN LISTS classes)
+    if(class MATCHES "Case$")
+      continue()
+    endif()
     add_test(NAME gateway_${file}.${class} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
       COMMAND ${CASBOOK_SYSTEM_PYTHON} -B -m unittest -v ${file}.${class})
     set_tests_properties(gateway_${file}.${class} PROPERTIES LABELS gateway TIMEOUT 300
@@ -27,6 +30,11 @@ foreach(file access clients examples failover levels limits locks payments proto
       SKIP_REGULAR_EXPRESSION "OK \\(skipped=")
   endforeach()
 endforeach()
+
+add_test(NAME gateway.demo-groups
+  COMMAND ${PROJECT_SOURCE_DIR}/scripts/demo-groups $<TARGET_FILE:casbook_cli> --rounds 2)
+set_tests_properties(gateway.demo-groups PROPERTIES LABELS gateway TIMEOUT 600 COST 100 RESOURCE_LOCK stress
+  SKIP_RETURN_CODE 77)
 
 add_test(NAME install.gateway-unit
   COMMAND ${PROJECT_SOURCE_DIR}/tests/install/unit

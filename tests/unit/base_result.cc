@@ -85,6 +85,9 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"quarantined", 20},
       {"book_closed", 21},
       {"not_leader", 22},
+      {"slot_moved", 23},
+      {"slot_moving", 24},
+      {"payee_missing", 68},
       {"payment_conflict", 31},
       {"payment_too_old", 40},
       {"payment_from_future", 41},
@@ -173,7 +176,7 @@ TEST(CodeTable, RefusalsThatMayPassAreNotFinal) {
 TEST(CodeTable, SaysWhenToSendAgain) {
   const std::set<Code> passing = {Code::book_closed, Code::level_unavailable, Code::backpressure,
                                   Code::lease_held,  Code::wait_timeout,      Code::wait_cancelled,
-                                  Code::undone,      Code::outcome_unknown};
+                                  Code::undone,      Code::outcome_unknown,   Code::slot_moving};
   for (const Row& row : kTable) {
     const Retry expected = passing.contains(row.code) ? Retry::now
                            : code_is_final(row.code)  ? Retry::never

@@ -1,4 +1,6 @@
 // A file of the archive is whole or not there, and no damage in it goes unseen.
+#include <gtest/gtest.h>
+
 #include "api/plan.h"
 #include "log/record.h"
 #include "past/archive_file.h"

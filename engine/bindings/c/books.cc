@@ -95,6 +95,16 @@ CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
   });
 }
 
+CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* slot,
+                                 uint32_t* group, uint32_t* here) {
+  return answer([&] {
+    const Route route = *book_of(book).route({id_of(id, "id")});
+    if (slot) *slot = route.slot;
+    if (group) *group = route.group;
+    if (here) *here = route.is_here;
+  });
+}
+
 CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account account,
                                             casbook_account_info* info) {
   return answer([&] {

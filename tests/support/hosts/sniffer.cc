@@ -16,7 +16,7 @@
 namespace casbook::test_support {
 namespace {
 
-constexpr size_t kIpBytes = 20, kUdpBytes = 8;
+constexpr size_t kIpHeadBytes = 20, kUdpHeadBytes = 8;
 constexpr int kBufferBytes = 128 << 20;
 
 class Sniffer {
@@ -24,12 +24,12 @@ class Sniffer {
   explicit Sniffer(SniffedCounts& counts) : counts_(counts) {}
 
   void take(std::span<const std::byte> packet) {
-    if (packet.size() < kIpBytes || packet[0] != std::byte{0x45}) return;
+    if (packet.size() < kIpHeadBytes || packet[0] != std::byte{0x45}) return;
     uint16_t cut;
     std::memcpy(&cut, packet.data() + 6, sizeof cut);
     if (ntohs(cut) & 0x3fff) ++counts_.fragments;  // "more" or an offset
-    if (packet[9] != std::byte{IPPROTO_UDP} || packet.size() < kIpBytes + kUdpBytes) return;
-    const auto datagram = packet.subspan(kIpBytes + kUdpBytes);
+    if (packet[9] != std::byte{IPPROTO_UDP} || packet.size() < kIpHeadBytes + kUdpHeadBytes) return;
+    const auto datagram = packet.subspan(kIpHeadBytes + kUdpHeadBytes);
     const auto header = transport::decode_header(datagram);
     if (!header || header->version != transport::kWireVersion) return;
     ++counts_.datagrams;

@@ -9,10 +9,10 @@ from .book import Book
 from .errors import BadArgument, Error, Failure, LeaseLost, OutcomeUnknown, Refused, Retry, retrying
 from .lease import Lease, LeaseState
 from .payment import Payment
-from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
+from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route
 
 __all__ = [
     "Account", "BadArgument", "Balance", "Book", "Error", "Failure", "Hold", "Lease", "LeaseLost",
     "LeaseState", "Level", "OutcomeUnknown", "Payment", "PaymentInfo", "Posting", "Receipt",
-    "Refused", "Retry", "retrying",
+    "Refused", "Retry", "Route", "retrying",
 ]

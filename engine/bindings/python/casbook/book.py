@@ -11,7 +11,7 @@ from . import _c
 from .errors import BadArgument, Refused
 from .lease import Lease, WaitingRoom
 from .payment import Payment
-from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
+from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route
 
 Directory = str | os.PathLike[str] | None
 
@@ -202,6 +202,12 @@ class Book:
         _c.history(self._handle, self._find(account), _c.whole(start, "start", _c.UINT64),
                    _c.whole(limit, "limit", _c.UINT32), each, None)
         return [self._decode(info) for info in found]
+
+    def route(self, account_id: str) -> Route:
+        """Returns which group of a cluster has the account, or would have it."""
+        slot, group, is_here = (ctypes.c_uint32() for _ in range(3))
+        _c.route(self._handle, _c.text(account_id, "id"), slot, group, is_here)
+        return Route(slot.value, group.value, bool(is_here.value))
 
     def setting(self, key: str) -> str | None:
         """Returns what `casbook config set` has set, as of now."""

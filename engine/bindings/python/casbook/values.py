@@ -44,6 +44,12 @@ class Balance(NamedTuple):
     position: int
 
 
+class Route(NamedTuple):
+    slot: int
+    group: int  # 0: the book belongs to no cluster
+    is_here: bool
+
+
 class Posting(NamedTuple):
     account: str
     side: Literal["debit", "credit"]

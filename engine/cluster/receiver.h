@@ -1,0 +1,13 @@
+// The target's side of a move. Each step may come twice, or after its move is over.
+#pragma once
+
+#include "cluster/messages.h"
+#include "cluster/seat.h"
+
+namespace casbook::cluster {
+
+// Errors: slot_moving: this book is in another move; undone: that one is over; those of
+// SlotStore::unload().
+Result<void> take_move_step(Seat& seat, const MoveStep& step);
+
+}  // namespace casbook::cluster

@@ -1,0 +1,33 @@
+// What each command of `casbook groups` works with, and those commands.
+#pragma once
+
+#include <set>
+
+#include "cli/exit_code.h"
+#include "gateway/etcd.h"
+#include "gateway/peer_link.h"
+
+namespace casbook::groups {
+
+// For a group's leader to be found, and to answer.
+constexpr std::chrono::seconds kPatience{5};
+
+struct Desk {
+  gateway::Etcd& etcd;
+  gateway::StoredLayout stored;  // as it was read
+  cluster::Layout& layout;       // the same, or a new one; the link goes by it
+  gateway::PeerLink& link;
+  std::vector<std::string> operands;
+  std::set<uint32_t> drained;
+  std::chrono::milliseconds timeout;
+  bool as_json;
+};
+
+Result<cli::ExitCode> add_group(Desk& desk);
+Result<cli::ExitCode> show_groups(Desk& desk);
+Result<cli::ExitCode> plan_slots(Desk& desk);
+Result<cli::ExitCode> apply_plan(Desk& desk);
+Result<cli::ExitCode> show_routes(Desk& desk);
+Result<cli::ExitCode> audit_groups(Desk& desk);
+
+}  // namespace casbook::groups

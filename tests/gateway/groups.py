@@ -1,0 +1,294 @@
+"""Two groups of one host each with etcd: `casbook groups`, redirects, and payments across."""
+import json
+import os
+import signal
+import ssl
+import sys
+import uuid
+from typing import Any
+
+from access import hashed
+from harness import (BUILD, CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, Process, eventually, needs, needs_new_redis_py,
+                     needs_node, payment, run)
+from wire import Refusal, encode, fields
+
+os.environ["CASBOOK_LIBRARY"] = str(BUILD / "engine/libcasbook.so")
+sys.path.append(str(HERE / "../../engine/bindings/python"))
+import casbook
+
+# With the upper half of the slots in group 2: 749, 3808; 8955, 11529.
+ALICE, SHOP, BOB, BANK = "alice", "shop", "bob", "bank"
+
+
+@needs("etcd")
+class ClusterCase(Case):
+    options: tuple[Any, ...] = ()  # of gateways and command
+
+    def setUp(self) -> None:
+        super().setUp()
+        pid = os.getpid()
+        self.net = f"127.{pid % 250 + 1}.{pid // 250 % 256}"
+        self.etcd_url = f"http://{self.net}.9:17481"
+        self.start_etcd()
+        self.one, self.two = self.hosts = [Host(self, f"host{group}") for group in (1, 2)]
+        for host in self.hosts:
+            host.serve()
+
+    def start_etcd(self, data: str = "etcd") -> None:
+        peer = f"http://{self.net}.9:17482"
+        self.etcd = Process(self, *f"etcd --data-dir {self.folder / data} --listen-client-urls {self.etcd_url} "
+                            f"--advertise-client-urls {self.etcd_url} --listen-peer-urls {peer} --initial-advertise-peer-urls "
+                            f"{peer} --initial-cluster default={peer}".split(), env={**os.environ, "ETCD_ENABLE_V2": "false"})
+        self.etcd.expect("serving (?:insecure )?client")
+
+    def start_gateway(self, host: Host, *more: Any) -> Gateway:
+        return host.start_gateway("--etcd", self.etcd_url, "--move-pause", "5s", *self.options, *more,
+                                  listen=f"{self.net}.{self.hosts.index(host) + 1}:17479")
+
+    def groups(self, line: str, status: int = 0) -> str:
+        return run(CASBOOK, "groups", *line.split(), "--etcd", self.etcd_url, *self.options, status=status)
+
+    def rows(self, line: str) -> list[Any]:
+        return [json.loads(row) for row in self.groups(line + " --json").splitlines()]
+
+    def found(self, *more: Any) -> None:
+        for group, host in enumerate(self.hosts, 1):
+            self.groups(f"add {group} {self.start_gateway(host, *more).endpoint}")
+        self.groups("apply")
+        for host, accounts in ((self.one, (f"{ALICE} --min-available 0", SHOP)), (self.two, (BOB, BANK))):
+            host.casbook("ledger open b EUR --scale 2")
+            for account in accounts:
+                host.casbook(f"account open b {account} --ledger EUR")
+
+    def ask(self, request: str) -> Any:
+        """Follows a redirect."""
+        answer = self.one.gateway.connect()(request)
+        return self.two.gateway.connect()(request) if str(answer).startswith(("MOVED", "ASK")) else answer
+
+    def funds(self, account: str) -> str:
+        return "{available}/{held}".format(**fields(self.ask(f"CASBOOK.BALANCE {account}")))
+
+
+class Routing(ClusterCase):
+    def test_each_key_is_sent_to_its_group_and_both_show_one_map(self) -> None:
+        self.found()
+        wire, other = self.one.gateway.connect(), self.two.gateway.endpoint
+        for request in (f"GET {BOB}", f"EVAL return 1 {BOB}", f"CASBOOK.BALANCE {BOB}", payment("p", payer=BOB)):
+            self.assertEqual(wire(request), f"MOVED 8955 {other}")
+        # The word that clients go by is in group 1: an id, and a UUID in another form.
+        self.assertEqual(wire(f"CASBOOK.VOID {ALICE} ACCOUNT {BOB}"), f"ASK 749 {other}")
+        forms = (str(uuid.uuid4()).upper() for _ in range(999))
+        upper = next(form for form in forms if wire("CLUSTER KEYSLOT " + form) < 8192 <= wire("CLUSTER KEYSLOT " + form.lower()))
+        self.assert_refused(wire(f"CASBOOK.BALANCE {upper}"), f"^ASK \\d+ {other}")
+        self.assert_refused(wire(f"MSET {ALICE} 1 {BOB} 2"), "^CROSSSLOT")
+        self.assertEqual(wire(f"MGET {ALICE} {SHOP}"), [None, None])
+        self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT: expected in a cluster")
+        self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR", 1))
+        with casbook.Book.observe("b", self.one.folder) as book:  # by the C interface
+            self.assertEqual([book.route(ALICE), book.route(BOB)], [(749, 1, True), (8955, 2, False)])
+        for host in self.hosts:
+            asked = host.gateway.connect()
+            self.assertEqual([(*run_[:2], *run_[2][:2]) for run_ in asked("CLUSTER SLOTS")],
+                             [(0, 8191, *self.one.gateway.address), (8192, 16383, *self.two.gateway.address)])
+            self.assertEqual([fields(shard)["slots"] for shard in asked("CLUSTER SHARDS")], [[0, 8191], [8192, 16383]])
+            self.assertRegex(asked("CLUSTER NODES"), f"{other}@0 (myself,)?master .* 8192-16383\n")
+        self.assertEqual(self.rows(f"where {{{BOB}}}x"), [{"account": "{bob}x", "slot": 8955, "group": 2, "leader": other}])
+
+    def test_a_position_counts_in_its_group_only(self) -> None:
+        self.found()
+        receipt = fields(self.ask(payment("p")))
+        self.assertEqual((receipt["group"], receipt["level"], receipt["replayed"]), (2, "durable", 0))
+        self.assert_refused(self.ask(f"CASBOOK.WAIT {receipt['position']}"), "GROUP: expected")
+        self.assertEqual(self.ask(f"CASBOOK.WAIT {receipt['position']} GROUP 2"), "OK")
+        far = int(receipt["position"]) + 10**6
+        self.assertEqual(fields(self.ask(f"CASBOOK.BALANCE {ALICE} AFTER {far} GROUP 2"))["available"], "1.00")
+        self.assert_refused(self.ask(f"CASBOOK.HISTORY {ALICE} SINCE {far} GROUP 2"), "SINCE: expected")
+        self.assertEqual(fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {BANK}"))["outcome"], "executed")
+
+    def test_equal_ids_of_two_groups_stay_their_payers_when_they_meet(self) -> None:
+        self.found()
+        for request in (payment("p", payer=SHOP), payment("q", "70", SHOP), f"CASBOOK.HOLD h EUR DEBIT {SHOP} 9 TTL forever",
+                        payment("q", "3", payee=BOB), f"CASBOOK.HOLD h EUR DEBIT {BANK} 1 TTL forever",
+                        f"CASBOOK.VOID h ACCOUNT {BANK}"):
+            fields(self.ask(request))
+        self.two.casbook(f"account freeze b {BOB} --debits")
+        self.assert_refused(self.ask(payment("p", payer=BOB, payee=BANK)), "account_frozen")
+        self.groups("apply --drain 2")
+        self.assert_refused(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"), "ACCOUNT: expected one that")
+        self.assert_refused(self.ask(f"CASBOOK.VOID h ACCOUNT {BANK}"), "hold_missing")
+        self.assertEqual([fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {payer}"))["outcome"] for payer in (BOB, SHOP)],
+                         ["account_frozen", "executed"])
+        self.assertEqual(self.funds(SHOP), "-80.00/9.00")
+
+    def test_a_lock_moves_with_its_slot_and_its_former_token_pays_nothing(self) -> None:
+        self.found()
+        self.assertEqual(self.ask("SET {shop}job me NX EX 600"), "OK")
+        former = self.ask("CASBOOK.TOKEN {shop}job me")
+        self.assert_refused(self.ask(f"{payment(0)} GUARD {{shop}}job {former}"), "GUARD: expected a key in the slot")
+        fields(self.ask(f"{payment(1, payer=SHOP, payee=BOB)} GUARD {{shop}}job {former}"))
+        self.groups("apply --drain 1")
+        self.assertIsNone(self.ask("SET {shop}job other NX"))
+        token = self.ask("CASBOOK.TOKEN {shop}job me")
+        epoch, position = token.split(":")
+        self.assertEqual(int(epoch), self.rows("show")[0]["revision"])
+        for stale in (former, position):
+            self.assert_refused(self.ask(f"{payment(2, payer=SHOP)} GUARD {{shop}}job {stale}"), "lease_superseded")
+        fields(self.ask(f"{payment(2, payer=SHOP)} GUARD {{shop}}job {token}"))
+
+
+class Across(ClusterCase):
+    def test_pipelined_payments_are_answered_in_order_and_refusals_free_the_money(self) -> None:
+        self.found()
+        self.one.casbook(f"account set b {ALICE} --max-available 300")
+        wire = self.two.gateway.connect()
+        wire.send_bytes(b"".join(encode(payment(n)) + encode("ECHO", n) for n in range(400)))
+        for n in range(400):
+            answer = wire.read()
+            if n < 300:
+                self.assertEqual(fields(answer)["replayed"], 0)
+            else:
+                self.assert_refused(answer, "ceiling_exceeded retry=never")
+            self.assertEqual(wire.read(), str(n))
+        self.assertEqual(fields(wire(payment(1)))["replayed"], 1)
+        self.assert_refused(wire(payment(1, "2")), "payment_conflict")
+        self.assert_refused(wire(payment("x", payee="{alice}?")), "payee_missing retry=never")
+        self.assert_refused(wire(f"{payment('y')} DEBIT {BANK} 1 CREDIT {BOB} 1"), "one debit and one credit")
+        self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("300.00/0.00", "-300.00/0.00"))
+        self.assertEqual([line["transit"] for line in self.rows("audit")[0]["ledgers"]], ["-300.00", "300.00", "0.00"])
+        for host, account, closing in ((self.one, ALICE, "300.00"), (self.two, BANK, "-300.00")):
+            self.assertIn(closing, host.casbook(f"statement b {account}").splitlines()[-1])
+
+    def test_a_payment_of_several_postings_gets_its_first_answer_when_its_accounts_have_parted(self) -> None:
+        self.found()
+        self.groups("apply --drain 2")
+        request = f"CASBOOK.PAY p EUR DEBIT {BANK} 2 CREDIT {ALICE} 1 CREDIT {BOB} 1 REFERENCE split"
+        first = fields(self.ask(request))
+        self.groups("apply")
+        self.assertEqual(len({row["group"] for row in self.rows(f"where {BANK} {ALICE} {BOB}")}), 2)
+        again = fields(self.ask(request))
+        self.assertEqual((again["replayed"], again["time_ms"]), (1, first["time_ms"]))
+
+    def test_it_waits_for_the_payees_group_and_is_ended_by_the_payers_next_gateway(self) -> None:
+        self.found()
+        self.one.gateway.end(signal.SIGKILL)
+        wire = self.two.gateway.connect()
+        self.assert_refused(wire(payment("p", "5") + " TIMEOUT 200"), "outcome_unknown retry=now")
+        self.assertEqual(fields(wire(f"CASBOOK.PAYMENT p ACCOUNT {BANK}"))["outcome"], "outcome_unknown")
+        fields(wire(payment("within", payee=BOB)))
+        self.two.gateway.expect("event=crossings_wait group=1")
+        for process in (self.two.gateway, self.two.daemon):
+            process.end(signal.SIGKILL)
+        self.two.serve()
+        for host in self.hosts:
+            self.start_gateway(host)
+        eventually(lambda: self.funds(BANK) == "-6.00/0.00")
+        self.assertEqual(self.funds(ALICE), "5.00/0.00")
+
+    def test_nothing_is_credited_or_answered_before_the_other_side_is_durable(self) -> None:
+        self.found()
+        wire = self.two.gateway.connect()
+        for stopped, held in ((self.two, "0.00"), (self.one, "2.00")):
+            stopped.daemon.pause()
+            self.assert_refused(wire(payment(held) + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
+            self.assertEqual(self.one.ask(f"balance b {ALICE}")["available"], held)
+            self.assertEqual(self.two.ask(f"balance b {BANK}")["held"], "1.00")
+            stopped.daemon.send_signal(signal.SIGCONT)
+            fields(wire(payment(held)))
+
+
+class Placement(ClusterCase):
+    def test_payments_and_restarts_need_no_etcd_and_a_lost_one_is_filled_again(self) -> None:
+        self.found()
+        self.etcd.end(signal.SIGKILL)
+        for host in self.hosts:
+            host.gateway.end(signal.SIGKILL)
+            self.start_gateway(host)
+        fields(self.ask(payment("p")))
+        self.one.gateway.expect("event=etcd_unreachable")
+        self.assertIn(f"etcd at {self.etcd_url}", self.groups("apply", 3))
+        self.start_etcd("empty")
+        self.assertIn("casbook groups add", self.groups("show", 1))
+        self.groups(f"add 2 {self.two.gateway.endpoint}")
+        self.assertEqual([row["ranges"] for row in self.rows("show")], [["0-8191"], ["8192-16383"]])
+        self.groups("apply --drain 2")
+        self.assertEqual([(row["slots"], row["accounts"]) for row in self.rows("show")], [(16384, 4), (0, 0)])
+        self.assertRegex(self.two.casbook("account list b"), f"{BANK} .* moved")
+        self.assertEqual(fields(self.ask(payment("p")))["replayed"], 1)
+
+    def test_a_plan_changes_nothing_and_goes_by_traffic(self) -> None:
+        self.found()
+        for n in range(50):
+            fields(self.ask(payment(n, payer=(BANK, BOB)[n % 2], payee=SHOP)))
+        before = self.rows("show")
+        self.assertEqual([(row["payments"], row["load_percent"]) for row in before], [(0, 27.5), (50, 72.5)])
+        self.assertTrue(all(abs(row["planned_load_percent"] - 50) < 12 for row in self.rows("plan")))
+        self.assertEqual(self.rows("show"), before)
+
+    def test_what_would_spoil_the_cluster_is_refused_by_name(self) -> None:
+        first, second = (self.start_gateway(host).endpoint for host in self.hosts)
+        self.assertIn("expected 1 as the first", self.groups(f"add 2 {second}", 2))
+        self.groups(f"add 1 {first}")
+        self.two.open_accounts()
+        for line, reason in {f"add 2 {first}": "that book is group 1", f"add 2 {second}": "without accounts",
+                             f"add 1 {second}": "is another book", "add 33 a:1": "expected 1 to 32",
+                             "add 2 nowhere": "HOST:PORT", "plan --drain 2": "a group of the cluster",
+                             "apply --drain 1": "a group to be left", "audit --timeout soon": "--timeout"}.items():
+            self.assertIn(reason, self.groups(line, 2))
+        self.assertEqual(len(self.rows("show")), 1)
+
+    def test_a_move_that_cannot_end_says_why_and_goes_on_when_it_can(self) -> None:
+        self.found()
+        for account in (SHOP, BOB):
+            fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {account} 1 TTL forever"))
+        eventually(lambda: 'both groups have an open hold "h"' in self.groups("apply --drain 2 --timeout 2s", 4))
+        fields(self.ask(payment("p", payer=BOB)))
+        fields(self.ask(f"CASBOOK.VOID h ACCOUNT {SHOP}"))
+        eventually(lambda: self.rows("show")[1]["slots"] == 0)
+        self.assertTrue(self.rows("audit")[0]["ok"])
+        self.assertEqual(self.funds(BOB), "-2.00/1.00")
+
+
+@needs("openssl")
+class Guarded(ClusterCase):
+    def test_groups_log_in_over_tls_and_nobody_else_speaks_for_one(self) -> None:
+        for name, more in (("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost,"
+                                                f"IP:{self.net}.1,IP:{self.net}.2")):
+            run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem {more}".split(),
+                cwd=self.folder)
+        (self.folder / "password").write_text("secret\r\n")
+        (self.folder / "users").write_text(f"peer {hashed('secret')} cluster\ndefault nopass pay read operate\n")
+        tls = ("--tls-certificate", self.folder / "host.pem", "--tls-key", self.folder / "host.key")
+        trusting = (*tls, "--peer-ca", self.folder / "ca.pem")
+        self.options = (*trusting, "--peer-user", "peer", "--peer-password-file", self.folder / "password")
+        self.found("--users", self.folder / "users")
+        wire = self.two.gateway.connect(ssl.create_default_context(cafile=self.folder / "ca.pem"))
+        fields(wire(payment("p")))
+        self.assertIsInstance(wire("CASBOOK.GROUP x"), Refusal)
+        for self.options, reason in ((trusting, "lacks the right cluster"), (tls, "unable to get local issuer|unable to verify")):
+            self.assertRegex(self.groups("plan", 3), reason)
+
+
+@needs_node
+@needs_new_redis_py
+class ClusterClients(ClusterCase):
+    def test_they_route_themselves_while_slots_move(self) -> None:
+        self.found()
+        first = self.one.gateway.endpoint
+        clients = {"python": Process(self, sys.executable, HERE / "contender.py", first, env=WITH_CLIENTS),
+                   "node": Process(self, "node", HERE / "contender.js", first, env=WITH_CLIENTS)}
+        payers = [Process(self, sys.executable, HERE / "cluster_payer.py", first, env=WITH_CLIENTS),
+                  Process(self, "node", HERE / "cluster_payer.js", first, env=WITH_CLIENTS)]
+        everyone, progress = [*clients.values(), *payers], r"(?m)^(won|lost|paid) \d"
+        for line in ("show", "apply --drain 1", "apply", "apply --drain 2", "apply"):
+            self.groups(line)
+            for client in everyone:
+                client.expect(progress, client.count(progress) + 5)
+        for client in everyone:
+            client.end()
+        for name, client in clients.items():
+            for line in client.log.read_text().splitlines():
+                if line.startswith("won "):
+                    self.assertEqual(self.ask(f"GET lock:{line[4:]}"), name)
+        eventually(lambda: self.funds(BANK).endswith("/0.00"))
+        unanswered = float(self.funds(ALICE).split("/")[0]) - sum(payer.count(progress) for payer in payers)
+        self.assertIn(unanswered, (0, 1, 2))

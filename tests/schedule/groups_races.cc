@@ -1,0 +1,126 @@
+// A call on a slot sleeps at any of its accesses while that slot moves, and goes on, in pieces,
+// between the steps of the move. What it was told is what the new owner has.
+#include <gtest/gtest.h>
+
+#include "support/commit_exploration.h"
+#include "support/group_books.h"
+#include "support/random.h"
+#include "support/run_settings.h"
+#include "support/schedule.h"
+
+namespace casbook::test::groups_races_test {
+namespace {
+
+using namespace test_support;
+using namespace std::chrono_literals;
+
+struct Call {
+  const char* name;
+  Code (*make)(GroupBooks&);
+  const char* effect;  // on what look() says
+};
+
+Payment to_second(GroupBooks& books, const char* id) {
+  return Payment(payment_id(id))
+      .debit(books.handle_of("{a}1"), 7)
+      .credit(books.handle_of("{a}2"), 7);
+}
+Session& home(GroupBooks& books) { return books.home_of("{a}").session; }
+
+constexpr const char* kUntouched = "90/10 0/0";
+const Call kCalls[] = {
+    {"pay", [](GroupBooks& b) { return code_of(b[1].session.pay(to_second(b, "p"))); },
+     "83/10 7/0"},
+    {"capture",
+     [](GroupBooks& b) {
+       return code_of(b[1].session.capture(payment_id("h"), to_second(b, "p")));
+     },
+     "93/0 7/0"},
+    {"void", [](GroupBooks& b) { return code_of(b[1].session.void_hold(payment_id("h"))); },
+     "100/0 0/0"},
+    {"freeze",
+     [](GroupBooks& b) {
+       return code_of(b[1].session.change_account(b.handle_of("{a}1"), {.frozen = Frozen::both}));
+     },
+     "90/10 0/0 frozen"},
+    {"open",
+     [](GroupBooks& b) { return code_of(b[1].session.open_account(account_id("{a}3"), {"EUR"})); },
+     "90/10 0/0 opened"},
+    {"lock",
+     [](GroupBooks& b) {
+       return code_of(
+           b[1].session.change_leases([](LeaseStep& step) { step.grant("{a}", "me", 1h); }));
+     },
+     "90/10 0/0 locked"},
+    {"credit", [](GroupBooks& b) { return (void)b.deliver(), kDone; }, "90/10 5/0"}};
+
+std::string look(GroupBooks& books) {
+  const Book& book = books.home_of("{a}").book;
+  const bool is_frozen = must(book.account_info(books.handle_of("{a}1"))).frozen != Frozen::no;
+  return books.funds_of("{a}1") + " " + books.funds_of("{a}2") + (is_frozen ? " frozen" : "") +
+         (book.find_account(account_id("{a}3")) ? " opened" : "") +
+         (book.lease("{a}") ? " locked" : "") + books.find_problems();
+}
+
+// The accounts have the same handles in both books, so a call may look them up in either.
+void set_up(GroupBooks& books, bool crosses) {
+  books.found();
+  books.open("{a}1"), books.open("{a}2"), books.open("bank", {});
+  must(books.pay(payment_id("funds"), "bank", "{a}1", 100));
+  must(home(books).hold(Payment(payment_id("h")).debit(books.handle_of("{a}1"), 10), 1h));
+  if (!crosses) return;
+  books.move("bank", 2, 1);
+  (void)books.send(payment_id("across"), "bank", "{a}2", 5);
+}
+
+std::string race(Random random, base::Mutant mutant) {
+  const GroupFiles files(2);
+  base::tuning.spins_before_helping = 0;
+  GroupBooks books(files), own(files);
+  const Call& call = kCalls[mutant == base::Mutant::none ? random.below(std::size(kCalls)) : 0];
+  const bool crosses = &call == std::end(kCalls) - 1;
+  set_up(books, crosses);
+  base::probes.mutant = mutant;
+  Code told = kDone;
+  Schedule schedule;
+  schedule.spawn(0, [&] { told = call.make(own); });
+  Process& caller = *schedule.processes()[0];
+  const auto run_some = [&] {
+    for (uint64_t n = random.below(crosses ? 3000 : 500); n-- > 0 && caller.can_run();)
+      schedule.step(caller);
+  };
+  run_some();
+  books.fate = [&](const cluster::Envelope&) {
+    if (random.one_in(3)) run_some();
+    return GroupBooks::Fate::arrives;
+  };
+  books.move("{a}", 2, 2);
+  books.fate = [](const cluster::Envelope&) { return GroupBooks::Fate::arrives; };
+  if (!schedule.finish(caller) || schedule.has_failed()) return "failed: " + schedule.failure();
+  if (crosses) must(books.pay(payment_id("across"), "bank", "{a}2", 5));
+  const bool is_refused =
+      told == Code::slot_moved || told == Code::slot_moving || told == Code::hold_missing;
+  const std::string found = look(books);
+  if ((told == kDone || is_refused) && found == (is_refused ? kUntouched : call.effect)) return "";
+  return std::string(call.name) + " was told " + code_name(told) + ", and the owner has " + found;
+}
+
+TEST(GroupRaces, LeaveWithTheNewOwnerWhatEachCallerWasTold) {
+  const Exploration found =
+      explore_for([](uint64_t seed) { return race(Random(seed), base::Mutant::none); },
+                  static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+  std::printf("%lu schedules\n", found.runs);
+  EXPECT_EQ(found.violation, "");
+}
+
+TEST(GroupRaces, FindAPaymentThatDoesNotGuardTheSlots) {
+  const auto mutated = [](uint64_t seed) {
+    return race(Random(seed), base::Mutant::slots_unguarded);
+  };
+  const Exploration found = explore_for(mutated, 100, first_seed());
+  std::printf("after %lu schedules: %s\n", found.runs, found.violation.c_str());
+  EXPECT_NE(found.violation, "");
+}
+
+}  // namespace
+}  // namespace casbook::test::groups_races_test

@@ -1,0 +1,178 @@
+#include "support/group_books.h"
+
+#include "cluster/member.h"
+
+namespace casbook::test_support {
+
+GroupFiles::GroupFiles(uint32_t count, CreateOptions options) : directories(count) {
+  for (const ScratchDirectory& directory : directories) {
+    options.directory = directory.path();
+    must(Book::create("book", options));
+  }
+}
+
+GroupBooks::GroupBooks(const GroupFiles& files) {
+  for (const ScratchDirectory& directory : files.directories) {
+    Book book = must(Book::attach("book", directory.path()));
+    Session session = must(book.open_session());
+    auto core = must(api::open_core(directory.path(), "book", arena::Access::read_write));
+    groups_.push_back({std::move(book), std::move(session), must(cluster::Seat::open(core))});
+    layout.groups[groups_.size()] = {"host:1", 1};
+  }
+}
+
+void GroupBooks::found() {
+  for (const auto& [group, hosts] : layout.groups) {
+    must(ask(kTestCluster, group, cluster::Join{layout.groups}, {}));
+    must(cluster::Mover(*(*this)[group].seat, *this, fence_max).advance(nullptr));
+  }
+}
+
+uint32_t GroupBooks::group_of(std::string_view account) {
+  uint32_t group = 1;
+  for (size_t hops = 0; hops < groups_.size(); ++hops)
+    group = std::max(must((*this)[group].book.route(account_id(account))).group, 1u);
+  return group;
+}
+
+Account GroupBooks::handle_of(std::string_view account) {
+  return must(home_of(account).book.find_account(account_id(account)));
+}
+
+Account GroupBooks::open(std::string_view account, const AccountLimits& limits) {
+  Session& session = home_of(account).session;
+  must(session.open_ledger("EUR", 2));
+  return must(session.open_account(account_id(account), {.ledger = "EUR", .limits = limits}));
+}
+
+std::string GroupBooks::funds_of(std::string_view account) {
+  const Balance balance = must(home_of(account).book.balance(handle_of(account)));
+  return std::to_string(balance.available) + "/" + std::to_string(balance.held);
+}
+
+Result<Receipt> GroupBooks::send(const PaymentId& id, std::string_view from, std::string_view to,
+                                 Amount amount, std::string_view reference) {
+  Group& home = home_of(from);
+  const Account payer = handle_of(from);
+  const bool is_local = must(home.book.route(account_id(to))).is_here;
+  Payment payment(id);
+  payment.debit(payer, amount)
+      .credit(is_local ? handle_of(to) : payer, amount)
+      .reference(reference);
+  if (is_local) return home.session.pay(payment);
+  const cluster::Order order{payment, {account_id(from), account_id(to)}};
+  if (auto first = cluster::find_answer(home.seat->core(), id, order.content())) return *first;
+  const auto begun = cluster::begin_crossing(*home.seat, order);
+  return begun ? Error{.code = Code::outcome_unknown} : begun.error();
+}
+
+Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std::string_view to,
+                                Amount amount, std::string_view reference) {
+  Result<Receipt> answer = send(id, from, to, amount, reference);
+  for (int tries = 0; tries < 5 && code_of(answer) == Code::outcome_unknown; ++tries) {
+    (void)deliver();
+    answer = send(id, from, to, amount, reference);
+  }
+  return answer;
+}
+
+Result<void> GroupBooks::deliver() {
+  Result<void> first;
+  for (Group& source : groups_)
+    for (const auto& [target, hosts] : layout.groups)
+      if (auto done = cluster::Courier(*source.seat, *this, target).deliver(); !done && first)
+        first = done.error();
+  return first;
+}
+
+void GroupBooks::want(std::string_view account, uint32_t group, uint32_t revision) {
+  layout.owners[slot_of(account_id(account))] = group;
+  layout.revision = revision;
+}
+
+Result<void> GroupBooks::try_move() {
+  Result<void> first;
+  for (bool has_worked = true; std::exchange(has_worked, false);)
+    for (Group& group : groups_) {
+      const auto done =
+          cluster::Mover(*group.seat, *this, fence_max).advance(first ? &layout : nullptr);
+      has_worked |= done ? *done : static_cast<bool>(first);
+      if (!done && first) first = done.error();
+    }
+  return first;
+}
+
+void GroupBooks::move(std::string_view account, uint32_t group, uint32_t revision) {
+  want(account, group, revision);
+  for (int tries = 0; tries < 3; ++tries)
+    if (try_move()) return;
+  must(try_move());
+}
+
+std::string GroupBooks::find_problems() {
+  std::string text;
+  for (const std::string& problem : must(cluster::audit_cluster(*this, layout, {})).problems)
+    text += problem + "; ";
+  for (const Group& group : groups_)
+    for (const std::string& problem : group.book.check().problems) text += problem + "; ";
+  return text;
+}
+
+std::string GroupBooks::answer(uint32_t group, const std::string& request) {
+  cluster::Seat& seat = *(*this)[group].seat;
+  const auto envelope = cluster::decode_request(request);
+  if (!envelope) return cluster::encode(envelope.error());
+  if (auto own = cluster::check_addressee(seat.core(), *envelope); !own)
+    return cluster::encode(own.error());
+  return cluster::encode(cluster::is_slow(envelope->request)
+                             ? cluster::answer_slow(seat.core(), envelope->request)
+                             : cluster::answer_quick(seat, *envelope));
+}
+
+Result<std::string> GroupBooks::exchange(uint32_t group, const std::string& request,
+                                         std::chrono::milliseconds) {
+  requests.emplace_back(group, request);
+  const Fate its = fate(must(cluster::decode_request(request)));
+  if (its == Fate::request_lost) return Code::io_error;
+  std::string bytes = answer(group, request);
+  return its == Fate::arrives ? Result(std::move(bytes)) : Code::io_error;
+}
+
+void tell_group_story(GroupBooks& books) {
+  const auto expect = [](const Result<Receipt>& answer, Code code) {
+    if (code_of(answer) != code) throw std::runtime_error(code_name(code_of(answer)));
+  };
+  books.move("bank", 1, 1);
+  (void)books.deliver(), (void)books.deliver();
+  books.open("bank", {});
+  books.open("alice"), books.open("bob"), books.open("carol", {.max_available = 10});
+  expect(books.pay(payment_id("funds"), "bank", "alice", 1000), kDone);
+  must(books.home_of("alice").session.hold(
+      Payment(payment_id("hold")).debit(books.handle_of("alice"), 50), std::chrono::hours(1)));
+  must(books.home_of("alice").session.change_leases(
+      [](LeaseStep& step) { step.grant("{alice}lock", "job-7", std::chrono::hours(1)); }));
+  books.move("bob", 2, 2), books.move("carol", 2, 3);
+  expect(books.pay(payment_id("across"), "alice", "bob", 300, "invoice 1"), kDone);
+  expect(books.pay(payment_id("too much"), "alice", "carol", 11), Code::ceiling_exceeded);
+  // Its payee leaves the group that it is bound for, and comes to the payer's.
+  (void)books.send(payment_id("chasing"), "alice", "bob", 70);
+  books.move("bob", 1, 4);
+  expect(books.pay(payment_id("chasing"), "alice", "bob", 70), kDone);
+  books.move("alice", 3, 5);
+  expect(books.pay(payment_id("across"), "alice", "bob", 300, "invoice 1"), kDone);
+  expect(books.pay(payment_id("too much"), "alice", "carol", 11), Code::ceiling_exceeded);
+  // Group 3 has not heard that carol has left group 1.
+  expect(books.pay(payment_id("by hearsay"), "alice", "carol", 7), kDone);
+}
+
+std::string describe_group_story(GroupBooks& books) {
+  std::string text;
+  for (const char* account : {"bank", "alice", "bob", "carol"})
+    text += account + (" " + std::to_string(books.group_of(account))) + " " +
+            books.funds_of(account) + ", ";
+  const Book& book = books.home_of("alice").book;
+  return text + "hold " + std::to_string(must(book.hold(payment_id("hold"))).amount) + ", lock " +
+         must(book.lease("{alice}lock")).value + ", problems: " + books.find_problems();
+}
+
+}  // namespace casbook::test_support

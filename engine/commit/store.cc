@@ -112,11 +112,14 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
     if (table.first_unit < end) return "tables of cells overlap";
     if (table.count > (units - table.first_unit) / step)
       return "a table of cells is larger than its region";
-    end = table.first_unit + table.count * step;
+    if (table.count != 0) end = table.first_unit + table.count * step;
   }
   if (mapping.cells(CellTable::accounts).count != mapping.cells(CellTable::profiles).count)
     return "accounts: not as many as profiles";
-  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::holds).count == 0)
+  // A file of format 8 may end behind the holds or the settings, but not within a later table.
+  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::slots).count == 0 &&
+      (mapping.cells(CellTable::holds).count == 0 ||
+       (units - end) * kUnitBytes >= arena::kPageBytes))
     return "a table of cells is larger than its region";
   return nullptr;
 }

@@ -180,7 +180,7 @@ Result<Decision> Crossings::decide(uint32_t source, const Credit& credit) {
     const HoldCell found = holds_.table().find({{source, credit.attempt}, kDecisionState}, home);
     if (const uint64_t word = found.image.value[kDecided]; found.index != 0)
       return Decision{static_cast<Code>(word & 0xffff), static_cast<uint32_t>(word >> 16)};
-    const auto decision = judge_credit(credit);
+    auto decision = judge_credit(credit);
     if (!decision) return decision;
     if (auto added = add_decision(source, credit, *decision, home); !added) return added.error();
     set_.guard(table.unit(source), settled.version);

@@ -181,7 +181,7 @@ Result<void> SlotStore::empty(const SlotSet& slots) {
   for (uint32_t index = 0; index < count; ++index) {
     const uint64_t traits = commit::peek_word(store_, tables_.account(index), kTraits).value;
     if ((traits & (kNamed | kTransit)) != kNamed || !slots[slot_in_traits(traits)]) continue;
-    const auto emptied = converge(slot_in_traits(traits), [&]() -> Result<Planned> {
+    auto emptied = converge(slot_in_traits(traits), [&]() -> Result<Planned> {
       HoldCell oldest{};
       const auto take = [&oldest](const HoldCell& hold) { return oldest = hold, false; };
       if (!holds_.table().visit_open(index, take)) return Code::damaged;

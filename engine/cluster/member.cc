@@ -32,7 +32,7 @@ Description describe(const api::Core& core, const Describe& request) {
 Result<void> join(Seat& seat, const Envelope& envelope, const Join& request) {
   if (envelope.cluster == 0 || !is_group(envelope.to))
     return base::bad_argument("group: expected 1 to 32");
-  const auto joined = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+  auto joined = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
     if (head.is_member()) return false;
     if (envelope.to != 1 && seat.core().accounts.accounts_opened() != 0)
@@ -62,6 +62,19 @@ Result<Decisions> decide(Seat& seat, const Credits& request) {
     answer.decided.push_back(*decision);
   }
   return answer;
+}
+
+// Hearsay neither gives this book a slot nor takes one: only a move does.
+bool plan_owner(const book::SlotTable& table, book::SlotEdit& edit, const SlotRun& run) {
+  const uint32_t own = edit.head().group;
+  bool has_news = false;
+  for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+    const book::SlotState state = table.state(slot);
+    if (state.epoch >= run.epoch || state.group == own || run.group == own) continue;
+    edit.put(slot, {run.group, run.epoch, state.is_moving});
+    has_news = true;
+  }
+  return has_news;
 }
 
 template <class Value>
@@ -130,24 +143,14 @@ Result<void> learn_hosts(Seat& seat, const Directory& groups) {
   return {};
 }
 
-// Hearsay neither gives this book a slot nor takes one: only a move does.
 Result<void> learn_owners(Seat& seat, const std::vector<SlotRun>& runs) {
   for (const SlotRun& run : runs) {
     if (!is_group(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
       return base::bad_argument("expected slots, each with its group");
-    for (uint32_t first = run.first; first <= run.last && run.epoch != 0;
-         first += kOwnersPerCommit) {
-      auto learnt = seat.edit([&](book::SlotEdit& edit) {
-        bool has_news = false;
-        for (uint32_t slot = first; slot <= run.last && slot < first + kOwnersPerCommit; ++slot) {
-          const book::SlotState state = seat.slots().state(slot);
-          const uint32_t own = edit.head().group;
-          if (state.epoch >= run.epoch || state.group == own || run.group == own) continue;
-          edit.put(slot, {run.group, run.epoch, state.is_moving});
-          has_news = true;
-        }
-        return has_news;
-      });
+    for (SlotRun part = run; part.first <= run.last && run.epoch != 0; part.first = part.last + 1) {
+      part.last = std::min(run.last, part.first + kOwnersPerCommit - 1);
+      auto learnt =
+          seat.edit([&](book::SlotEdit& edit) { return plan_owner(seat.slots(), edit, part); });
       if (!learnt) return learnt;
     }
   }

@@ -162,7 +162,7 @@ Result<void> Mover::send_cargo(const Cargo& cargo) {
 }
 
 Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, Cargo cargo) {
-  const auto synced = seat_.sync(patience());
+  auto synced = seat_.sync(patience());
   if (patience().count() == 0)
     return base::error_of(Code::wait_timeout, "the last copy takes longer than move_pause");
   if (!synced) return synced;

@@ -14,7 +14,7 @@ using Fate = GroupBooks::Fate;
 
 // alice has 100 in group 1; bob is in group 2.
 class Crossing : public testing::Test {
- protected:
+ public:
   Crossing() {
     books->found();
     books->move("bob", 2, 1);

@@ -17,7 +17,7 @@ using Fate = GroupBooks::Fate;
 
 // {a}1 has 100, in group 1 of two.
 class SlotMove : public testing::Test {
- protected:
+ public:
   SlotMove() {
     books.found();
     books.open("bank", {}), books.open("{a}1"), books.open("{a}2");

@@ -54,7 +54,7 @@ TEST(Layout, IsReadAsItWasWrittenAndAnyOtherTextIsRefused) {
 }
 
 class Balancing : public testing::Test {
- protected:
+ public:
   Balancing() {
     Random random(1);
     for (int i = 0; i < 100'000; ++i)

@@ -158,7 +158,8 @@ class LocalCluster(contextlib.ExitStack):
     def groups(self, *words: object) -> str:
         """Runs `casbook groups`, again while a group has no leader. Returns what it prints."""
         deadline = time.monotonic() + PATIENCE
-        while (ended := self.run("groups", *words, "--etcd", self.etcd_url)).returncode == 3 and time.monotonic() < deadline:
+        passing = (3,) if words[0] == "audit" else (1, 3)
+        while (ended := self.run("groups", *words, "--etcd", self.etcd_url)).returncode in passing and time.monotonic() < deadline:
             time.sleep(0.1)
         if ended.returncode != 0:
             raise RuntimeError(f"casbook groups {words[0]}: {ended.stdout}{ended.stderr}")

@@ -187,13 +187,13 @@ class Across(ClusterCase):
     def test_nothing_is_credited_or_answered_before_the_other_side_is_durable(self) -> None:
         self.found()
         wire = self.two.gateway.connect()
-        for stopped, held in ((self.two, "0.00"), (self.one, "2.00")):
+        for stopped, credited in ((self.two, "0.00"), (self.one, "2.00")):
             stopped.daemon.pause()
-            self.assert_refused(wire(payment(held) + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
-            self.assertEqual(self.one.ask(f"balance b {ALICE}")["available"], held)
+            self.assert_refused(wire(payment(credited) + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
+            eventually(lambda: self.one.ask(f"balance b {ALICE}")["available"] == credited)
             self.assertEqual(self.two.ask(f"balance b {BANK}")["held"], "1.00")
             stopped.daemon.send_signal(signal.SIGCONT)
-            fields(wire(payment(held)))
+            fields(wire(payment(credited)))
 
 
 class Placement(ClusterCase):

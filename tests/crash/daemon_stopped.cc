@@ -44,6 +44,7 @@ TEST(DaemonStopped, HoldsUpNoPaymentOfLevelMemory) {
         (point >= FaultPoint::copy_whole && point <= FaultPoint::copy_before_unmark) ||
         (point >= FaultPoint::recover_after_load && point <= FaultPoint::recover_before_rename))
       continue;
+    if (point == FaultPoint::cluster_committed) continue;  // a gateway's
     SCOPED_TRACE(base::fault_point_name(point));
     ServedBook served;
     served.expect_kept(ServedBook::End::kill);

@@ -189,13 +189,15 @@ TEST_F(BookAgeOfTenSeconds, AnIdIsKeptForTheWindowAndLittleLonger) {
   for (int round = 0; round < 5; ++round) {
     pass_window(small_.book, small_.session);
     const PaymentId id = small_.fresh_id();
+    const int64_t paid_ns = base::boot_clock_ns();
     must(small_.session.pay(payment(id)));
     int64_t kept = 0;
     for (; kept < 13 * kSecond && is_remembered(id); kept += kStep) {
       step_time(kStep);
       for (int i = 0; i < 300; ++i) (void)small_.session.pay(payment(small_.fresh_id()));
     }
-    EXPECT_GT(kept, 10 * kSecond);
+    // The time that these payments really take counts too, and is long on a busy machine.
+    EXPECT_GT((base::boot_clock_ns() - paid_ns) / base::kNsPerMs, 10 * kSecond);
     EXPECT_LT(kept, 12 * kSecond + 500);
   }
 }

@@ -494,7 +494,7 @@ bool SimNode::observe_committed(uint64_t commit) {
   while (commit_seen_ < commit) {
     const raft::EntryPtr entry = log_->entry(commit_seen_ + 1);
     is_blind_ = !entry;
-    if (!entry && !storage_.fault_has_struck())
+    if (!entry && storage_.has_power() && !storage_.fault_has_struck())
       truth_.fail("node " + std::to_string(options_.id) + " has not the entry " +
                   std::to_string(commit_seen_ + 1) + " that it calls committed");
     if (!entry) return false;

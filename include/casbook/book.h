@@ -236,6 +236,15 @@ class CASBOOK_EXPORT Book {
   // level_unavailable: only `memory` without a journal; `quorum` only in a cluster, where `durable` is
   // the disks of a majority. Works on every host of it.
   Result<void> wait(Position position, Level level, std::chrono::milliseconds timeout) const;
+  // Returns the book's ancestry, oldest first. The last element is the current incarnation.
+  std::vector<Incarnation> incarnations() const;
+  // Returns the id of the incarnation to which `position` belongs in this book. Store it with every
+  // position that you keep outside the book.
+  uint64_t incarnation_of(Position position) const;
+  // Checks that a stored position, which was durable when it was stored, is part of this book's
+  // history. Errors: undone (a restore dropped it, or it is from another restore of the same
+  // backup), bad_argument (`incarnation` is 0).
+  Result<void> check_position(uint64_t incarnation, Position position) const;
   // That this host leads the cluster at some moment during the call, and a position: everything that
   // was acknowledged before the call, on any host, is at or before it, and a majority has it. So a
   // balance as of that position is linearizable, and never undone. Asks a majority; without a

@@ -115,6 +115,9 @@ struct PaymentInfo {
   std::chrono::milliseconds ttl{};  // that a hold was placed with
   bool linked = false;              // one of a list: the others have the same position
   std::array<char, kReferenceBytesMax + 1> reference_bytes{};  // a zero ends them
+  // The incarnation that made the payment (Book::incarnations()), or 0 if the payment was not
+  // durable yet. Store it with the other fields if you keep this answer for a later refund.
+  uint64_t incarnation = 0;
 
   std::string_view reference() const { return reference_bytes.data(); }
 };

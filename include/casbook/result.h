@@ -27,6 +27,7 @@ namespace casbook {
   CASBOOK_CODE(not_leader, 22, false, "another host leads this book")                              \
   CASBOOK_CODE(slot_moved, 23, false, "another group of the cluster has the account or key")       \
   CASBOOK_CODE(slot_moving, 24, false, "the account or key is moving to another group")            \
+  CASBOOK_CODE(not_admitted, 25, false, "the book was restored and is not admitted to its group")  \
   CASBOOK_CODE(payment_conflict, 31, true, "the payment id was used for another payment")          \
   CASBOOK_CODE(payment_too_old, 40, true,                                                          \
                "the payment id is as old as ids that have left the window")                        \

@@ -1,7 +1,8 @@
-"""A PostgreSQL and a Redis of the test's own."""
+"""A PostgreSQL, a Redis and an etcd of the test's own."""
 import glob
 import json
 import os
+import re
 import signal
 from typing import Any
 
@@ -59,3 +60,14 @@ class Redis:
         key = f"casbook:till:balance:{account}"
         until(lambda: self.call("HMGET", key, "available", "held") == [available, held],
               lambda: self.call("HGETALL", key))
+
+
+class Etcd:
+    def __init__(self, scene: Scene) -> None:
+        address = own_address()
+        self.url, peer = f"http://{address}:17481", f"http://{address}:17482"
+        self.server = Process(scene, need("etcd"), "--data-dir", scene.make_folder("/dev/shm"),
+                              "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
+                              "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                              "--initial-cluster", f"default={peer}")
+        until(lambda: re.search("serving (insecure )?client", self.server.said()), self.server.said)

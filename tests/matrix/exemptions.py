@@ -1,0 +1,44 @@
+"""The cells of the matrix that do not apply, each with its reason.
+
+A cell is an operation, a kind of state and an interface. After each operation, Trial fails if a
+cell was not checked and is not listed here.
+
+Some cells are checked in a narrower form, because casbook documents these limits:
+  * After a move, a payment cannot be refunded in its new group. Its retries are still checked.
+  * History and settings stay in their group, and are checked there.
+  * The Python package finds the payment of a refund only in the record ring, or by a saved lookup.
+  * apply and the Python package cannot name a token, so they retry a guarded payment without it.
+  * One group of a sharded deployment cannot be restored alone, so no scenario does that.
+"""
+from typing import Any, Callable, NamedTuple
+
+from stored import Shared, Stored
+
+
+class Exemption(NamedTuple):
+    states: str  # names, separated by blanks
+    interfaces: str  # the same; empty for all
+    reason: str
+    applies_to: Callable[[Any], bool] = lambda trial: True
+
+
+def is_as_stored(trial: Any) -> bool:
+    """Returns whether the book has only what an earlier release stored."""
+    return isinstance(trial.deployment, Stored) and trial.round == 0
+
+
+EXEMPTIONS = [
+    Exemption("balances history settings", "apply", "apply only sends payments"),
+    Exemption("settings", "gateway", "the gateway has no command that reads a setting"),
+    Exemption("json-feed postgres-feed", "apply package gateway", "only the command runs a feed"),
+    Exemption("incarnation", "apply package gateway", "only the command shows the incarnation"),
+    Exemption("holds", "", "release 0.1 had no holds", lambda trial: is_as_stored(trial) and trial.deployment.release == "0.1"),
+    Exemption("leases", "apply", "the stored book has no guarded payment to retry", is_as_stored),
+    Exemption("refusals", "", "the request that was refused is not stored with the book",
+              lambda trial: is_as_stored(trial) and isinstance(trial.deployment, Shared)),
+]
+
+
+def find_exemption(state: str, interface: str, trial: Any) -> Exemption | None:
+    return next((each for each in EXEMPTIONS if state in each.states.split()
+                 and interface in (each.interfaces.split() or [interface]) and each.applies_to(trial)), None)

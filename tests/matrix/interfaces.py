@@ -1,0 +1,342 @@
+"""The interfaces through which requests are sent and a book is read.
+
+To add one, subclass Interface and list it in INTERFACES. A kind of state uses every interface
+that has the method it needs, such as `funds` or `hold`.
+"""
+import contextlib
+import csv
+import itertools
+import math
+import shlex
+from datetime import datetime
+from decimal import Decimal
+from typing import Any, Iterator, NamedTuple
+
+from scene import PATIENCE, until
+from wire import Refusal, Wire, fields
+
+import casbook
+from deployments import Deployment, Server
+from model import EXECUTED, SCALES, Answer, Funds, Hold, Posting, Request, Token
+
+
+class Call(NamedTuple):
+    """A request, with what a client knows when it sends it."""
+
+    request: Request
+    payer: str  # the account by which it is routed
+    is_sharded: bool  # when it was sent for the first time
+
+
+class Record(NamedTuple):
+    """What a book reports about a payment id."""
+
+    outcome: str
+    position: int
+    postings: tuple[Posting, ...] | None  # None if the interface does not have the record
+
+
+def decimal(amount: int, ledger: str) -> str:
+    return str(Decimal(abs(amount)).scaleb(-SCALES[ledger]))
+
+
+def minor_units(text: str) -> int:
+    """casbook prints every amount with all the decimals of its ledger."""
+    return int(text.replace(".", ""))
+
+
+def milliseconds(time: str) -> int:
+    return round(datetime.fromisoformat(time.replace("Z", "+00:00")).timestamp() * 1000)
+
+
+def side_of(posting: Posting) -> str:
+    return "debit" if posting.amount < 0 else "credit"
+
+
+def signed(account: str, side: str, amount: int) -> Posting:
+    return Posting(account, -amount if side == "debit" else amount)
+
+
+class Interface:
+    name: str
+    sends_guards = False  # if not, it retries a guarded payment without the guard
+    sends_lookups = False  # if not, it retries a refund by the payment's id
+    searches_journal = True  # for the payment that a refund names
+    pays_across_groups = False
+
+    def __init__(self, deployment: Deployment) -> None:
+        self.deployment = deployment
+
+    def can_express(self, request: Request) -> bool:
+        return True
+
+    def send(self, call: Call) -> Answer:
+        raise NotImplementedError
+
+    def retry_all(self, calls: list[Call]) -> list[Answer]:
+        return [self.send(call) for call in calls]
+
+
+class Command(Interface):
+    name = "command"
+    sends_guards = True
+
+    def ask(self, key: str, command: str, arguments: str = "", code: int | None = 0) -> list[Any]:
+        """Runs `casbook COMMAND BOOK ARGUMENTS` on the host that has the account or lease `key`."""
+        host = self.deployment.host_of(key)
+        return host.ask(f"{command} {host.book} {arguments}", code)
+
+    def send(self, call: Call) -> Answer:
+        request = call.request
+        command, arguments = self._words_of(request)
+        if request.reference:
+            arguments += f" --reference {shlex.quote(request.reference)}"
+        if request.guard:
+            arguments += f" --lease {request.guard.lease} --token {request.guard.token.position}"
+        (reply,) = self.ask(call.payer, command, f"{arguments} --durable --timeout {PATIENCE}s", None)
+        if reply.get("state") == "voided":
+            return Answer(EXECUTED)
+        if reply["outcome"] != EXECUTED and not reply.get("recorded"):
+            return Answer(reply["outcome"])
+        return Answer(reply["outcome"], reply["replayed"], int(reply["position"]), milliseconds(reply["time"]))
+
+    @staticmethod
+    def _words_of(request: Request) -> tuple[str, str]:
+        if request.kind == "hold_void":
+            return "hold void", request.id
+        head = f"{request.related} --id {request.id}"
+        postings = [f"--{side_of(each)} {each.account}={decimal(each.amount, request.ledger)}"
+                    for each in request.postings]
+        if request.kind == "hold":
+            account, amount = request.postings[0]
+            return "hold place", f"{head} --debit {account} --amount {decimal(amount, request.ledger)} --ttl forever"
+        if request.kind == "capture":
+            return "hold capture", f"{head} {' '.join(postings[1:])}"
+        if request.amount:
+            return "refund", f"{head} --amount {decimal(request.amount, request.ledger)} --ledger {request.ledger}"
+        return "refund" if request.kind == "refund" else "pay", f"{head} {' '.join(postings)} --ledger {request.ledger}"
+
+    def funds(self, account: str) -> Funds:
+        (reply,) = self.ask(account, "balance", account)
+        return Funds(minor_units(reply["available"]), minor_units(reply["held"]))
+
+    def hold(self, id: str, account: str) -> Hold | str:
+        (reply,) = self.ask(account, "hold show", id, None)
+        return reply.get("outcome") or Hold(reply["account"], minor_units(reply["amount"]), reply["state"],
+                                            minor_units(reply.get("captured", "0")))
+
+    def record(self, id: str, payer: str) -> Record:
+        (reply,) = self.ask(payer, "payment show", id)
+        postings = tuple(signed(each["account"], each["side"], minor_units(each["amount"]))
+                         for each in reply.get("postings", ()))
+        return Record(reply["outcome"], int(reply["position"]), postings or None)
+
+    def refunded(self, id: str, payer: str) -> int:
+        return minor_units(self.ask(payer, "payment show", id)[0]["postings"][0].get("refunded", "0"))
+
+    def setting(self, key: str) -> str | None:
+        host = self.deployment.leaders()[1]
+        (reply,) = host.ask(f"config get {host.book} {key}", None)
+        return None if reply.get("outcome") == "setting_missing" else reply["value"]
+
+    def token(self, lease: str) -> Token | None:
+        holders = [each for each in self.ask(lease, "lease list") if each["name"] == lease]
+        return Token(0, int(holders[0]["token"])) if holders else None
+
+    def take_lease(self, lease: str, owner: str) -> Token:
+        if former := self.token(lease):
+            self.ask(lease, "lease release", f"{lease} --token {former.position}")
+        return Token(0, int(self.ask(lease, "lease acquire", f"{lease} --ttl forever --value {owner}")[0]["token"]))
+
+
+class Apply(Interface):
+    """`casbook apply`. It reports refusals by row, but only counts the rows that it paid or replayed."""
+
+    name = "apply"
+    _COLUMNS = "payment_id debit_account credit_account amount ledger reference payment_kind related_id hold_ttl postings"
+    _file_numbers = itertools.count()
+
+    def can_express(self, request: Request) -> bool:
+        return not request.amount  # a row of a refund names its accounts
+
+    def send(self, call: Call) -> Answer:
+        return self.retry_all([call])[0]
+
+    def retry_all(self, calls: list[Call]) -> list[Answer]:
+        answers: dict[int, Answer] = {}
+        for host in {self.deployment.host_of(call.payer) for call in calls}:
+            # A hold and its hold_void have the same id, so they go into separate files.
+            for are_voids in False, True:
+                batch = {index: call for index, call in enumerate(calls) if self.deployment.host_of(call.payer) is host
+                         and (call.request.kind == "hold_void") == are_voids}
+                if batch:
+                    answers.update(zip(batch, self._apply(host, list(batch.values()))))
+        return [answers[index] for index in range(len(calls))]
+
+    def _apply(self, host: Server, calls: list[Call]) -> list[Answer]:
+        file = host.folder / f"orders-{next(self._file_numbers)}.csv"
+        rejects = file.with_suffix(".rejects.csv")
+        with file.open("w") as out:
+            csv.writer(out).writerows([self._COLUMNS.split(), *(row for call in calls for row in self._rows_of(call))])
+        (summary,) = host.ask(f"apply {host.book} {file} --rejects {rejects} --processes 1 --wait {PATIENCE}s", None)
+        assert "rows" in summary, summary
+        rows = csv.DictReader(rejects.read_text().splitlines() if rejects.exists() else [])
+        refusals = {row["payment_id"]: Answer(row["reason"]) for row in rows}
+        return [refusals.get(call.request.id, Answer(EXECUTED, summary["executed"] == 0)) for call in calls]
+
+    def _rows_of(self, call: Call) -> list[list[object]]:
+        request = call.request
+        postings = request.postings or (Posting(call.payer, -1),)
+        amounts = [decimal(each.amount, request.ledger) for each in postings]
+        rest = [request.ledger, request.reference, request.kind, request.related, "forever" * (request.kind == "hold")]
+        if len(postings) <= 2:
+            payee = postings[1].account if len(postings) == 2 else ""
+            return [[request.id, postings[0].account, payee, amounts[0], *rest, ""]]
+        return [[request.id, account * (amount < 0), account * (amount > 0), text, *rest, len(postings)]
+                for (account, amount), text in zip(postings, amounts)]
+
+
+class Package(Interface):
+    """The Python package, and through it the C interface."""
+
+    name = "package"
+    sends_lookups = True
+    searches_journal = False
+
+    def attach(self, host: Server) -> casbook.Book:
+        return casbook.Book.attach(host.book, host.shm)
+
+    def book_of(self, key: str) -> casbook.Book:
+        return self.attach(self.deployment.host_of(key))
+
+    def send(self, call: Call) -> Answer:
+        with self.book_of(call.payer) as book:
+            try:
+                receipt = self._call(book, call.request)
+            except casbook.Error as error:
+                return Answer(error.code, error.replayed, error.position) if error.recorded else Answer(error.code)
+        return Answer(EXECUTED, receipt.replayed, receipt.position, receipt.time_ms) if receipt else Answer(EXECUTED)
+
+    @staticmethod
+    def _call(book: casbook.Book, request: Request) -> casbook.Receipt | None:
+        postings = [casbook.Posting(each.account, side_of(each), abs(each.amount)) for each in request.postings]
+        payment = casbook.Payment(request.id, reference=request.reference, postings=postings)
+        if request.kind == "hold_void":
+            return book.void(request.id, timeout=PATIENCE)
+        if request.kind == "hold":
+            return book.hold(payment, math.inf, timeout=PATIENCE)
+        if request.kind == "capture":
+            return book.capture(request.related, payment, timeout=PATIENCE)
+        if request.kind == "refund":
+            original = request.lookup.info if request.lookup else request.related
+            return book.refund(original, payment, request.amount or None, timeout=PATIENCE)
+        return book.pay(payment, timeout=PATIENCE)
+
+    def lookup(self, id: str, payer: str) -> casbook.PaymentInfo:
+        with self.book_of(payer) as book:
+            return book.lookup(id)
+
+    def funds(self, account: str) -> Funds:
+        with self.book_of(account) as book:
+            return Funds(*book.balance(account)[:2])
+
+    def hold(self, id: str, account: str) -> Hold | str:
+        with self.book_of(account) as book:
+            try:
+                hold = book.lookup_hold(id)
+            except casbook.Refused as refusal:
+                return refusal.code
+        return Hold(hold.account, hold.amount, hold.state, hold.captured)
+
+    def record(self, id: str, payer: str) -> Record:
+        info = self.lookup(id, payer)
+        return Record(info.refusal or EXECUTED, info.position, tuple(signed(*each) for each in info.postings) or None)
+
+    def setting(self, key: str) -> str | None:
+        with self.attach(self.deployment.leaders()[1]) as book:
+            return book.setting(key)
+
+    def try_lease(self, lease: str) -> Token | str:
+        """Acquires the lease and releases it. Returns its token, or the code of the refusal."""
+        with self.book_of(lease) as book:
+            try:
+                with book.lease(lease, ttl=math.inf, wait=0) as grant:
+                    return Token(0, grant.token)
+            except casbook.Refused as refusal:
+                return refusal.code
+
+
+class Gateway(Interface):
+    name = "gateway"
+    sends_guards = True
+    pays_across_groups = True
+    _COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID"}
+
+    def ask(self, key: str, *words: Any) -> Any:
+        """Asks the host that has `key`. As a cluster client does, it waits until the gateway knows that too."""
+        replies: list[Any] = []
+
+        def is_answered() -> bool:
+            with contextlib.closing(Wire(self.deployment.host_of(key).gateway_address)) as wire:
+                replies.append(wire(*words))
+            if not str(replies[-1]).startswith(("CLUSTERDOWN", "MOVED")):
+                return True
+            assert not self.deployment.has_new_leader(), replies[-1]
+            return False
+
+        until(is_answered, lambda: replies[-1])
+        return replies[-1]
+
+    def send(self, call: Call) -> Answer:
+        reply = self.ask(call.payer, *self._words_of(call))
+        if isinstance(reply, Refusal):
+            return Answer(reply.split()[1] if reply.startswith("CASBOOK ") else reply)
+        receipt = fields(reply)
+        return Answer(EXECUTED, bool(receipt["replayed"]), int(receipt["position"]), int(receipt["time_ms"]))
+
+    def _words_of(self, call: Call) -> Iterator[Any]:
+        request = call.request
+        yield from (f"CASBOOK.{self._COMMANDS[request.kind]}", request.id)
+        if request.kind != "hold_void":
+            yield request.ledger
+        if request.related:
+            yield from ("OF", request.related)
+        for posting in request.postings:
+            yield from (side_of(posting), posting.account, decimal(posting.amount, request.ledger))
+        if request.amount:
+            yield from ("AMOUNT", decimal(request.amount, request.ledger))
+        if call.is_sharded and not request.postings:
+            yield from ("ACCOUNT", call.payer)
+        if request.kind == "hold":
+            yield from ("TTL", "forever")
+        if request.reference:
+            yield from ("REFERENCE", request.reference)
+        if request.guard:
+            epoch, position = request.guard.token
+            yield from ("GUARD", request.guard.lease, f"{epoch}:{position}" if epoch else position)
+
+    def funds(self, account: str) -> Funds:
+        reply = fields(self.ask(account, "CASBOOK.BALANCE", account))
+        return Funds(minor_units(reply["available"]), minor_units(reply["held"]))
+
+    def record(self, id: str, payer: str) -> Record:
+        reply = fields(self.ask(payer, "CASBOOK.PAYMENT", id, *["ACCOUNT", payer] * self.deployment.is_sharded))
+        postings = tuple(signed(account, side, minor_units(amount))
+                         for side, account, amount, _ in reply.get("postings", ()))
+        return Record(reply["outcome"], int(reply["position"]), postings or None)
+
+    def token(self, lease: str) -> Token | None:
+        owner = self.ask(lease, "GET", lease)
+        if owner is None:
+            return None
+        epoch, _, position = self.ask(lease, "CASBOOK.TOKEN", lease, owner).rpartition(":")
+        return Token(int(epoch or 0), int(position))
+
+    def take_lease(self, lease: str, owner: str) -> Token:
+        reply = self.ask(lease, "SET", lease, owner)
+        token = self.token(lease)
+        assert reply == "OK" and token, reply
+        return token
+
+
+INTERFACES = [Command, Apply, Package, Gateway]

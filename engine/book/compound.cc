@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "book/id_form.h"
 #include "book/payment_record.h"
+#include "book/remote_handle.h"
 
 namespace casbook::book {
 
@@ -69,6 +70,7 @@ Result<void> check_postings(const Payment& payment) {
   for (uint32_t i = 0; i < postings.size(); ++i)
     if (postings[i].amount <= 0)
       return at_posting(bad_argument("amount: expected 1 to 2^63-1"), payment, i);
+  if (has_remote_account(payment)) return {};
   for (const Posting& one : postings) {
     WideAmount sum = 0;
     for (const Posting& other : postings)

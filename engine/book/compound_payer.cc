@@ -100,10 +100,23 @@ Result<CompoundPayer::Step> CompoundPayer::read_hold(Attempt& now) {
   now.held = {.account = payment.postings()[0].account.index, .held = payment.postings()[0].amount};
   const HoldCell found = holds_.table().find(HoldKey::of_hold(payment.id()), now.home);
   if (found.index == 0) return Step::go_on;
+  const bool is_same = is_same_older_hold(found, payment);
   return replay_one(now, 0,
                     {.time_ms = static_cast<int64_t>(found.image.value[kHoldPlacedMs]),
                      .position = found.image.word_version[kHoldAmount],
-                     .content = found.image.value[kHoldContent]});
+                     .content = is_same ? contents_[0] : found.image.value[kHoldContent]});
+}
+
+// A hold that was placed before its book joined keeps a content made of that book's handles. After
+// a move that content cannot be compared, so the fields that the hold's cell has decide.
+bool CompoundPayer::is_same_older_hold(const HoldCell& hold, const Payment& payment) const {
+  const bool has_moved_here =
+      slots_.is_placed() && hold.image.word_version[kHoldAmount] > slots_.head().placed;
+  const bool is_older =
+      slot_in_content(hold.image.value[kHoldContent]) != slot_in_content(kept_contents_[0]);
+  const Posting& debit = payment.postings()[0];
+  return has_moved_here && is_older && hold.account() == debit.account.index &&
+         hold.amount() == debit.amount && hold.image.value[kHoldCode] == payment.code();
 }
 
 Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
@@ -272,11 +285,21 @@ Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
                                 verdict.payment);
 }
 
+// Prefers the answer of the payment's own slot: a payer of another slot may have used the id too.
+std::optional<IdAnswer> CompoundPayer::find_answer(const Attempt& now, size_t payment) const {
+  const PaymentId& id = now.payments[payment].id();
+  const auto found = ids_.find(id);
+  if (!found) return found;
+  PaymentIds::Key key;
+  ids_.make_key(id, key);
+  return slots_.recognise(ids_, key, *found, contents_[payment], kept_contents_[payment]);
+}
+
 // One id was found. All are looked up again: the list may have committed after the first was read.
 Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
   std::optional<IdAnswer> room[kLinkedPaymentsMax];
   const std::span answers(room, now.payments.size());
-  for (size_t p = 0; p < answers.size(); ++p) answers[p] = ids_.find(now.payments[p].id());
+  for (size_t p = 0; p < answers.size(); ++p) answers[p] = find_answer(now, p);
   size_t known = 0;
   while (known < answers.size() && !answers[known]) ++known;
   if (known == answers.size()) return Step::again;  // evicted meanwhile
@@ -286,7 +309,11 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
                                          : answer->position == answers[known]->position);
   };
   if (!std::all_of(answers.begin(), answers.end(), is_linked)) {
+    // The other ids of the list may have moved to another group with their payers.
     if (now.refusal && is_slot_refusal(*now.refusal)) return *now.refusal;
+    for (size_t p = 0; p < answers.size(); ++p)
+      if (auto comparable = slots_.check_comparable(now.payments[p], *answers[known]); !comparable)
+        return now.request.at_payment(comparable.error(), p);
     return now.request.at_payment({.code = Code::payment_conflict,
                                    .position = answers[known]->position,
                                    .time_ms = answers[known]->time_ms,
@@ -304,6 +331,8 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
 Result<CompoundPayer::Step> CompoundPayer::replay_one(const Attempt& now, size_t payment,
                                                       const IdAnswer& answer) const {
   const Compound& request = now.request;
+  if (auto comparable = slots_.check_comparable(request.payments[payment], answer); !comparable)
+    return request.at_payment(comparable.error(), payment);
   PaymentIds::Key key;
   ids_.make_key(request.payments[payment].id(), key);
   const auto receipt = answer_again(

@@ -51,6 +51,7 @@ class CompoundPayer {
   Result<Step> attempt(Attempt& now);
   void choose_contents(const Attempt& now);
   Result<Step> read_hold(Attempt& now);
+  bool is_same_older_hold(const HoldCell& hold, const Payment& payment) const;
   Result<Step> read_captured(Attempt& now);
   Result<void> read_refunded(Attempt& now);
   void judge(Attempt& now);
@@ -58,6 +59,7 @@ class CompoundPayer {
   Result<void> add_table(const Attempt& now);
   void add_notes(const Attempt& now);
   Result<Step> commit(const Attempt& now);
+  std::optional<IdAnswer> find_answer(const Attempt& now, size_t payment) const;
   Result<Step> replay(const Attempt& now) const;
   Result<Step> replay_one(const Attempt& now, size_t payment, const IdAnswer& answer) const;
 

@@ -9,6 +9,7 @@
 #include "base/duration.h"
 #include "book/accounts.h"
 #include "book/reading.h"
+#include "book/remote_handle.h"
 #include "book/window_fill.h"
 #include "log/log_reader.h"
 
@@ -139,6 +140,7 @@ bool Payer::net_distinct(const Payment& payment) {
 const char* Payer::net(const Payment& payment, uint32_t& at_posting) {
   if (net_distinct(payment)) return nullptr;
   leg_count_ = 0;
+  const bool has_ledgers = !has_remote_account(payment);
   __extension__ using Wide = __int128;
   Wide net_of[kPostingsMax] = {};
   for (uint32_t i = 0; i < payment.posting_count(); ++i) {
@@ -152,7 +154,7 @@ const char* Payer::net(const Payment& payment, uint32_t& at_posting) {
       legs_[at].account = posting.account.index;
       legs_[at].ledger = posting.account.ledger;
     }
-    if (legs_[at].ledger != posting.account.ledger)
+    if (has_ledgers && legs_[at].ledger != posting.account.ledger)
       return "account: one account named with two ledgers";
     net_of[at] += posting.side == Side::credit ? Wide{posting.amount} : -Wide{posting.amount};
   }
@@ -161,7 +163,7 @@ const char* Payer::net(const Payment& payment, uint32_t& at_posting) {
     Wide sum = 0;
     for (uint32_t j = 0; j < leg_count_; ++j)
       if (legs_[j].ledger == legs_[i].ledger) sum += net_of[j];
-    if (sum != 0) return "postings: expected debits equal to credits in each ledger";
+    if (has_ledgers && sum != 0) return "postings: expected debits equal to credits in each ledger";
     legs_[i].overflow = net_of[i] > kAmountMax || net_of[i] < -Wide{kAmountMax};
     legs_[i].delta = legs_[i].overflow ? 0 : static_cast<int64_t>(net_of[i]);
   }
@@ -193,8 +195,7 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   older_.plan(payment.id(), key, now, plan);
   if (plan.kind == IdPlan::Kind::raced) return Step::again;
   if (plan.kind == IdPlan::Kind::found) {
-    answer = answer_again(store_, tables_, {payment, content_.hash()},
-                          slots_.recognise(ids_, key, plan.answer, content_.hash(), kept_content_));
+    answer = replay(payment, key, plan.answer);
     return Step::answered;
   }
   if (slots_.is_member()) [[unlikely]] {
@@ -230,6 +231,13 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   return finish(payment, guards, judged, now, answer);
 }
 
+Result<Receipt> Payer::replay(const Payment& payment, const Key& key, const IdAnswer& found) const {
+  if (auto comparable = slots_.check_comparable(payment, found); !comparable)
+    return comparable.error();
+  return answer_again(store_, tables_, {payment, content_.hash()},
+                      slots_.recognise(ids_, key, found, content_.hash(), kept_content_));
+}
+
 // The token is the version of the holder's word: it changes with every grant and every release, not
 // with a renewal. Checked here for the answer, and again inside the commit for safety.
 Code check_guards(log::LogWriter& writer, std::span<const Guard> guards) {
@@ -253,7 +261,9 @@ void add_guards(commit::WriteSet& set, std::span<const Guard> guards) {
 
 void Payer::begin_slot_check(const Payment& payment) {
   kept_content_ = content_.hash();
-  const auto is_named = [](const Leg& leg) { return (leg.traits & kNamed) != 0; };
+  const auto is_named = [](const Leg& leg) {
+    return (leg.traits & kNamed) != 0 || is_remote({leg.account, leg.ledger});
+  };
   if (std::none_of(legs_, legs_ + leg_count_, is_named)) [[likely]]
     return slots_.skip();
   slots_.begin();

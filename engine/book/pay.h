@@ -92,6 +92,7 @@ class Payer {
   const char* net(const Payment& payment, uint32_t& posting);
   Step attempt(const Payment& payment, std::span<const Guard> guards, const Key& key, bool slow,
                Result<Receipt>& answer);
+  Result<Receipt> replay(const Payment& payment, const Key& key, const IdAnswer& found) const;
   bool net_distinct(const Payment& payment);
   void read_legs();
   void begin_slot_check(const Payment& payment);

@@ -1,9 +1,27 @@
 #include "book/slot_check.h"
 
+#include <casbook/remote_account.h>
+
 #include "base/error.h"
 #include "base/hash.h"
+#include "book/remote_handle.h"
+
+casbook::Account casbook::remote_account(const AccountId& id) {
+  return book::make_remote_handle(book::name_of(id));
+}
 
 namespace casbook::book {
+
+namespace {
+
+// Returns 0 for a handle that is neither remote nor that of a named account.
+uint64_t read_name(const commit::Store& store, const Tables& tables, Account account) {
+  if (is_remote(account)) return name_in_handle(account);
+  if (account.index >= tables.account_count()) return 0;
+  return commit::peek_word(store, tables.account(account.index), kTraits).value >> kNameShift;
+}
+
+}  // namespace
 
 uint64_t name_of(const AccountId& id) {
   const ExternalId canonical = id.value.canonical();
@@ -28,8 +46,7 @@ uint64_t placed_content(const commit::Store& store, const Tables& tables, const 
   uint64_t names[kPostingsMax] = {};
   const auto postings = postings_of(payment);
   for (size_t i = 0; i < postings.size(); ++i)
-    if (const uint32_t account = postings[i].account.index; account < tables.account_count())
-      names[i] = commit::peek_word(store, tables.account(account), kTraits).value >> kNameShift;
+    names[i] = read_name(store, tables, postings[i].account);
   return placed_content(payment, names, relation);
 }
 
@@ -59,9 +76,24 @@ Result<void> SlotCheck::admit_account(uint32_t account) const {
 }
 
 Result<void> SlotCheck::admit(const Payment& payment) const {
-  for (uint32_t i = 0; is_member() && i < postings_of(payment).size(); ++i)
-    if (auto admitted = admit_account(payment.postings()[i].account.index); !admitted)
-      return at_posting(admitted.error(), payment, i);
+  for (uint32_t i = 0; is_member() && i < postings_of(payment).size(); ++i) {
+    const Account account = payment.postings()[i].account;
+    const auto admitted = is_remote(account) ? admit_slot(name_in_handle(account) >> kPrintBits)
+                                             : admit_account(account.index);
+    if (!admitted) return at_posting(admitted.error(), payment, i);
+  }
+  return {};
+}
+
+Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer& found) const {
+  if (!is_placed() || found.position <= head_.placed) return {};
+  for (uint32_t i = 0; i < postings_of(payment).size(); ++i)
+    if (read_name(store_, tables_, payment.postings()[i].account) == 0)
+      return at_posting(
+          base::error_of(Code::account_missing,
+                         "this payment id has an answer; to get it, pass remote_account() for an "
+                         "account of another group"),
+          payment, i);
   return {};
 }
 

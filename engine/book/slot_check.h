@@ -65,6 +65,9 @@ class SlotCheck {
   Result<void> admit_slot(uint32_t slot) const;
   Result<void> admit_account(uint32_t account) const;
   Result<void> admit(const Payment& payment) const;
+  // Fails with account_missing if a handle of the payment identifies no account. The payment that
+  // was `found` under its id may then be the same one, so payment_conflict could be false.
+  Result<void> check_comparable(const Payment& payment, const IdAnswer& found) const;
   // Turns a fresh id into one that is too old, where a former owner may have evicted it.
   void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;
   // Returns the answer that belongs to a payment whose id was `found`. Its content is `plain` if it

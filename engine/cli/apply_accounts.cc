@@ -31,6 +31,8 @@ Result<std::vector<PlannedAccount>> open_missing_accounts(const std::string& nam
     auto done = session->open_account(account.id, (*options)[account.ledger]);
     // Opened by others meanwhile, with limits of their own.
     if (!done && done.error().code == Code::account_exists) continue;
+    // Another group serves it. Its rows may be retries, and are answered one by one.
+    if (!done && done.error().code == Code::slot_moved) continue;
     if (!done) return done.error();
     opened.push_back(account);
   }

@@ -106,7 +106,8 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
       return base::bad_argument("payment id: expected each once in a list");
     if (open == 0) requests.push_back(request_of(*order));
     Payment& payment = requests.back().payment;
-    if (auto added = add_postings(*order, ledgers[row.ledger], find, payment); !added) return added;
+    if (auto added = add_postings(*order, ledgers[row.ledger], find, requests.back()); !added)
+      return added;
     all += order->postings ? 1 : 2;
     open = payment.posting_count() < order->postings ? order->postings : 0;
     if (open == 0 && order->postings != 0 && !is_balanced(payment))

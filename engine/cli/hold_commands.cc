@@ -109,6 +109,10 @@ Result<void> complete_capture(Draft& draft) {
   if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
     return posted;
   for (const Posting& posting : postings) draft.request.payment.add(posting);
+  for (AbsentAccount account : credits.request.absent) {
+    ++account.posting;  // the debit comes first
+    draft.request.absent.push_back(account);
+  }
   draft.accounts.insert(draft.accounts.end(), credits.accounts.begin(), credits.accounts.end());
   return {};
 }

@@ -141,13 +141,13 @@ Request request_of(const Order& order) {
 }
 
 Result<void> add_postings(const Order& order, const LedgerInfo& ledger, const FindAccount& find,
-                          Payment& payment) {
+                          Request& request) {
   for (const Side side : {Side::debit, Side::credit}) {
     const std::optional<AccountId>& id = side == Side::debit ? order.debit : order.credit;
     if (!id) continue;
     const auto found = find(*id);
     if (!found && found.error().code != Code::account_missing) return found.error();
-    payment.add({handle_of(found, ledger), side, order.amount});
+    request.post(*id, found, ledger, side, order.amount);
   }
   return {};
 }

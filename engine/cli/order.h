@@ -46,6 +46,6 @@ Request request_of(const Order& order);
 using FindAccount = std::function<Result<Account>(const AccountId&)>;
 // Errors: those of `find` but account_missing.
 Result<void> add_postings(const Order& order, const LedgerInfo& ledger, const FindAccount& find,
-                          Payment& payment);
+                          Request& request);
 
 }  // namespace casbook::cli

@@ -98,8 +98,7 @@ Result<Request> parse_linked(const std::string& row, const Book& book) {
   if (!order) return base::bad_argument("--pay " + base::quoted(row) + ": " + order.error().detail);
   Request request = request_of(*order);
   const auto find = [&](const AccountId& id) { return book.find_account(id); };
-  if (auto added = add_postings(*order, *ledger, find, request.payment); !added)
-    return added.error();
+  if (auto added = add_postings(*order, *ledger, find, request); !added) return added.error();
   return request;
 }
 
@@ -136,7 +135,7 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   Names names(book);
   for (size_t i = 0; i < requests.size(); ++i) {
     if (i > 0 && !common.json) print("\n");
-    print_object(receipt_json(requests[i].payment, (*receipts)[i], arguments.until().level, names),
+    print_object(receipt_json(requests[i], (*receipts)[i], arguments.until().level, names),
                  common.json);
   }
   return ExitCode::done;

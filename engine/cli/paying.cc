@@ -22,6 +22,34 @@ Json subject_of(const Draft& draft, const Error& error) {
   return subject;
 }
 
+// Without --ledger, an account of another group is assumed to be in the ledger of the first
+// posting. That can only be for a retry, because no payment with such an account is executed here.
+Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
+                                       const Result<Account>& found) {
+  const Book& book = draft.book;
+  if (!draft.arguments.ledger.empty()) return book.find_ledger(draft.arguments.ledger);
+  if (found) return book.find_ledger(Names(book).of(*found).ledger);
+  const Payment& payment = draft.request.payment;
+  const auto route = book.route(id);
+  if (!route || route->is_here || payment.posting_count() == 0) return found.error();
+  return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
+}
+
+// A conflict is not certain if the scale of an amount was assumed, and could have been another.
+Error soften_conflict(const Draft& draft, Error error) {
+  const std::vector<AbsentAccount>& absent = draft.request.absent;
+  if (error.code != Code::payment_conflict || absent.empty() || !draft.arguments.ledger.empty() ||
+      draft.request.kind == PaymentKind::capture)
+    return error;
+  const auto is_of_same_scale = [&](const LedgerInfo& ledger) {
+    return ledger.scale == absent[0].ledger.scale;
+  };
+  if (std::ranges::all_of(draft.book.ledgers(), is_of_same_scale)) return error;
+  return base::error_of(Code::slot_moved,
+                        "the ledger of " + base::quoted(absent[0].id.value.text()) +
+                            " is not known in this group: send the retry to a gateway");
+}
+
 }  // namespace
 
 Until PayArguments::until() const {
@@ -76,14 +104,12 @@ Result<void> Draft::post(Side side, const std::string& account, const std::strin
   const auto id = AccountId::parse(account);
   if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
   const auto found = book.find_account(*id);
-  if (!found && (arguments.ledger.empty() || found.error().code != Code::account_missing))
-    return found.error();
-  const auto ledger =
-      book.find_ledger(arguments.ledger.empty() ? Names(book).of(*found).ledger : arguments.ledger);
+  if (!found && found.error().code != Code::account_missing) return found.error();
+  const auto ledger = find_posting_ledger(*this, *id, found);
   if (!ledger) return ledger.error();
   const auto units = parse_amount(amount, ledger->scale);
   if (!units) return units.error();
-  request.payment.add({handle_of(found, *ledger), side, *units});
+  request.post(*id, found, *ledger, side, *units);
   accounts.push_back(account);
   return {};
 }
@@ -130,13 +156,13 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
     payment.guard(lease_by_name(book, arguments.lease, arguments.token));
   const auto receipt = Sender(book, writer->session, finder, arguments.until()).send(draft.request);
   if (!receipt)
-    return refuse(common, asked_to_write(book, receipt.error()),
+    return refuse(common, asked_to_write(book, soften_conflict(draft, receipt.error())),
                   subject_of(draft, receipt.error()));
   if (payment.posting_count() == 0)  // the book has made them
     if (const auto made = finder.find(payment.id()))
       for (const Posting& posting : postings_of(made->payment)) payment.add(posting);
   Names names(book);
-  Json object = receipt_json(payment, *receipt, arguments.until().level, names);
+  Json object = receipt_json(draft.request, *receipt, arguments.until().level, names);
   if (kind != PaymentKind::payment) object["kind"] = payment_kind_name(kind);
   if (!arguments.related.empty()) object["related"] = arguments.related;
   print_object(object, common.json);

@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "cli/request.h"
 #include "cli/time_text.h"
 
 namespace casbook::cli {
@@ -10,8 +11,7 @@ namespace {
 
 const char* side_name(Side side) { return side == Side::debit ? "debit" : "credit"; }
 
-Json posting_json(const Posting& posting, Names& names) {
-  const Names::Known& account = names.of(posting.account);
+Json posting_json(const Posting& posting, const Names::Known& account) {
   return {{"account", account.id},
           {"side", side_name(posting.side)},
           {"amount", format_amount(posting.amount, account.scale)},
@@ -21,7 +21,7 @@ Json posting_json(const Posting& posting, Names& names) {
 Json postings_json(std::span<const Posting> postings, const Amount* available, Names& names) {
   Json list = Json::array();
   for (size_t i = 0; i < postings.size(); ++i) {
-    list.push_back(posting_json(postings[i], names));
+    list.push_back(posting_json(postings[i], names.of(postings[i].account)));
     if (available) list.back()["available"] = names.amount(postings[i].account, available[i]);
   }
   return list;
@@ -63,7 +63,8 @@ Json payment_json(const PaymentInfo& payment, Names& names) {
   return object;
 }
 
-Json receipt_json(const Payment& payment, const Receipt& receipt, Level level, Names& names) {
+Json receipt_json(const Request& request, const Receipt& receipt, Level level, Names& names) {
+  const Payment& payment = request.payment;
   Json object = {{"id", payment.id().value.text()},
                  {"outcome", "executed"},
                  {"replayed", receipt.replayed},
@@ -76,6 +77,11 @@ Json receipt_json(const Payment& payment, const Receipt& receipt, Level level, N
   const std::span postings(payment.postings().data(), payment.posting_count());
   const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;
   object["postings"] = postings_json(postings, available, names);
+  for (const AbsentAccount& account : request.absent) {
+    const Posting& posting = postings[account.posting];
+    object["postings"][account.posting] =
+        posting_json(posting, {account.id.value.text(), account.ledger.name, account.ledger.scale});
+  }
   return object;
 }
 

@@ -1,9 +1,17 @@
 #include "cli/request.h"
 
+#include <casbook/remote_account.h>
+
 #include "base/error.h"
 #include "cli/order.h"
 
 namespace casbook::cli {
+
+void Request::post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger,
+                   Side side, Amount units) {
+  if (!found) absent.push_back({payment.posting_count(), id, ledger});
+  payment.add({handle_of(found, ledger), side, units});
+}
 
 std::string find_difference(const Payment& sent, const PaymentInfo& first) {
   // A refund without postings takes them from its original.
@@ -80,15 +88,34 @@ Result<Receipt> Sender::dispatch(const Request& request) {
   return void_hold(request.payment.id());
 }
 
+// In a sharded deployment the book can then recognise the retry of a payment whose payer has moved.
+Request Sender::with_remote_accounts(Request request) const {
+  const Payment& sent = request.payment;
+  if (request.absent.empty() || sent.posting_count() > kPaymentPostingsMax) return request;
+  if (const auto route = book_.route(request.absent[0].id); !route || route->group == 0)
+    return request;
+  auto postings = sent.postings();
+  for (const AbsentAccount& account : request.absent)
+    postings[account.posting].account = remote_account(account.id);
+  Payment payment(sent.id());
+  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
+  payment.reference(sent.reference());
+  for (uint32_t i = 0; i < sent.posting_count(); ++i) payment.add(postings[i]);
+  for (uint32_t i = 0; i < sent.guard_count(); ++i) payment.guard(sent.guards()[i]);
+  request.payment = payment;
+  return request;
+}
+
 Result<Receipt> Sender::send(const Request& request) {
-  auto receipt = dispatch(request);
+  auto receipt =
+      request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(request));
   if (!receipt) return explain(receipt.error(), request.payment);
   return receipt;
 }
 
 Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> requests) {
   std::vector<Payment> payments;
-  for (const Request& request : requests) payments.push_back(request.payment);
+  for (const Request& request : requests) payments.push_back(with_remote_accounts(request).payment);
   auto receipts = session_.pay_linked(payments, until_);
   if (!receipts) return explain(receipts.error(), payments[receipts.error().payment.value_or(0)]);
   return receipts;

@@ -7,12 +7,24 @@
 
 namespace casbook::cli {
 
+// The account of a posting that this book does not have. Another group may serve it.
+struct AbsentAccount {
+  uint32_t posting = 0;
+  AccountId id;
+  LedgerInfo ledger;
+};
+
 struct Request {
   Payment payment;
   PaymentKind kind = PaymentKind::payment;
   PaymentId related{};              // the hold of a capture, the payment of a refund
   std::chrono::milliseconds ttl{};  // of a hold
   std::optional<Amount> amount{};   // of a refund without postings
+  std::vector<AbsentAccount> absent{};
+
+  // Adds a posting. `found` is the result of looking up `id`.
+  void post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger, Side side,
+            Amount units);
 };
 
 class Sender {
@@ -26,6 +38,7 @@ class Sender {
   Result<std::vector<Receipt>> send_linked(std::span<const Request> requests);
 
  private:
+  Request with_remote_accounts(Request request) const;
   Result<Receipt> dispatch(const Request& request);
   Result<Receipt> refund(const Request& request);
   Result<Receipt> void_hold(const PaymentId& id);

@@ -43,7 +43,13 @@ struct Instruction {
   std::chrono::milliseconds ttl{};
   std::optional<std::string_view> amount;
   std::optional<AccountId> account;  // by which it is routed where it has no debit
+  // A rule of sharded deployments that the request breaks. It may have been executed before its
+  // book joined one, so it is still sent, with a guard that fails: only its id's first answer gets
+  // past.
+  std::optional<Error> objection;
 };
+
+constexpr Position kTokenThatMatchesNoLease{1};
 
 template <Side Which>
 Result<void> take_leg(Instruction& into, Words values) {
@@ -133,35 +139,51 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
   return {};
 }
 
-Result<void> add_guard(const Call& call, const Instruction::Fence& fence, Payment& payment) {
+Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
+  const Call& call = sent.call;
   if (!call.user().has_over_lease(Right::read, fence.lease))
     return call.user().lacks(Right::lease, fence.lease);
   // Else the lock might move to another group, and have another holder there, before the commit.
   if (call.slot && slot_of(fence.lease) != *call.slot)
-    return bad_word("GUARD", "a key in the slot of the first debit, by a common {tag}",
-                    fence.lease);
+    sent.objection =
+        bad_word("GUARD", "a key in the slot of the first debit, by a common {tag}", fence.lease);
   Lease guard{.token = *fence.token};
   for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
     if (holder.lease.token == guard.token || guard.place == Lease{}.place)
       guard.place = holder.lease.place;
   // A position of another group: no token here, though it may be the same number.
-  if (fence.epoch != epoch_of_key(call.service, fence.lease)) guard.token = {1};
-  payment.guard(guard);
+  if (sent.objection || fence.epoch != epoch_of_key(call.service, fence.lease))
+    guard.token = kTokenThatMatchesNoLease;
+  sent.payment.guard(guard);
   return {};
 }
 
-Result<void> resolve(Instruction& sent) {
+// Returns whether the request's id got its answer before this book joined a sharded deployment.
+bool was_answered_before_joining(const Instruction& sent, PaymentKind kind) {
+  const Book& book = sent.call.file->book();
+  const uint64_t joined = book::SlotTable(sent.call.file->core().store).head().placed;
+  if (kind == PaymentKind::hold_void) {
+    const auto hold = book.hold(sent.payment.id());
+    return hold && hold->state != HoldState::open && hold->ended.value <= joined;
+  }
+  const auto first = book.lookup(sent.payment.id());
+  return first && first->position.value != 0 && first->position.value <= joined;
+}
+
+Result<void> resolve(Instruction& sent, PaymentKind kind) {
   Call& call = sent.call;
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
   const auto debit = std::ranges::find(sent.legs, Side::debit, &Instruction::Leg::side);
-  if (auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
-      !routed)
-    return routed;
+  const auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  if (!routed && !was_answered_before_joining(sent, kind)) return routed;
+  if (!routed) sent.objection = routed.error();
   for (const auto& leg : sent.legs)
     if (auto added = add_posting(call, leg, sent.payment); !added) return added;
   for (const auto& fence : sent.fences)
-    if (auto added = add_guard(call, fence, sent.payment); !added) return added;
+    if (auto added = add_guard(sent, fence); !added) return added;
+  if (sent.objection && sent.fences.empty())
+    sent.payment.guard({.token = kTokenThatMatchesNoLease});
   return {};
 }
 
@@ -170,6 +192,12 @@ bool has_leg_elsewhere(const Instruction& sent) {
   return std::ranges::any_of(sent.legs, [&, own = table.head().group](const Instruction::Leg& leg) {
     return table.state(slot_of(leg.account)).group != own;
   });
+}
+
+cluster::Order order_of(const Instruction& sent, PaymentKind kind) {
+  cluster::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
+  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
+  return order;
 }
 
 // The map may change between the look at it and the commit, which then does nothing.
@@ -181,13 +209,16 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
     const Code code = receipt ? Code{} : receipt.error().code;
     if (code == Code::slot_moved && sent.legs.empty() && check_route(call))
       return base::bad_argument("the payment's accounts are in several groups by now: pay it back");
+    // Only the account's id can tell whether this is the retry of a payment to a missing account.
+    if (code == Code::account_missing)
+      if (const auto first = cluster::find_answer(call.file->core(), sent.payment.id(),
+                                                  order_of(sent, kind).content()))
+        return answer_payment(call, *first);
     if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
       return answer_payment(call, receipt);
   }
   if (auto own = check_route(call); !own) return own;
-  cluster::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
-  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
-  return answer_across(call, order);
+  return answer_across(call, order_of(sent, kind));
 }
 
 // Runs "COMMAND id [ledger] options".
@@ -201,9 +232,13 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   if (first_option > 2) sent.ledger = call.words[2];
   if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)
     return parsed;
-  if (auto resolved = resolve(sent); !resolved) return resolved;
-  if (call.slot) return send_in_cluster(sent, kind, send);
-  return answer_payment(call, send(call.file->session(), sent));
+  if (auto resolved = resolve(sent, kind); !resolved) return resolved;
+  auto outcome = call.slot ? send_in_cluster(sent, kind, send)
+                           : answer_payment(call, send(call.file->session(), sent));
+  const Code code = outcome ? Code{} : outcome.error().code;
+  const bool has_failed_guard = code == Code::lease_missing || code == Code::lease_superseded;
+  if (sent.objection && has_failed_guard) return *sent.objection;
+  return outcome;
 }
 
 // A refund without postings takes money from the accounts that the original credited, and its
@@ -224,6 +259,15 @@ Result<void> check_original(const Instruction& sent, const PaymentInfo& original
   return {};
 }
 
+// The payment that this book now has under the original's id may be that of another slot's payer.
+std::optional<Result<Receipt>> find_first_refund(const Instruction& sent, const Refund& refund) {
+  const cluster::Order order{
+      sent.payment, {}, {PaymentKind::refund, refund.of, refund.amount.value_or(0)}};
+  const uint64_t hash = order.content() & book::kContentHashMask;
+  const uint64_t slot = uint64_t{*sent.call.slot} << book::kContentSlotShift;
+  return cluster::find_answer(sent.call.file->core(), sent.payment.id(), slot | hash);
+}
+
 Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   Call& call = sent.call;
   Refund refund{.of = sent.related};
@@ -238,7 +282,10 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   const auto original = find_payment(call, refund.of, Reach::journal);
   if (!original && original.error().code != Code::payment_missing) return original.error();
   if (original && original->record_held) {
-    if (auto allowed = check_original(sent, *original); !allowed) return allowed.error();
+    const auto allowed = check_original(sent, *original);
+    if (!allowed && allowed.error().code == Code::bad_argument)
+      if (const auto first = find_first_refund(sent, refund)) return *first;
+    if (!allowed) return allowed.error();
     refund.original = *original;
   }
   // Without the original there is only the first answer to give again.

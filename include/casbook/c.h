@@ -112,6 +112,8 @@ int casbook_session_open(casbook_book*, casbook_session**);
 void casbook_session_close(casbook_session*);
 
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
+// Returns a handle for an account of another group, for retries: see <casbook/remote_account.h>.
+int casbook_remote_account(const char* id, casbook_account*);
 int casbook_route(casbook_book*, const char* id, uint32_t* slot, uint32_t* group, uint32_t* here);
 int casbook_describe_account(casbook_book*, casbook_account, casbook_account_info*);
 int casbook_balances(casbook_book*, const casbook_account*, uint32_t count, casbook_funds*);

@@ -21,6 +21,7 @@
 #include <casbook/lease_step.h>
 #include <casbook/log.h>
 #include <casbook/payment.h>
+#include <casbook/remote_account.h>
 #include <casbook/result.h>
 #include <casbook/session.h>
 #include <casbook/settings.h>

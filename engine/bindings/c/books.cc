@@ -95,6 +95,10 @@ CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
   });
 }
 
+CASBOOK_EXPORT int casbook_remote_account(const char* id, casbook_account* account) {
+  return answer([&] { *given(account, "account") = for_c(remote_account({id_of(id, "id")})); });
+}
+
 CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* slot,
                                  uint32_t* group, uint32_t* here) {
   return answer([&] {

@@ -154,6 +154,7 @@ balances = _call("balances", c_void_p, POINTER(Account), c_uint32, POINTER(Funds
 lookup = _call("lookup", c_void_p, c_char_p, POINTER(PaymentInfo))
 lookup_hold = _call("lookup_hold", c_void_p, c_char_p, POINTER(HoldInfo))
 history = _call("history", c_void_p, Account, c_uint64, c_uint32, EachPayment, c_void_p)
+remote_account = _call("remote_account", c_char_p, POINTER(Account))
 route = _call("route", c_void_p, c_char_p, POINTER(c_uint32), POINTER(c_uint32), POINTER(c_uint32))
 setting = _call("setting", c_void_p, c_char_p, c_char_p, c_uint32)
 audit = _call("audit", c_void_p)

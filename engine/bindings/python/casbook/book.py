@@ -272,6 +272,16 @@ class Book:
             self._accounts[id] = account
         return account
 
+    def _find_for_posting(self, id: str) -> _c.Account:
+        """A retry has to reach the book even if one of its accounts is in another group by now."""
+        try:
+            return self._find(id)
+        except Refused as error:
+            if error.code != "account_missing" or self.route(id).is_here:
+                raise
+        _c.remote_account(_c.text(id, "account"), account := _c.Account())
+        return account
+
     def _describe(self, account: _c.Account) -> Account:
         _c.describe_account(self._handle, account, info := _c.AccountInfo())
         return Account(_c.decoded(info.id), _c.decoded(info.ledger), info.scale,
@@ -290,7 +300,8 @@ class Book:
                           len(postings), len(guards), (low, high))
 
     def _encode_postings(self, postings: Sequence[Posting]) -> list[_c.Posting]:
-        return [_c.Posting(self._find(account), _SIDES.get(side, 0), _c.whole(amount, "amount", _c.POSITIVE))
+        return [_c.Posting(self._find_for_posting(account), _SIDES.get(side, 0),
+                           _c.whole(amount, "amount", _c.POSITIVE))
                 for account, side, amount in postings]
 
     def _encode_info(self, info: PaymentInfo) -> _c.PaymentInfo:

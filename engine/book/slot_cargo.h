@@ -40,6 +40,7 @@ struct CarriedId {
 struct CarriedLease {
   std::string name, value;
   int64_t remaining_ms = 0;
+  int64_t grace_ms = -1;  // what is left of a revocation's grace time; negative: it is not revoked
 };
 
 // To be unloaded in this order.

@@ -53,14 +53,15 @@ void check_owners(const Descriptions& groups, ClusterAudit& audit) {
                                std::to_string(run.last) + " have no owner, or several");
 }
 
-void sum_ledgers(const Transits& groups, ClusterAudit& audit) {
+void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit) {
   std::set<std::tuple<uint32_t, uint32_t, uint64_t>> open;  // source, target, attempt
   for (const auto& [group, report] : groups) {
     for (const CrossingLine& line : report.open) open.emplace(group, line.peer, line.attempt);
     for (const TransitLine& line : report.transit) {
       LedgerSum& sum = audit.ledgers.try_emplace(line.ledger, LedgerSum{line.scale}).first->second;
       sum.transit[group] = line.balance;
-      if (sum.scale != line.scale)
+      // Only for groups of release 0.2: the scales of the others are compared with their terms.
+      if (sum.scale != line.scale && !has_all_terms)
         audit.problems.push_back("ledger " + line.ledger + " has two scales");
     }
   }
@@ -122,7 +123,11 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
       audit.problems.push_back("group " + std::to_string(group) + ": " + problem);
   }
   check_owners(*before, audit);
-  sum_ledgers(**transits, audit);
+  for (const auto& [group, of] : *before)
+    std::ranges::copy(list_mismatches_with_earlier(group, *before),
+                      std::back_inserter(audit.problems));
+  const auto has_terms = [](const auto& group) { return group.second.terms.is_known(); };
+  sum_ledgers(**transits, std::ranges::all_of(*before, has_terms), audit);
   return std::optional(audit);
 }
 
@@ -139,6 +144,15 @@ Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
     if (std::chrono::steady_clock::now() > deadline)
       return base::error_of(Code::wait_timeout, auditor.hindrance());
   }
+}
+
+std::vector<std::string> list_mismatches_with_earlier(uint32_t group, const Descriptions& groups) {
+  for (const auto& [earlier, of] : groups) {
+    if (earlier >= group) break;
+    auto mismatches = list_mismatches(earlier, of.terms, group, groups.at(group).terms);
+    if (!mismatches.empty()) return mismatches;
+  }
+  return {};
 }
 
 std::vector<uint32_t> find_owners(const Descriptions& groups) {

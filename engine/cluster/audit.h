@@ -30,6 +30,10 @@ struct ClusterAudit {
 Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
                                    std::chrono::milliseconds timeout);
 
+// Returns how the terms of `group` differ from those of the first lower group that has others.
+std::vector<std::string> list_mismatches_with_earlier(
+    uint32_t group, const std::map<uint32_t, Description>& groups);
+
 // Returns who has each slot by its own book; 0: none, or several. Between a move's decision and its
 // adoption that is the target.
 std::vector<uint32_t> find_owners(const std::map<uint32_t, Description>& groups);

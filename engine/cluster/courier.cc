@@ -34,6 +34,7 @@ Result<size_t> Courier::deliver(const std::function<void()>& finished) {
   asked_at_ = now, is_settled_ = false;
   // An attempt up to until() was seen, or has ended. Neither may be undone once the target is told.
   Credits request{seat_.slots().head().group, changes_.until().value + 1};
+  request.level = read_terms(seat_.core()).best_level;
   if (!credits.empty()) request.settled = std::min(request.settled, credits.front().attempt);
   if (auto synced = seat_.sync(kCourierPatience); !synced) return synced.error();
   size_t decided = 0;

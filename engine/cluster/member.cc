@@ -24,6 +24,9 @@ Description describe(const api::Core& core, const Describe& request) {
       for (uint32_t group = 1; group <= kGroupsMax; ++group)
         if (auto hosts = table.hosts(group); hosts.revision != 0) own.groups[group] = hosts;
     }
+    own.terms = read_terms(core);
+    if (core.accounts.ledgers_opened() != request.known_ledgers)
+      own.terms.scales = read_scales(core);
     if (table.version() == head.version) return own;
   }
 }
@@ -55,6 +58,10 @@ Result<Decisions> decide(Seat& seat, const Credits& request) {
     return base::bad_argument("expected credits from a group");
   if (auto done = seat.crossings().settle(request.source, request.settled); !done)
     return done.error();
+  if (!request.credits.empty() && read_terms(seat.core()).best_level < request.level)
+    return base::error_of(Code::level_unavailable,
+                          "it has no journal, and the payer's group promises the level durable: "
+                          "start casbook serve for it");
   Decisions answer;
   for (const book::Credit& credit : request.credits) {
     const auto decision = seat.crossings().decide(request.source, credit);

@@ -4,17 +4,22 @@
 
 #include "base/error.h"
 
-// A struct is an array of its fields, so a later release may append some.
-#define CASBOOK_FIELDS(Type, ...)                                                                \
+// A struct is an array of its fields, so a later release may append some. Release 0.2 sends only
+// the first `required` ones, and the others keep their defaults then.
+#define CASBOOK_GROWN_FIELDS(Type, required, ...)                                                \
   inline void to_json(nlohmann::json& json, const Type& of) {                                    \
     json = nlohmann::json::array();                                                              \
     std::apply([&](auto&... field) { (json.emplace_back(field), ...); }, std::tie(__VA_ARGS__)); \
   }                                                                                              \
   inline void from_json(const nlohmann::json& json, Type& of) {                                  \
-    [[maybe_unused]] size_t at = 0;                                                              \
-    std::apply([&](auto&... field) { (json.at(at++).get_to(field), ...); },                      \
-               std::tie(__VA_ARGS__));                                                           \
+    const size_t count = std::max<size_t>(required, json.size());                                \
+    size_t at = 0;                                                                               \
+    const auto take = [&](auto& field) {                                                         \
+      if (at < count) json.at(at++).get_to(field);                                               \
+    };                                                                                           \
+    std::apply([&](auto&... field) { (take(field), ...); }, std::tie(__VA_ARGS__));              \
   }
+#define CASBOOK_FIELDS(Type, ...) CASBOOK_GROWN_FIELDS(Type, SIZE_MAX, __VA_ARGS__)
 
 namespace casbook {
 
@@ -39,7 +44,7 @@ CASBOOK_FIELDS(CarriedHold, of.id, of.account, of.state, of.amount, of.captured,
                of.placed_ms, of.ended_ms, of.code, of.content)
 CASBOOK_FIELDS(CarriedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
-CASBOOK_FIELDS(CarriedLease, of.name, of.value, of.remaining_ms)
+CASBOOK_GROWN_FIELDS(CarriedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms)
 CASBOOK_FIELDS(Cargo, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
 CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
 
@@ -48,13 +53,15 @@ CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
 namespace cluster {
 
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
-CASBOOK_FIELDS(Description, of.cluster, of.changes, of.accounts, of.group, of.membership, of.move,
-               of.groups, of.runs, of.trouble)
-CASBOOK_FIELDS(Describe, of.known_changes)
+CASBOOK_FIELDS(Terms, of.window_ms, of.best_level, of.is_replicated, of.scales)
+CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.group, of.membership,
+                     of.move, of.groups, of.runs, of.trouble, of.terms)
+CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
 CASBOOK_FIELDS(Join, of.groups)
 CASBOOK_FIELDS(Decisions, of.decided, of.hindrance)
-CASBOOK_FIELDS(Credits, of.source, of.settled, of.credits)
-CASBOOK_FIELDS(MoveStep, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page, of.cargo)
+CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level)
+CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page,
+                     of.cargo, of.terms)
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)

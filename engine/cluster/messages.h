@@ -10,6 +10,7 @@
 #include "book/crossings.h"
 #include "book/slot_cargo.h"
 #include "cluster/layout.h"
+#include "cluster/terms.h"
 
 namespace casbook::cluster {
 
@@ -23,11 +24,12 @@ struct Description {
   Directory groups;  // this and the next: unless the asker knows them
   std::vector<SlotRun> runs;
   std::string trouble;  // why its last move failed
+  Terms terms{};        // with the scales, unless the asker knows as many ledgers
 };
 // Any book answers it, whatever cluster and group were meant.
 struct Describe {
   using Answer = Description;
-  uint64_t known_changes = 0;
+  uint64_t known_changes = 0, known_ledgers = 0;
 };
 
 struct Join {
@@ -46,6 +48,7 @@ struct Credits {
   uint32_t source = 0;
   uint64_t settled = 0;
   std::vector<book::Credit> credits;
+  Level level = Level::memory;  // the source's best level, which its receipts promise
 };
 
 // The steps of a move, from its source.
@@ -57,6 +60,7 @@ struct MoveStep {
   std::vector<uint32_t> slots{};  // of receive and adopt
   uint32_t page = 0;              // of unload: counts up
   book::Cargo cargo{};
+  Terms terms{};  // of the source, without the scales
 };
 
 // Asks for no further move, or no further crossing, for so long. A favour: no proof rests on it.

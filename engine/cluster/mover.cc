@@ -35,7 +35,7 @@ std::vector<Cargo> split_cargo(const Cargo& cargo) {
     }
   };
   add(&Cargo::accounts, 160), add(&Cargo::holds, 170), add(&Cargo::ids, 72),
-      add(&Cargo::leases, 160);
+      add(&Cargo::leases, 170);
   pages.back().date_floor_ms = cargo.date_floor_ms;
   return pages;
 }
@@ -90,24 +90,43 @@ Result<void> Mover::join() {
 }
 
 // A slot moves once by each revision, and never by an older one than that by which it came.
-Result<bool> Mover::move_next(const Layout& wanted) {
+std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head) const {
   std::vector<uint32_t> slots;
+  for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
+    const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
+    if (target == head.group || (!slots.empty() && target != wanted.owners[slots[0]])) continue;
+    const SlotState state = seat_.slots().state(slot);
+    if (state.group == head.group && state.epoch < wanted.revision) slots.push_back(slot);
+  }
+  return slots;
+}
+
+Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
+  const auto theirs = link_.ask(head.cluster, target, Describe{}, kMoverPatience);
+  if (!theirs) return theirs.error();
+  Terms own = read_terms(seat_.core());
+  own.scales = read_scales(seat_.core());
+  return check_same_terms(head.group, own, target, theirs->terms);
+}
+
+Result<bool> Mover::move_next(const Layout& wanted) {
+  const book::SlotHead before = seat_.slots().head();
+  std::vector<uint32_t> slots = choose_slots(wanted, before);
+  if (slots.empty()) return false;
+  const uint32_t target = wanted.owners[slots[0]];
+  if (auto same = compare_terms(before, target); !same) {
+    next_slot_ = slots.back() + 1;
+    return same.error();
+  }
   const auto begun = seat_.edit([&](book::SlotEdit& edit) {
     book::SlotHead& head = edit.head();
-    slots.clear();
-    for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
-      const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
-      if (target == head.group || head.move.phase != MovePhase::none) continue;
-      const SlotState state = seat_.slots().state(slot);
-      if (state.group != head.group || state.epoch >= wanted.revision ||
-          (!slots.empty() && target != wanted.owners[slots[0]]))
-        continue;
-      slots.push_back(slot);
-      edit.put(slot, {state.group, state.epoch, true});
-    }
+    slots = choose_slots(wanted, head);
+    if (head.move.phase != MovePhase::none || (!slots.empty() && wanted.owners[slots[0]] != target))
+      slots.clear();
     if (slots.empty()) return false;
-    head.move =
-        move_ = {MovePhase::copying, wanted.owners[slots[0]], wanted.revision, head.changes + 1};
+    for (const uint32_t slot : slots)
+      edit.put(slot, {head.group, seat_.slots().state(slot).epoch, true});
+    head.move = move_ = {MovePhase::copying, target, wanted.revision, head.changes + 1};
     return true;
   });
   if (!begun || slots.empty()) return begun ? Result<bool>(false) : begun.error();
@@ -169,6 +188,7 @@ Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, Cargo
   const book::SlotHead head = seat_.slots().head();
   MoveStep step{kind, head.group,      move_.epoch, move_.attempt, std::move(slots),
                 0,    std::move(cargo)};
+  step.terms = read_terms(seat_.core());
   if (kind == MoveStep::Kind::unload) step.page = ++pages_;
   const auto told = link_.ask(head.cluster, move_.peer, std::move(step), patience());
   return told ? Result<void>() : told.error();

@@ -32,6 +32,8 @@ class Mover {
  private:
   using Clock = std::chrono::steady_clock;
 
+  std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head) const;
+  Result<void> compare_terms(const book::SlotHead& head, uint32_t target);
   Result<bool> move_next(const Layout& wanted);
   Result<void> copy_and_give(const std::vector<uint32_t>& slots);
   Result<void> copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots);

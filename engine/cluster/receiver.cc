@@ -95,6 +95,12 @@ Result<void> take_move_step(Seat& seat, const MoveStep& step) {
       !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.cargo.ids, is_id) ||
       !std::ranges::all_of(step.cargo.holds, is_hold))
     return base::bad_argument("expected a step of a move");
+  // For each page too, because a resize may change the window while slots are copied.
+  if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::unload) {
+    const uint32_t own = seat.slots().head().group;
+    auto same = check_same_terms(step.source, step.terms, own, read_terms(seat.core()));
+    if (!same) return same;
+  }
   const auto edit_by = [&](auto plan) {
     return seat.edit([&](book::SlotEdit& edit) { return plan(seat.slots(), edit, step); });
   };

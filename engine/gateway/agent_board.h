@@ -20,6 +20,8 @@ class AgentBoard {
   struct State {
     std::shared_ptr<api::Core> core;                // null: the book is between two files
     std::shared_ptr<const cluster::Layout> wanted;  // as etcd had it last
+    bool has_read_etcd = false;
+    std::optional<Clock::time_point> founded_at;  // when this gateway saw the first layout appear
     Clock::time_point moves_paused_until, crossings_paused_until;
     std::array<std::optional<Endpoint>, kGroupsMax + 1> leaders;
     std::string move_trouble;

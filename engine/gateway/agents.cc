@@ -90,19 +90,20 @@ class Post {
   std::unique_ptr<Role> role_;
 };
 
-// Asks a group who it is. A leader keeps what it learns.
-Result<void> scout(Post<cluster::Courier>& post, uint32_t group, uint64_t& known_changes) {
+// Asks a group who it is. A leader keeps what it learns. `known` is what it need not be told again.
+Result<void> scout(Post<cluster::Courier>& post, uint32_t group, cluster::Describe& known) {
   const book::SlotHead head = book::SlotTable(post.core()->store).head();
-  const auto found =
-      post.link().ask(head.cluster, group, cluster::Describe{known_changes}, kScoutPatience);
+  const auto found = post.link().ask(head.cluster, group, known, kScoutPatience);
   if (!found) return found.error();
   if (found->cluster != head.cluster || found->group != group)
     return base::bad_argument("its gateways serve another book");
   if (cluster::Seat* const seat = post.seat()) {
     if (auto learnt = cluster::learn_hosts(*seat, found->groups); !learnt) return learnt;
     if (auto learnt = cluster::learn_owners(*seat, found->runs); !learnt) return learnt;
+    if (auto learnt = cluster::learn_ledgers(*seat, found->terms); !learnt) return learnt;
   }
-  known_changes = found->changes;
+  known.known_changes = found->changes;
+  if (!found->terms.scales.empty()) known.known_ledgers = found->terms.scales.size();
   return {};
 }
 
@@ -133,6 +134,13 @@ Result<bool> advance_moves(cluster::Seat& seat, cluster::Mover& mover, AgentBoar
   return advanced;
 }
 
+// A layout that etcd loses stays known: its groups go on without etcd.
+void keep_layout(BoardState& state, const std::optional<cluster::Layout>& layout) {
+  if (layout && state.has_read_etcd && !state.wanted) state.founded_at = AgentClock::now();
+  if (layout) state.wanted = std::make_shared<const cluster::Layout>(*layout);
+  state.has_read_etcd = true;
+}
+
 }  // namespace
 
 Agents::~Agents() {
@@ -145,6 +153,8 @@ Agents::~Agents() {
 
 void Agents::staff(const api::Core& core, const PeerAccess& access) {
   const book::SlotTable table(core.store);
+  if (!config_.etcd.empty() && !watcher_.joinable())
+    watcher_ = std::thread([this] { run_watcher(); });
   if (!table.head().is_member()) return;
   if (!threads_[AgentBoard::kMover].joinable()) {
     threads_[AgentBoard::kMover] = std::thread([this, access] { run_mover(access); });
@@ -152,8 +162,6 @@ void Agents::staff(const api::Core& core, const PeerAccess& access) {
       daemon::log_event(
           daemon::Severity::warn, "etcd_unknown",
           {{"advice", "give --etcd, or no slot leaves this group while this host leads"}});
-    else
-      watcher_ = std::thread([this] { run_watcher(); });
   }
   for (uint32_t group = 1; group <= kGroupsMax; ++group)
     if (!threads_[group].joinable() && table.group_word(group, book::kHostsInfo) != 0)
@@ -163,17 +171,17 @@ void Agents::staff(const api::Core& core, const PeerAccess& access) {
 void Agents::run_envoy(uint32_t group, const PeerAccess& access) {
   Post<cluster::Courier> post(board_, access);
   Complaint unreachable("group_unreachable", group), stuck("crossings_wait", group);
-  uint64_t known_changes = 0;
+  cluster::Describe known;
   AgentClock::time_point scout_at;
   for (auto rest = 0ms; board_.rest(group, rest);) {
     rest = kAgentPeriod;
     const auto followed = post.follow([&](cluster::Seat& seat, cluster::Link& link) {
-      known_changes = 0;
+      known = {};
       return std::make_unique<cluster::Courier>(seat, link, group);
     });
     if (!followed) stuck.note(followed);
     if (post.core() && AgentClock::now() >= scout_at) {
-      unreachable.note(scout(post, group, known_changes));
+      unreachable.note(scout(post, group, known));
       board_.with(
           [&](BoardState& state) { state.leaders[group] = post.link().endpoint_of(group); });
       scout_at = AgentClock::now() + kScoutPeriod;
@@ -226,11 +234,8 @@ void Agents::run_watcher() {
     auto stored = etcd.read();
     away.note(stored);
     if (!stored) continue;
-    if (stored->layout) {
-      const auto wanted = std::make_shared<const cluster::Layout>(std::move(*stored->layout));
-      board_.with([&](BoardState& state) { state.wanted = wanted; });
-      board_.wake(AgentBoard::kMover);
-    }
+    board_.with([&](BoardState& state) { keep_layout(state, stored->layout); });
+    board_.wake(AgentBoard::kMover);
     (void)etcd.wait_for_change(*stored);  // the next read says what is wrong
   }
 }

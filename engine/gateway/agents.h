@@ -4,7 +4,7 @@
 //   an envoy for each group   on every host finds that group's leader; on the leader learns its map
 //                             and runs the Courier to it
 //   the mover                 on the leader; of several gateways of one host in one
-//   the watcher               keeps the layout that etcd has
+//   the watcher               keeps the layout that etcd has, also for a book that has not joined
 #pragma once
 
 #include <thread>

@@ -17,6 +17,7 @@ struct Call {
   Patience patience = client.patience;
   // In a cluster, before the book is entered: the slot that it is about, or else the group.
   std::optional<uint32_t> slot{}, group{};
+  bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
 
   BookFile* file = nullptr;   // once entered
   LeaseStep* step = nullptr;  // within a step

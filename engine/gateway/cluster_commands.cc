@@ -10,6 +10,10 @@ namespace {
 
 using Shards = std::vector<Shard>;
 
+constexpr std::string_view kClusterDownInfo =
+    "cluster_state:fail\r\ncluster_slots_assigned:0\r\ncluster_size:0\r\n"
+    "cluster_current_epoch:0\r\n";
+
 // Clients expect 40 hexadecimal digits. In a cluster groups know each other's hosts by address
 // only.
 std::string redis_node_id(const Call& call, const Peer& peer) {
@@ -91,7 +95,13 @@ Result<void> run_cluster(Call& call) {
   Reply& reply = call.reply;
   const auto is = [&](std::string_view name) { return is_subcommand(call.words, name, 2); };
   const auto shards = [&] { return list_shards(call.service, call.client.here); };
-  if ((is("slots") || is("shards") || is("nodes")) && try_await_leader(call, topology)) return {};
+  const bool shows_map = is("slots") || is("shards") || is("nodes");
+  if (shows_map && try_await_leader(call, topology)) return {};
+  if (shows_map || is("info")) {
+    auto member = check_membership(call);
+    if (!member && (shows_map || call.is_postponed)) return member;
+    if (!member) return answered(reply.text(kClusterDownInfo));
+  }
   if (is("slots")) return answered(write_slots(call, shards()));
   if (is("shards")) return answered(write_shards(call, shards()));
   if (is("nodes")) return answered(reply.text(describe_nodes(call, shards())));

@@ -41,6 +41,7 @@ Result<void> run_group(Call& call) {
   if (!call.user().has(Right::cluster)) return call.user().lacks(Right::cluster);
   const auto envelope = cluster::decode_request(call.words[1]);
   if (!envelope) return answered(call.reply.text(cluster::encode(envelope.error())));
+  call.is_between_groups = true;
   call.patience.level.reset();  // whatever the connection has asked for
   if (cluster::is_slow(envelope->request)) call.patience.timeout = kAnswerTimeoutMax;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;

@@ -7,6 +7,13 @@ namespace {
 // Before a group's first slots clients do not know its hosts, and some cannot follow an ASK there.
 constexpr uint64_t kHandOverPatienceMs = 100;
 
+// `casbook groups add 1` writes the first layout, and only then tells the book in use to join.
+constexpr std::chrono::seconds kFoundingTimeMax{5};
+
+Error cluster_down(const char* reason, const char* advice) {
+  return redis_error(std::string("CLUSTERDOWN ") + reason + " retry=after_change - " + advice);
+}
+
 // Its leader as far as known, then its other gateways.
 std::vector<Peer> list_gateways(Service& service, const book::SlotTable& table, uint32_t group) {
   std::vector<Peer> peers;
@@ -37,6 +44,24 @@ std::optional<book::SlotTable> slots_of(const Service& service) {
   if (!service.file()) return std::nullopt;
   const book::SlotTable table(service.file()->core().store);
   return table.version() != 0 && table.head().is_member() ? std::optional(table) : std::nullopt;
+}
+
+Result<void> check_membership(Call& call) {
+  Service& service = call.service;
+  if (service.config.etcd.empty() || slots_of(service)) return {};
+  const auto [has_read_etcd, has_layout, founded_at] = service.board.with([](const auto& state) {
+    return std::tuple(state.has_read_etcd, state.wanted != nullptr, state.founded_at);
+  });
+  if (!has_read_etcd)
+    return call.postpone(
+        cluster_down("not_joined",
+                     "this book has not joined, and etcd has not said whether other groups exist"));
+  if (!has_layout) return {};
+  const Error down =
+      cluster_down("not_joined",
+                   "etcd has a layout of groups, and this book has not joined: casbook groups add");
+  const bool is_founding = founded_at && AgentBoard::Clock::now() < *founded_at + kFoundingTimeMax;
+  return is_founding ? call.postpone(down) : down;
 }
 
 Result<void> route_by(Call& call, const std::optional<AccountId>& account) {

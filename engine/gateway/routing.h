@@ -13,6 +13,11 @@ namespace casbook::gateway {
 // Returns the table of slots if the book belongs to a cluster.
 std::optional<book::SlotTable> slots_of(const Service& service);
 
+// Fails with CLUSTERDOWN unless this gateway may serve slots. It may not if it is configured with
+// etcd and its book has not joined, unless etcd is known to hold no layout. Postpones the call
+// while that may be about to change.
+Result<void> check_membership(Call& call);
+
 // Sets the call's slot, in a cluster. Errors: bad_argument: there is no account to go by.
 Result<void> route_by(Call& call, const std::optional<AccountId>& account);
 // Errors: slot_moved: the call names a slot or a group that is not this book's.

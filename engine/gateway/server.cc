@@ -94,6 +94,7 @@ Result<void> GatewayServer::start() {
   if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
     log_event(Severity::warn, "peers_unknown",
               {{"advice", "give CONFIG or --peers, so that clients learn of the other hosts"}});
+  agents_.staff(service_.file()->core(), peer_access_);
   return listen();
 }
 

@@ -46,6 +46,45 @@ Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Descrip
                             " is another book; expected a new number");
 }
 
+void warn_of_differences(uint32_t group, const cluster::Terms& terms, uint32_t other_group,
+                         const cluster::Terms& other) {
+  const std::string pair =
+      "groups " + std::to_string(group) + " and " + std::to_string(other_group);
+  if (!terms.is_known() || !other.is_known())
+    cli::print_error("warning: the settings of " + pair +
+                     " were not compared, because a gateway runs release 0.2");
+  else if (terms.is_replicated != other.is_replicated)
+    cli::print_error("warning: only one of " + pair +
+                     " is replicated; the other has no level quorum, and keeps its accounts on "
+                     "one disk");
+}
+
+// Compares a book that is to join with each group that answers. One has to.
+Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Description& book) {
+  if (book.membership != book::Membership::none || !desk.stored.layout) return {};
+  const cluster::Directory& listed = desk.stored.layout->groups;
+  std::optional<Error> failure;
+  bool has_compared = false;
+  for (const auto& [number, hosts] : listed) {
+    if (number == group) continue;
+    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kPatience);
+    if (!other) {
+      failure = other.error();
+      continue;
+    }
+    has_compared = true;
+    if (!listed.contains(group) && other->groups.contains(group))
+      return base::bad_argument("group " + std::to_string(group) +
+                                " is another book, which group " + std::to_string(number) +
+                                " knows although etcd does not; expected a new number");
+    if (auto same = cluster::check_same_terms(number, other->terms, group, book.terms); !same)
+      return same;
+    warn_of_differences(number, other->terms, group, book.terms);
+  }
+  if (failure && !has_compared) return *failure;
+  return {};
+}
+
 // A cluster's books have all that its layout needs, but for a map that was not reached yet.
 void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book) {
   const book::GroupHosts given = layout.groups.at(group);
@@ -86,6 +125,7 @@ Result<cli::ExitCode> add_group(Desk& desk) {
   const auto book = desk.link.ask(layout.cluster, group, cluster::Describe{}, kPatience);
   if (!book) return book.error();
   if (auto fits = check_book(desk, group, *book); !fits) return fits.error();
+  if (auto fits = check_against_groups(desk, group, *book); !fits) return fits.error();
   if (!desk.stored.layout) layout.cluster = base::random_word();
   if (!desk.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);
   if (is_news) {

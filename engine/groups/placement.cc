@@ -78,6 +78,27 @@ size_t count_leaving(const Owners& now, const Owners& wanted, uint32_t group = 0
   return count;
 }
 
+// Checks the terms of each two groups between which a slot would move.
+Result<void> check_moves(const Survey& found, const Owners& planned) {
+  std::set<std::pair<uint32_t, uint32_t>> moves;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot)
+    moves.emplace(found.owners[slot], planned[slot]);
+  for (const auto& [source, target] : moves) {
+    if (!found.books.contains(source)) continue;  // an older layout from etcd's backup lacks it
+    auto same = cluster::check_same_terms(source, found.books.at(source).terms, target,
+                                          found.books.at(target).terms);
+    if (!same) return same;
+  }
+  return {};
+}
+
+std::string describe_trouble(uint32_t group, const Survey& found) {
+  std::string text = found.books.at(group).trouble;
+  for (const std::string& mismatch : cluster::list_mismatches_with_earlier(group, found.books))
+    text += (text.empty() ? "" : "; ") + mismatch;
+  return text;
+}
+
 // Prints the plan, and puts it into the layout.
 Result<Survey> make_plan(Desk& desk) {
   Survey found = survey(desk, true);
@@ -91,6 +112,7 @@ Result<Survey> make_plan(Desk& desk) {
     if (found.owners[slot] == 0) found.owners[slot] = desk.layout.owners[slot];
   const std::vector<double> loads = cluster::share_load(found.weights);
   const Owners& planned = desk.layout.owners = cluster::balance_slots(found.owners, loads, groups);
+  if (auto possible = check_moves(found, planned); !possible) return possible.error();
   cli::Table table({{"group", Align::right},
                     {"slots", Align::right},
                     {"load_percent", Align::right},
@@ -171,7 +193,7 @@ Result<cli::ExitCode> show_groups(Desk& desk) {
            {"load_percent", percent_of(group, found.owners, loads)},
            {"move",
             kPhaseNames[static_cast<size_t>(book->second.move.phase) % std::size(kPhaseNames)]},
-           {"trouble", book->second.trouble}});
+           {"trouble", describe_trouble(group, found)}});
     else
       row["trouble"] = found.failures.at(group).message();
     table.add(row);

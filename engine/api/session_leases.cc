@@ -6,6 +6,63 @@
 
 namespace casbook {
 
+namespace {
+
+// Returns whether the name is held by a lock that moves with its slot: one that a step has granted
+// in a sharded deployment.
+bool is_slot_lock(const api::Core& core, const lease::Leases& leases, std::string_view name) {
+  if (book::SlotTable(core.store).version() == 0 || !lease::check_name(name)) return false;
+  lease::Slot slot;
+  return leases.table().find(leases.table().key_of(name), nullptr, slot) && slot.has_holder() &&
+         (slot[lease::kTraits] & lease::kByStepBit) != 0;
+}
+
+// Errors: slot_moving, slot_moved.
+Result<void> check_slot_served(const api::Core& core, std::string_view name) {
+  book::SlotCheck slots(core.store, core.tables);
+  slots.begin();
+  return slots.admit_slot(slot_of(name));
+}
+
+// Runs a revocation. A slot that is still served afterwards is copied with it. Otherwise the holder
+// may go on in another group, and the caller has to revoke it there.
+template <class Place, class Revoke>
+Result<Revoked> revoke_in_slot(Place& at, std::string_view name, Revoke revoke) {
+  if (!is_slot_lock(*at.core, at.leases, name)) return revoke();
+  if (auto served = check_slot_served(*at.core, name); !served) return served.error();
+  auto revoked = revoke();
+  if (auto served = check_slot_served(*at.core, name); !served) return served.error();
+  return revoked;
+}
+
+// Gives grants back if a lock that the caller waited for has left with its slot. Its holder has not
+// released it then, but holds it in another group.
+template <class Place>
+Result<void> check_awaited_locks(Place& at, std::span<const std::string_view> awaited,
+                                 std::span<const Grant> grants) {
+  for (const std::string_view name : awaited) {
+    auto served = check_slot_served(*at.core, name);
+    if (served) continue;
+    // If that fails, the grant expires unused.
+    for (const Grant& grant : grants)
+      (void)at.leases.release(at.writer, grant.lease, 0, base::wall_clock_ms());
+    return served;
+  }
+  return {};
+}
+
+template <class Place>
+[[gnu::noinline]] Result<Grant> wait_for_slot_lock(Place& at, std::string_view name,
+                                                   const AcquireOptions& options, int64_t date_ms) {
+  auto grant = at.leases.acquire(at.writer, name, options, date_ms);
+  if (!grant) return grant;
+  if (auto stayed = check_awaited_locks(at, {&name, 1}, {&*grant, 1}); !stayed)
+    return stayed.error();
+  return grant;
+}
+
+}  // namespace
+
 // As commit(), for the calls that count nanoseconds: `work` gets the date, which is read once, and
 // its answer is never moved.
 template <class Work>
@@ -31,6 +88,8 @@ Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions&
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
   return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+    if (is_slot_lock(*at.core, at.leases, lease)) [[unlikely]]
+      return wait_for_slot_lock(at, lease, options, date_ms);
     return at.leases.acquire(at.writer, lease, options, date_ms);
   });
 }
@@ -72,19 +131,29 @@ Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) 
 }
 
 Result<Revoked> Session::request_release(std::string_view lease, const RevokeOptions& options) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.request_release(at.writer, lease, options); });
+  return impl_->commit([&](Impl::Place& at) {
+    return revoke_in_slot(at, lease,
+                          [&] { return at.leases.request_release(at.writer, lease, options); });
+  });
 }
 
 Result<Revoked> Session::revoke(std::string_view lease, const RevokeOptions& options) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.revoke(at.writer, lease, options); });
+  return impl_->commit([&](Impl::Place& at) {
+    return revoke_in_slot(at, lease, [&] { return at.leases.revoke(at.writer, lease, options); });
+  });
 }
 
 Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string_view> leases,
                                                      const AcquireOptions& options) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.acquire_all(at.writer, leases, options); });
+  return impl_->commit([&](Impl::Place& at) -> Result<std::vector<Grant>> {
+    std::vector<std::string_view> awaited;
+    for (const std::string_view name : leases)
+      if (is_slot_lock(*at.core, at.leases, name)) awaited.push_back(name);
+    auto grants = at.leases.acquire_all(at.writer, leases, options);
+    if (!grants) return grants;
+    if (auto stayed = check_awaited_locks(at, awaited, *grants); !stayed) return stayed.error();
+    return grants;
+  });
 }
 
 Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {

@@ -16,11 +16,20 @@ std::vector<std::string> list_lease_names(const api::Core& core, const book::Slo
   return names;
 }
 
+int64_t read_grace_ms(Seat& seat, const std::string& name) {
+  const lease::Table& table = seat.leases().table();
+  lease::Slot slot;
+  if (!table.find(table.key_of(name), &seat.writer().executor(), slot) || !slot.is_revoking())
+    return -1;
+  const int64_t left_ns = std::max<int64_t>(slot.latest_deadline() - base::boot_clock_ns(), 0);
+  return (left_ns + base::kNsPerMs - 1) / base::kNsPerMs;
+}
+
 // Runs work(step, view) on a name of a slot that is not served here, as long as `move` is on.
 template <class Work>
-Result<void> change_moved_lease(Seat& seat, const book::Move& move, const std::string& name,
-                                Work work) {
-  const auto done = lease::retry_conflicts([&]() -> Result<Position> {
+Result<Position> change_moved_lease(Seat& seat, const book::Move& move, const std::string& name,
+                                    Work work) {
+  return lease::retry_conflicts([&]() -> Result<Position> {
     book::SlotHead head;
     const book::SlotState state = seat.slots().state(slot_of(name), head);
     if (head.move != move || !state.is_moving || state.group == head.group) return Code::undone;
@@ -30,7 +39,6 @@ Result<void> change_moved_lease(Seat& seat, const book::Move& move, const std::s
     const auto view = step.read(name);
     return step.finish(view ? work(step, *view) : view.error());
   });
-  return done ? Result<void>() : done.error();
 }
 
 }  // namespace
@@ -46,7 +54,8 @@ std::vector<book::CarriedLease> load_leases(Seat& seat, const book::SlotSet& slo
     const auto left = view->remaining == kNoEndRemaining
                           ? kNoEnd
                           : std::chrono::ceil<std::chrono::milliseconds>(view->remaining);
-    leases.push_back({name, view->value, std::max<int64_t>(left.count(), 1)});
+    leases.push_back(
+        {name, view->value, std::max<int64_t>(left.count(), 1), read_grace_ms(seat, name)});
   }
   return leases;
 }
@@ -60,7 +69,13 @@ Result<void> unload_leases(Seat& seat, const book::Move& move,
       step.grant(carried.name, carried.value, std::chrono::milliseconds(carried.remaining_ms));
       return {};
     };
-    if (auto done = change_moved_lease(seat, move, carried.name, grant); !done) return done;
+    const auto token = change_moved_lease(seat, move, carried.name, grant);
+    if (!token) return token.error();
+    if (carried.grace_ms < 0) continue;
+    const RevokeOptions revocation{.grace = std::chrono::milliseconds(carried.grace_ms),
+                                   .token = *token};
+    const auto asked = seat.leases().request_release(seat.writer(), carried.name, revocation);
+    if (!asked) return asked.error();
   }
   return {};
 }
@@ -71,7 +86,7 @@ Result<void> release_leases(Seat& seat, const book::Move& move, const book::Slot
       if (!view.native) step.release(name);
       return Result<void>();
     };
-    if (auto done = change_moved_lease(seat, move, name, release); !done) return done;
+    if (auto done = change_moved_lease(seat, move, name, release); !done) return done.error();
   }
   return {};
 }

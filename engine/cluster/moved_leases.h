@@ -1,5 +1,6 @@
 // The leases that move with a slot: those granted by a step, which the gateway's clients know as
-// keys. One arrives with its value and the time that it had left, and gets a new token.
+// keys. One arrives with its value, the time that it had left and any revocation, and gets a new
+// token.
 #pragma once
 
 #include "book/slot_cargo.h"

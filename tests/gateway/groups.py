@@ -1,11 +1,14 @@
 """Two groups of one host each with etcd: `casbook groups`, redirects, and payments across."""
+import base64
 import json
 import os
+import shutil
 import signal
 import ssl
 import sys
+import urllib.request
 import uuid
-from typing import Any
+from typing import Any, Optional
 
 from access import hashed
 from harness import (BUILD, CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, Process, eventually, needs, needs_new_redis_py,
@@ -45,11 +48,40 @@ class ClusterCase(Case):
         return host.start_gateway("--etcd", self.etcd_url, "--move-pause", "5s", *self.options, *more,
                                   listen=f"{self.net}.{self.hosts.index(host) + 1}:17479")
 
-    def groups(self, line: str, status: int = 0) -> str:
+    def groups(self, line: str, status: Optional[int] = 0) -> str:
         return run(CASBOOK, "groups", *line.split(), "--etcd", self.etcd_url, *self.options, status=status)
 
     def rows(self, line: str) -> list[Any]:
         return [json.loads(row) for row in self.groups(line + " --json").splitlines()]
+
+    def call_etcd(self, verb: str, **texts: str) -> Any:
+        body = {name: base64.b64encode(text.encode()).decode() for name, text in {"key": "/casbook/layout", **texts}.items()}
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"{self.etcd_url}/v3/kv/{verb}", json.dumps(body).encode()) as answer:
+            return json.load(answer)
+
+    def read_layout(self) -> Any:
+        return json.loads(base64.b64decode(self.call_etcd("range")["kvs"][0]["value"]))
+
+    def write_layout(self, layout: Any) -> None:
+        self.call_etcd("put", value=json.dumps(layout))
+
+    def want_slots(self, *runs: tuple[int, int, int]) -> None:
+        """Writes a map to etcd without the command: (first slot, last slot, group)."""
+        layout = self.read_layout()
+        self.write_layout({**layout, "revision": layout["revision"] + 1, "slots": runs})
+
+    def resize(self, host: Host, options: str) -> None:
+        host.daemon.end()
+        host.casbook(f"resize b {options}")
+        host.serve()
+
+    def lose_disk(self, host: Host) -> None:
+        host.daemon.end(signal.SIGKILL)
+        config = host.config.read_text()
+        shutil.rmtree(host.folder)
+        host.folder.mkdir()
+        host.config.write_text(config)
 
     def found(self, *more: Any) -> None:
         for group, host in enumerate(self.hosts, 1):

@@ -13,6 +13,8 @@
 #include "lease/listing.h"
 #include "log/durable.h"
 #include "log/follower.h"
+#include "log/incarnations.h"
+#include "log/terms.h"
 
 namespace casbook {
 
@@ -286,6 +288,32 @@ Position Book::durable_position() const {
 
 Result<void> Book::wait(Position position, Level level, std::chrono::milliseconds timeout) const {
   return impl_->wait(position, level, timeout);
+}
+
+std::vector<Incarnation> Book::incarnations() const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return {};
+  return log::Ancestry(core->store).list();
+}
+
+uint64_t Book::incarnation_of(Position position) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return 0;
+  return log::Ancestry(core->store).incarnation_of(position);
+}
+
+Result<void> Book::check_position(uint64_t incarnation, Position position) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  if (incarnation == 0) return base::bad_argument("incarnation: expected an id, not 0");
+  if (core->has_moved()) return Code::book_moved;
+  const commit::Store& store = core->store;
+  if (position.lsn() > log::durable_position(store).lsn() && store.is_replicated() &&
+      !log::Ancestry(store).has_dropped(position))
+    return Code::outcome_unknown;
+  if (position.lsn() >= log::log_end(store)) return Code::undone;
+  if (log::standing_of(store, incarnation, position) != log::Standing::held) return Code::undone;
+  return {};
 }
 
 BookStatus Book::status() const {

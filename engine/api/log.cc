@@ -6,6 +6,7 @@
 #include "api/log_impl.h"
 #include "book/payment_record.h"
 #include "log/durable.h"
+#include "log/incarnations.h"
 #include "log/terms.h"
 
 namespace casbook {
@@ -39,6 +40,7 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::forget_refunds, commit::Kind::forget_refunds) &&
               is_same(RecordKind::configure, commit::Kind::configure) &&
               is_same(RecordKind::place_slots, commit::Kind::place_slots) &&
+              is_same(RecordKind::begin_incarnation, commit::Kind::begin_incarnation) &&
               is_same(RecordKind::seal, commit::Kind::seal) &&
               is_same(RecordKind::open, commit::Kind::open));
 
@@ -73,6 +75,9 @@ LogRecord translate(const Core& core, const log::Record& record) {
   out.time_ms = record.time_ms;
   if (!book::read_payment_record(core.tables, record, out.payment))
     out.linked = book::read_payments(core.tables, record);
+  const uint64_t incarnation = log::incarnation_if_settled(core.store, record.position);
+  out.payment.incarnation = incarnation;
+  for (PaymentInfo& payment : out.linked) payment.incarnation = incarnation;
   out.account = account_of(core, record);
   out.name = lease_text(record, 0);
   out.value = lease_text(record, 1);
@@ -146,6 +151,8 @@ const char* record_kind_name(RecordKind kind) {
       return "forget_refunds";
     case RecordKind::place_slots:
       return "place_slots";
+    case RecordKind::begin_incarnation:
+      return "begin_incarnation";
     case RecordKind::configure:
       return "configure";
     case RecordKind::seal: return "seal";

@@ -51,10 +51,14 @@ enum class CellTable : uint32_t {
   holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
   settings,   // 512 bytes each; likewise
   slots,      // the same
+  // 64 bytes each; likewise, and not in the files that release 0.2 made
+  incarnations,
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
 constexpr uint64_t kSlotCells = 298;  // book/slot_table.h
+// log/incarnations.h
+constexpr uint64_t kIncarnationCells = 512;
 constexpr uint32_t kListedTableCount = static_cast<uint32_t>(CellTable::holds);
 
 struct RegionExtent {
@@ -119,17 +123,20 @@ constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
   const CellTableExtent settings{holds.first_unit + 4 * holds.count,
                                  1 + 8 + 4 * header.geometry.ledgers};
   if (table == CellTable::settings) return settings;
-  return {settings.first_unit + 8 * settings.count, kSlotCells};
+  const CellTableExtent slots{settings.first_unit + 8 * settings.count, kSlotCells};
+  if (table == CellTable::slots) return slots;
+  return {slots.first_unit + 8 * slots.count, kIncarnationCells};
 }
-// Returns where one of those three ends.
+// Returns where one of those four ends.
 template <class Header>
 constexpr uint64_t bytes_through(const Header& header, CellTable table) {
   const CellTableExtent last = extent_of(header, table);
+  if (table == CellTable::incarnations) return (last.first_unit + last.count) * 64;
   return (last.first_unit + (table == CellTable::holds ? 4 : 8) * last.count) * 64;
 }
 template <class Header>
 constexpr uint64_t bytes_of_all_cells(const Header& header) {
-  return bytes_through(header, CellTable::slots);
+  return bytes_through(header, CellTable::incarnations);
 }
 
 // What changes while the book lives, a cache line each. Writer: any session, by CAS.

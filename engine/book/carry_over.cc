@@ -10,6 +10,7 @@
 #include "book/settings.h"
 #include "book/slot_table.h"
 #include "commit/fresh_cells.h"
+#include "log/incarnations.h"
 
 namespace casbook::book {
 
@@ -88,6 +89,7 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   if (auto carried = carry_holds(from_, to_, horizon_); !carried) return carried.error();
   if (auto carried = carry_settings(from_, to_); !carried) return carried.error();
   carry_slots(from_, to_);
+  log::carry_incarnations(from_, to_);
   return CarryTime{date_ms_, horizon_};
 }
 

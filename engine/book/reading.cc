@@ -5,6 +5,7 @@
 #include "book/hold_table.h"
 #include "book/payment_record.h"
 #include "book/slot_check.h"
+#include "log/incarnations.h"
 
 namespace casbook::book {
 
@@ -159,6 +160,7 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
   // Of a payment across groups that is under way or was refused, the record is of its hold.
   if (held && info.executed == (answer->code == 0)) {
     add_ledgers(store, tables, info);
+    info.incarnation = log::incarnation_if_settled(store, info.position);
     return info;
   }
   info = {};
@@ -167,6 +169,7 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
   info.refusal = static_cast<Code>(answer->code);
   info.position = {answer->position};
   info.time_ms = answer->time_ms;
+  info.incarnation = log::incarnation_if_settled(store, info.position);
   return info;
 }
 
@@ -206,6 +209,8 @@ Result<std::vector<HistoryLine>> read_history(const commit::Store& store, const 
     ++lsn;
     append_history(tables, record, account, lines);
   }
+  for (HistoryLine& line : lines)
+    line.payment.incarnation = log::incarnation_if_settled(store, line.payment.position);
   return lines;
 }
 

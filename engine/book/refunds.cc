@@ -17,6 +17,22 @@ uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
   return i;
 }
 
+Error not_made_here() {
+  return base::bad_argument("original: expected a payment or a capture that this book has made");
+}
+
+// Judges a payment whose id has left the window, so that only its position is left to check.
+Result<void> expect_in_history(const commit::Store& store, const PaymentInfo& given) {
+  if (given.position.value == 0 || given.position.lsn() >= log::log_end(store))
+    return not_made_here();
+  const log::Standing standing = log::standing_of(store, given.incarnation, given.position);
+  if (standing == log::Standing::held) return {};
+  if (standing == log::Standing::undone) return not_made_here();
+  return base::bad_argument(
+      "original: it has no incarnation, and is too old to tell whether a crash undid it; refund it "
+      "with casbook refund or through the gateway, which read the journal and the archive");
+}
+
 Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids,
                                const Refund& refund) {
   const PaymentInfo& given = *refund.original;
@@ -31,13 +47,11 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   content.relate(given.kind, given.related, 0);
   const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
   const auto answer = ids.find(refund.of);
-  const bool fits = answer ? answer->position == given.position.value && answer->code == 0 &&
-                                 (answer->content == content.hash() || answer->content == placed)
-                           : given.position.value != 0 &&
-                                 given.position <= log::last_position(store) &&
-                                 log::standing_of(store, given.position) != log::Standing::undone;
-  if (fits) return {};
-  return base::bad_argument("original: expected a payment or a capture that this book has made");
+  if (!answer) return expect_in_history(store, given);
+  if (answer->position == given.position.value && answer->code == 0 &&
+      (answer->content == content.hash() || answer->content == placed))
+    return {};
+  return not_made_here();
 }
 
 // Payers of two groups have used the id, and a move has brought them together.

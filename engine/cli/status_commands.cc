@@ -1,6 +1,7 @@
 // status, sessions: what an operator asks first.
 #include "arena/counters.h"
 #include "base/duration.h"
+#include "base/incarnation_text.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
@@ -208,11 +209,26 @@ Json status_for_people(const BookStatus& status) {
   return object;
 }
 
+void add_incarnations(const std::vector<Incarnation>& all, bool is_json, Json& object) {
+  if (all.empty()) return;
+  const Incarnation& current = all.back();
+  std::string text = base::format_incarnation(current.id);
+  if (!is_json && all.size() > 1)
+    text += ", restored " + format_time(current.began_ms) + " to " + position_text(current.after);
+  object["incarnation"] = text;
+  if (!is_json) return;
+  object["ancestors"] = Json::array();
+  for (size_t i = 0; i + 1 < all.size(); ++i)
+    object["ancestors"].push_back({{"incarnation", base::format_incarnation(all[i].id)},
+                                   {"left_at", std::to_string(all[i + 1].after.value)}});
+}
+
 ExitCode show_status(const std::string& name, const Common& common) {
   auto book = Book::observe(name, common.directory);
   if (!book) return refuse_with_troubles(name, common, book.error());
   const BookStatus status = book->status();
   Json object = common.json ? status_json(status) : status_for_people(status);
+  add_incarnations(book->incarnations(), common.json, object);
   if (const auto format = daemon::format_of(common.directory, name)) {
     const bool is_older = format->old_format != format->format;
     object["format"] = format->old_format;

@@ -11,8 +11,8 @@ namespace casbook::commit {
 namespace {
 
 constexpr const char* kTableNames[arena::kCellTableCount] = {
-    "book",     "ledger", "directory", "account", "profile",
-    "payments", "lease",  "hold",      "setting", "slot"};
+    "book",  "ledger", "directory", "account", "profile",    "payments",
+    "lease", "hold",   "setting",   "slot",    "incarnation"};
 
 // A position that some commit up to now can have.
 bool is_past(const Store& store, uint64_t version) {

@@ -88,6 +88,7 @@ enum class Kind : uint8_t {
   forget_refunds = 26,
   configure = 32,
   place_slots = 33,  // a change of the table of slots, or what a move brings beside money
+  begin_incarnation = 34,
   seal = 64,
   open = 65,
 };

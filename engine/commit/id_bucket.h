@@ -59,7 +59,7 @@ static_assert(is_first_free_exact(kIdBuckets[0]) && is_first_free_exact(kIdBucke
 
 // Words of a cell in each table.
 constexpr uint32_t table_words(const arena::Geometry& geometry, uint32_t table) {
-  constexpr uint32_t kWords[arena::kCellTableCount] = {15, 7, 15, 3, 15, 0, 31, 15, 31, 31};
+  constexpr uint32_t kWords[arena::kCellTableCount] = {15, 7, 15, 3, 15, 0, 31, 15, 31, 31, 3};
   return table == static_cast<uint32_t>(arena::CellTable::payments)
              ? kIdBuckets[geometry.id_buckets].words
              : kWords[table];

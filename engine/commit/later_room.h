@@ -3,7 +3,7 @@
 //
 //   behind the session slots   the lines in which sessions wait for leases: lease/lines.h
 //   behind the descriptors     a WideBody for each session
-//   behind the leases          the tables of holds, settings and slots: arena::extent_of()
+//   behind the leases          holds, settings, slots and incarnations: arena::extent_of()
 #pragma once
 
 #include <algorithm>

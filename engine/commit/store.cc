@@ -101,7 +101,7 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
              sizeof(base::AtomicU64)) ||
       !holds(Region::blocks, geometry.blocks + geometry.payment_blocks, geometry.block_bytes))
     return "blocks: more than their regions hold";
-  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1, 0, 0, 0};
+  constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1};
   const uint64_t units =
       mapping.header().regions[static_cast<uint32_t>(Region::cells)].bytes / kUnitBytes;
   uint64_t end = 0;
@@ -109,6 +109,7 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
     const auto& table = mapping.cells(static_cast<CellTable>(t));
     const uint64_t step = units_of(table_words(geometry, t));
     if (table.count < kCellsMin[t]) return "a table of cells is too small";
+    if (t >= arena::kListedTableCount && table.count == 0) break;  // the file ends before it
     if (table.first_unit < end) return "tables of cells overlap";
     if (table.count > (units - table.first_unit) / step)
       return "a table of cells is larger than its region";
@@ -116,8 +117,8 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
   }
   if (mapping.cells(CellTable::accounts).count != mapping.cells(CellTable::profiles).count)
     return "accounts: not as many as profiles";
-  // A file of format 8 may end behind the holds or the settings, but not within a later table.
-  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::slots).count == 0 &&
+  // A file of format 8 may end after the holds or any later table, but not within a table.
+  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::incarnations).count == 0 &&
       (mapping.cells(CellTable::holds).count == 0 ||
        (units - end) * kUnitBytes >= arena::kPageBytes))
     return "a table of cells is larger than its region";

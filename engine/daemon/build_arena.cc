@@ -8,6 +8,7 @@
 #include "daemon/book_rights.h"
 #include "daemon/clock_watch.h"
 #include "daemon/event_log.h"
+#include "daemon/new_incarnation.h"
 #include "daemon/next_file.h"
 #include "lease/leases.h"
 #include "log/durable.h"
@@ -46,7 +47,7 @@ Result<Replayed> load_cells(const Storage& storage, const ArenaSource& source,
                               " is lsn " + std::to_string(replayed->last.lsn()));
 }
 
-Result<void> open_and_journal(const commit::Store& store, uint64_t term,
+Result<void> open_and_journal(const commit::Store& store, const ArenaSource& source, uint64_t term,
                               journal::Appender& appender, bool must_seal) {
   auto follower =
       log::Follower::open(store, {}, log::kJournalFollower, log::FullPolicy::refuse_payments,
@@ -56,6 +57,8 @@ Result<void> open_and_journal(const commit::Store& store, uint64_t term,
   base::fault_point(FaultPoint::recover_after_open);  // N2
   const auto journal_all = [&] { return journal_all_records(store, appender, *follower); };
   log::LogWriter writer(store, 0);
+  if (auto begun = begin_incarnation_if_due(writer, source.header.shape, journal_all); !begun)
+    return begun;
   if (auto restarted = restart_clocks(store, writer, journal_all); !restarted) return restarted;
   if (must_seal) commit::Executor(store).seal(term);
   return journal_all();
@@ -206,7 +209,7 @@ Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
     auto appender = journal::Appender::open(storage, state.journal_id, shape, loaded->end, options);
     if (!appender) return appender.error();
     recovery = {std::move(*loaded), std::move(*appender)};
-    auto journaled = open_and_journal(store, term, *recovery.appender,
+    auto journaled = open_and_journal(store, source, term, *recovery.appender,
                                       seals_former_format && has_former_cells(mapping));
     if (journaled) base::fault_point(FaultPoint::recover_before_rename);  // N3
     return journaled;

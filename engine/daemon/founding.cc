@@ -46,8 +46,9 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
                          const Founding& founding) {
   const raft::Configuration members = founders_of(cluster, founding.role_of_others);
   if (auto sound = raft::check(members); !sound) return sound;
-  const uint64_t id = founding.state.journal_id, term = founding.state.reserved_term;
-  if (term + 1 >= kTermMax) return base::error_of(Code::book_full, "terms: go on in another book");
+  const uint64_t id = founding.state.journal_id, term = founding.entry_term();
+  if (founding.state.reserved_term + 1 >= kTermMax)
+    return base::error_of(Code::book_full, "terms: go on in another book");
   const journal::KeptConfiguration kept{id, founding.end.index + 1, term, encode(members)};
   journal::WrittenAgain first{.entries = {{.index = kept.index,
                                            .first_lsn = founding.end.next_lsn,
@@ -64,7 +65,7 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
     return made.error();
   if (auto written = journal::write_configuration(incoming, kept); !written) return written;
   const journal::JournalState state{.journal_id = id,
-                                    .reserved_term = term,
+                                    .reserved_term = founding.state.reserved_term,
                                     .cluster = cluster_number(cluster),
                                     .node = cluster.node,
                                     .storage_id = random_number()};
@@ -106,7 +107,7 @@ Result<void> found_on_backup(journal::Storage& storage, const Config& config,
                            backup.shape.founding_digest,
                            backup.position,
                            backup.index,
-                           state.reserved_term,
+                           founding.entry_term(),
                            base::hash_bytes(members.data(), members.size())};
   founding.shape.founding_digest = base::hash_bytes(same, sizeof same) | 1;
   return found_group(storage, config.cluster, founding);

@@ -17,10 +17,15 @@
 namespace casbook::daemon {
 
 struct Founding {
-  journal::JournalState state;  // its reserved term becomes the entry's
+  journal::JournalState state;
   journal::JournalEnd end;      // all up to here is synced
   journal::BookShape shape;     // with the new founding digest
   raft::ServerRole role_of_others = raft::ServerRole::joining;
+
+  // Hosts that restored the same backup have the same mark, but may have promised different terms.
+  uint64_t entry_term() const {
+    return shape.is_restored() ? shape.restored_term : state.reserved_term;
+  }
 };
 // Founds the group of `cluster.nodes`. The caller holds the journal's lock, and writes nothing
 // else. Errors: bad_argument (the members), book_full (terms), those of the storage.

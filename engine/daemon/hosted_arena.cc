@@ -10,6 +10,7 @@
 #include "daemon/book_rights.h"
 #include "daemon/event_log.h"
 #include "daemon/group_resize.h"
+#include "daemon/new_incarnation.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -160,7 +161,10 @@ Result<uint64_t> HostedArena::lsn_to_build(Position committed) const {
 Result<void> HostedArena::load_founding_digest() {
   const auto segments = journal::list_segments(storage_, state_.journal_id);
   if (!segments) return segments.error();
-  if (!segments->empty()) founding_digest_ = digest_of(segments->back().header.shape);
+  if (!segments->empty()) {
+    founded_shape_ = segments->back().header.shape;
+    founding_digest_ = digest_of(founded_shape_);
+  }
   was_resized_ = journal::has_resized_checkpoint(storage_);
   return {};
 }
@@ -323,10 +327,12 @@ Result<void> HostedArena::promote(uint64_t term) {
   if (!session) return session.error();
   log::LogWriter writer(arena->store(), *session);
   writer.set_applier(true);  // and is let in for that
-  auto done = restart_clocks(arena->store(), writer, [this]() -> Result<void> {
+  const auto make_room = [this]() -> Result<void> {
     std::this_thread::sleep_for(kRingWait);  // the collector drains it
     return must_stop() ? Result<void>(Code::wait_cancelled) : Result<void>();
-  });
+  };
+  auto done = begin_incarnation_if_due(writer, founded_shape_, make_room);
+  if (done) done = restart_clocks(arena->store(), writer, make_room);
   if (!done && done.error().code == Code::not_leader) done = {};  // deposed: the node sees to it
   arena->core()->attachment->close_session(*session);
   if (done) replicate::announce_role(arena->store(), ReplicaRole::leading);

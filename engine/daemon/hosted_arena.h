@@ -95,7 +95,8 @@ class HostedArena : public replicate::HostedBook {
   const Config& config_;
   journal::Storage& storage_;
   const journal::JournalState state_;
-  replicate::Digests digests_;  // of the thread that applies, as the next two
+  replicate::Digests digests_;  // of the thread that applies, as the next three
+  journal::BookShape founded_shape_{};
   uint64_t founding_digest_ = 0;
   bool was_resized_ = false;
   std::function<uint64_t()> synced_lsn_{};

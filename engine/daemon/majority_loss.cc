@@ -6,8 +6,8 @@
 #include "daemon/founding.h"
 #include "daemon/node_ground.h"
 #include "daemon/opening.h"
-#include "journal/backup.h"
 #include "journal/configuration_file.h"
+#include "journal/restore_terms.h"
 #include "journal/segment_records.h"
 #include "transport/key_file.h"
 
@@ -139,7 +139,9 @@ Result<Survey> recover_group(const Config& config) {
   Founding founding{.state = own->state, .end = *end, .shape = own->shape};
   // The lost majority may have opened terms that this disk never saw: tokens have to rise past
   // them.
-  founding.state.reserved_term += journal::kTermsSkipped / 2;
+  founding.state.reserved_term =
+      journal::last_term_to_skip(own->last.term(), founding.state.reserved_term + kTermStarts / 2);
+  founding.shape.mark_restored(own->last.value, founding.state.reserved_term);
   founding.shape.founding_digest = make_successor_digest(digest_of(own->shape));
   if (auto founded = found_group(storage, config.cluster, founding); !founded)
     return founded.error();

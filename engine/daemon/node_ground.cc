@@ -56,6 +56,8 @@ Result<journal::BookShape> find_shape(Ground& ground, journal::Storage& storage,
 // A follower's arena holds what was committed, so its log has it.
 bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
   if (!arena.store().has_later_room()) return false;  // the leader's records may need it
+  if (shape.is_restored() && arena.mapping().cells(arena::CellTable::incarnations).count == 0)
+    return false;
   const Position position = arena.position();
   // A node that joins makes its empty book before it knows the group's shape.
   if (position.value == 0 && journal::digest_cell_layout(arena.shape().header) != digest_of(shape))

@@ -100,7 +100,8 @@ Result<RestoredUntil> restore_until(const journal::Storage& from, journal::Stora
   // restore() skips the terms that the source has promised.
   if (const auto state = journal::read_state(from))
     if (auto written = journal::write_state(backup, *state); !written) return written.error();
-  const auto restored = journal::restore(backup, to, {.book = request.book});
+  const auto restored = journal::restore(
+      backup, to, {.book = request.book, .on_note_failure = request.on_note_failure});
   (void)!journal::discard_copy(to);  // else the first start does
   if (!restored) return restored.error();
   cut->restored.checkpoint = *restored;

@@ -8,6 +8,8 @@
 #include "base/random_word.h"
 #include "journal/aligned_buffer.h"
 #include "journal/checkpoint_format.h"
+#include "journal/entry_reader.h"
+#include "journal/restore_terms.h"
 #include "journal/state_file.h"
 
 namespace casbook::journal {
@@ -122,6 +124,13 @@ Result<void> rename_book(BookShape& shape, const std::string& name) {
   return {};
 }
 
+// A directory that a restore made is a backup for further hosts, which need the same mark.
+bool is_unserved_restore(const Storage& backup, const CheckpointHeader& header) {
+  if (!header.shape.is_restored() || header.shape.restored_after != header.position) return false;
+  const auto segments = list_segments(backup, header.journal_id);
+  return segments && segments->empty();
+}
+
 }  // namespace
 
 Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
@@ -185,14 +194,22 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();
   const auto original = read_state(backup);  // where it is a journal's directory
-  const uint64_t term = std::max(Position{header->position}.term() + kTermsSkipped,
-                                 original ? original->reserved_term : 0);
-  const JournalState state{
+  const uint64_t promised_term = original ? original->reserved_term : 0;
+  const uint64_t term = Position{header->position}.term();
+  if (!is_unserved_restore(backup, *header))
+    header->shape.mark_restored(header->position, last_term_to_skip(term, promised_term));
+  JournalState state{
       .journal_id = request.journal_id ? request.journal_id : base::random_word(),
-      .reserved_term = std::min(term, kTermMax - 1)};
+      .reserved_term = std::max<uint64_t>(header->shape.restored_term, promised_term)};
+  const RestoreNote note(journal.describe(), header->shape);
+  if (request.on_note_failure)
+    state.reserved_term = note.skip_earlier_restores(term, state.reserved_term);
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);
   if (!restored) return restored;
+  if (request.on_note_failure)
+    if (auto noted = note.write(state.reserved_term); !noted)
+      request.on_note_failure(noted.error());
   if (auto done = write_state(journal, state); !done) return done.error();
   return restored;
 }

@@ -16,10 +16,6 @@ Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Sto
 Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string& name, Storage& to,
                                           uint64_t journal_id, const BookShape* shape = nullptr);
 
-// Terms that the book of the backup may have opened since. Few enough that the term of the backup
-// is still remembered when the next one is open, so that its positions are known to be held.
-constexpr uint64_t kTermsSkipped = kTermStarts - 2;
-
 // Refuses, with book_exists, a directory that holds a journal or a part of one.
 Result<void> expect_no_journal(const Storage& storage);
 
@@ -27,12 +23,13 @@ struct RestoreRequest {
   std::string book;         // its name from now on; empty: as it was
   uint64_t journal_id = 0;  // 0: a random one
   std::string checkpoint{};  // its name in the backup; empty: the newest
+  // Set if `journal` is a directory of the file system: a RestoreNote is then kept beside it. The
+  // function is told if the note cannot be written, which does not fail the restore.
+  std::function<void(const Error&)> on_note_failure{};
 };
 // Makes `journal` the journal of a book that is as a checkpoint of `backup` says, under an
-// identity of its own: what the original journal wrote later never fits. Terms that the original
-// may have opened since are skipped, so no position stands for two commits (up to 62 of them). Two
-// journals that are restored from one backup are two books: positions and tokens of one say nothing
-// in the other.
+// identity of its own: what the original journal wrote later never fits. The book skips terms
+// (restore_terms.h), and is marked so that its first daemon begins a new incarnation.
 // Errors: bad_argument (a name), book_missing (no checkpoint in `backup`), book_exists (a journal
 // in `journal`), damaged, and those of the storages. Blocking.
 //

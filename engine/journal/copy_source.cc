@@ -68,6 +68,8 @@ Result<void> CopySource::find_base(uint64_t journal_id) {
   // The group may have been founded behind the checkpoint.
   if (const uint64_t founding = segments->back().header.shape.founding_digest)
     begin_.shape.founding_digest = founding;
+  if (const BookShape& founded = segments->back().header.shape; founded.is_restored())
+    begin_.shape.mark_restored(founded.restored_after, founded.restored_term);
   // Segments without a record may be gone before there is a checkpoint.
   if (!checkpoint_) begin_.committed_index = std::max<uint64_t>(header.first_index - 1, 1);
   if (header.next_lsn > lsn + 1)

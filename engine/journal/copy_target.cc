@@ -80,6 +80,7 @@ Result<void> CopyTarget::take_begin(const CopyBegin& begin) {
   if (begin.shape.is_resized() || digest_cell_layout(book) != digest_cell_layout(shape_.header))
     shape_.header = book;
   shape_.founding_digest = begin.shape.founding_digest;
+  shape_.mark_restored(begin.shape.restored_after, begin.shape.restored_term);
   if (begin.position == 0) return begin_entries();
   phase_ = Phase::checkpoint;
   auto file = received_.create(checkpoint_name(Position{begin.position}));

@@ -5,10 +5,10 @@ namespace casbook::journal {
 using arena::CellTable;
 
 CellMap::CellMap(const arena::FixedHeader& header) {
-  constexpr CellTable kByUse[] = {CellTable::payments,  CellTable::accounts, CellTable::profiles,
-                                  CellTable::directory, CellTable::leases,   CellTable::ledgers,
-                                  CellTable::holds,     CellTable::book,     CellTable::settings,
-                                  CellTable::slots};
+  constexpr CellTable kByUse[] = {CellTable::payments,  CellTable::accounts,    CellTable::profiles,
+                                  CellTable::directory, CellTable::leases,      CellTable::ledgers,
+                                  CellTable::holds,     CellTable::book,        CellTable::settings,
+                                  CellTable::slots,     CellTable::incarnations};
   static_assert(std::size(kByUse) == arena::kCellTableCount);
   for (size_t i = 0; i < std::size(kByUse); ++i) {
     const auto table = static_cast<uint32_t>(kByUse[i]);

@@ -32,8 +32,7 @@ Result<BookShape> shape_of(const arena::Mapping& mapping) {
   return BookShape{.header = as_journaled(mapping.header()),
                    .owner = status.st_uid,
                    .group = status.st_gid,
-                   .mode = status.st_mode & 0777,
-                   .reserved = {}};
+                   .mode = status.st_mode & 0777};
 }
 
 Result<BookShape> shape_of(const arena::CreateRequest& request) {

@@ -11,15 +11,24 @@ namespace casbook::journal {
 struct BookShape {
   arena::FixedHeader header;  // of the arena that the journal was begun with, or rebuilt last
   uint32_t owner, group, mode;
-  uint32_t reserved[3];
+  // The mark of a restore or of a recovery: the last term that it skipped, or 0 if there was none,
+  // and the last position that it kept. See daemon/new_incarnation.h.
+  uint32_t restored_term;
+  uint64_t restored_after;
   // What the nodes of a group know each other by, where that is not digest_cell_layout() of this:
   // after a resize, or a founding on a book that was there. Else 0.
   uint64_t founding_digest;
 
   bool is_resized() const { return founding_digest != 0; }
+  bool is_restored() const { return restored_term != 0; }
+  void mark_restored(uint64_t after, uint64_t last_skipped_term) {
+    restored_after = after;
+    restored_term = static_cast<uint32_t>(last_skipped_term);
+  }
 };
 static_assert(sizeof(BookShape) == 512 && offsetof(BookShape, owner) == 480);
-static_assert(offsetof(BookShape, founding_digest) == 504);
+static_assert(offsetof(BookShape, restored_term) == 492 &&
+              offsetof(BookShape, founding_digest) == 504);
 static_assert(std::is_standard_layout_v<BookShape> && std::is_trivially_copyable_v<BookShape> &&
               std::has_unique_object_representations_v<BookShape>);
 

@@ -1,6 +1,7 @@
 #include "log/terms.h"
 
 #include "log/durable.h"
+#include "log/incarnations.h"
 #include "log/log_reader.h"
 
 namespace casbook::log {
@@ -12,6 +13,12 @@ Standing standing_of(const commit::Store& store, Position position) {
     return Position{store.control().term_starts[t % kTermStarts].load_relaxed()};
   };
   if (position.term() == 0) return Standing::undone;
+  const Position start = start_of(position.term());
+  const bool has_begun = start.term() == position.term();
+  if (has_begun && position.term() == term)
+    return position.lsn() < start.lsn() ? Standing::undone : Standing::held;
+  const Ancestry ancestry(store);
+  if (ancestry.has_dropped(position)) return Standing::undone;
   if (position.term() > term) {
     // Alone, or within what a majority has of this log, nothing of a later term can be. Beyond that
     // it may: by being applied here, or in place of the tail of a leader that was deposed.
@@ -20,17 +27,25 @@ Standing standing_of(const commit::Store& store, Position position) {
                           position.lsn() >= std::min(agreed + 1, log_end(store));
     return may_come ? Standing::held : Standing::undone;
   }
-  const Position start = start_of(position.term());
-  const bool has_begun = start.term() == position.term();
-  if (has_begun ? position.lsn() < start.lsn() : term - position.term() < kTermStarts)
-    return Standing::undone;
-  if (position.term() == term) return Standing::held;
-  // The next term that began: some are promised and never opened. Bounded by kTermStarts.
-  if (term - position.term() > kTermStarts) return Standing::unknown;
+  // The rounds that a restore skipped have overwritten no start of a term.
+  const uint64_t age =
+      term - position.term() - kTermStarts * ancestry.count_skipped_rounds(position.term());
+  if (has_begun ? position.lsn() < start.lsn() : age < kTermStarts) return Standing::undone;
+  if (ancestry.precedes_fork_in_same_term(position)) return Standing::held;
+  // The next term that began: some are promised and never opened. Bounded by the terms.
+  if (age > kTermStarts) return Standing::unknown;
   uint64_t next = position.term() + 1;
   while (next < term && start_of(next).term() != next) ++next;
   if (start_of(next).term() != next) return Standing::unknown;
   return position.lsn() < start_of(next).lsn() ? Standing::held : Standing::undone;
+}
+
+Standing standing_of(const commit::Store& store, uint64_t incarnation, Position position) {
+  const Standing standing = standing_of(store, position);
+  if (incarnation == 0) return standing;
+  if (Ancestry(store).excludes(incarnation, position)) return Standing::undone;
+  // Only a restore undoes what was durable.
+  return standing == Standing::unknown ? Standing::held : standing;
 }
 
 }  // namespace casbook::log

@@ -13,5 +13,9 @@ enum class Standing {
 };
 
 Standing standing_of(const commit::Store& store, Position position);
+// Judges a position that was durable in `incarnation` when it was stored. The result is never
+// `unknown`, unless the incarnation is 0, which means that it was not stored.
+// Precondition: the log reaches the position's LSN; before that its incarnation may be missing.
+Standing standing_of(const commit::Store& store, uint64_t incarnation, Position position);
 
 }  // namespace casbook::log

@@ -12,8 +12,8 @@ namespace {
 
 constexpr uint32_t kUnitWords = commit::kUnitBytes / 8;
 constexpr const char* kTableNames[arena::kCellTableCount] = {
-    "book",     "ledger", "directory", "account", "profile",
-    "payments", "lease",  "hold",      "setting", "slot"};
+    "book",  "ledger", "directory", "account", "profile",    "payments",
+    "lease", "hold",   "setting",   "slot",    "incarnation"};
 
 // visit(unit, words, table) of each cell that begins in these units.
 template <class Visit>
@@ -36,6 +36,14 @@ bool has_changed_since(const commit::Store& store, uint64_t version, Position po
          changed.lsn() < log::log_end(store);
 }
 
+// An unused cell of the table of incarnations sums to zero, because the files of release 0.2 lack
+// that table and are compared with ours during an upgrade.
+uint64_t summed_word_count(const commit::Store& store, uint64_t unit, uint32_t table) {
+  constexpr auto kOptional = arena::CellTable::incarnations;
+  const uint64_t count = store.cell(unit).word_count.load_relaxed();
+  return table == static_cast<uint32_t>(kOptional) ? count ^ store.words_in(kOptional) : count;
+}
+
 struct BlockScan {
   uint64_t changed = 0;  // behind the position, as DigestBlock::left_out
   PlaceSums sums;        // of all cells but those that are left out
@@ -47,7 +55,7 @@ BlockScan scan_block(const commit::Store& store, uint64_t first_unit, Position p
   BlockScan scan;
   PlaceSummer summer;
   for_each_cell(store, first_unit, first_unit + kDigestBlockUnits,
-                [&](uint64_t unit, uint32_t words, uint32_t) {
+                [&](uint64_t unit, uint32_t words, uint32_t table) {
                   const auto at = static_cast<uint32_t>(unit - first_unit);
                   if (left_out && *left_out >> at & 1) return;
                   commit::CellImage image;
@@ -58,7 +66,7 @@ BlockScan scan_block(const commit::Store& store, uint64_t first_unit, Position p
                   }
                   uint32_t place = at * kUnitWords;
                   summer.add(place++, image.version);
-                  summer.add(place++, store.cell(unit).word_count.load_relaxed());
+                  summer.add(place++, summed_word_count(store, unit, table));
                   for (uint32_t i = 0; i < words; ++i) {
                     summer.add(place++, image.value[i]);
                     summer.add(place++, image.word_version[i]);

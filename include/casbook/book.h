@@ -243,7 +243,8 @@ class CASBOOK_EXPORT Book {
   uint64_t incarnation_of(Position position) const;
   // Checks that a stored position, which was durable when it was stored, is part of this book's
   // history. Errors: undone (a restore dropped it, or it is from another restore of the same
-  // backup), bad_argument (`incarnation` is 0).
+  // backup), outcome_unknown (this host of a cluster does not have it yet), bad_argument
+  // (`incarnation` is 0).
   Result<void> check_position(uint64_t incarnation, Position position) const;
   // That this host leads the cluster at some moment during the call, and a position: everything that
   // was acknowledged before the call, on any host, is at or before it, and a majority has it. So a

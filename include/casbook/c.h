@@ -31,8 +31,7 @@ enum {
   CASBOOK_NO_PERMISSION=208, CASBOOK_IO_ERROR=209, CASBOOK_ATTACHMENTS_FULL=210,
   CASBOOK_SESSIONS_FULL=211, CASBOOK_FORKED=212, CASBOOK_READ_ONLY=213, CASBOOK_FOLLOWERS_FULL=214,
   CASBOOK_NO_SPACE=215, CASBOOK_ALREADY_SERVED=216, CASBOOK_FOREIGN_JOURNAL=217,
-  CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220
-};
+  CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220 };
 enum { CASBOOK_RETRY_NOW, CASBOOK_RETRY_AFTER_CHANGE, CASBOOK_RETRY_NEVER };
 enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM, CASBOOK_DURABLE };  // BEST: that the book has
 enum { CASBOOK_DEBIT = 1, CASBOOK_CREDIT, CASBOOK_FOREVER = -1 };        // sides; a TTL without end
@@ -83,6 +82,7 @@ typedef struct {
   int64_t time_ms;
   casbook_posting postings[8];
   char id[48], related[48], reference[144];
+  uint64_t incarnation;  // 0: it was not durable yet
 } casbook_payment_info;
 typedef struct {
   uint32_t size, state;  // 1 open, 2 captured, 3 voided, 4 expired

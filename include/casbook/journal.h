@@ -12,7 +12,7 @@ namespace casbook {
 // One line of a book's history. A restore, or the recovery of a cluster that lost its majority,
 // begins a new incarnation. A position identifies a commit only together with its incarnation.
 struct Incarnation {
-  uint64_t id = 0;       // 0 until a daemon has served the restored book
+  uint64_t id = 0;       // never 0
   Position after{};      // the last commit taken over from its parent; {} for the first incarnation
   int64_t began_ms = 0;  // wall clock; 0 for the first incarnation
 };

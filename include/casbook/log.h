@@ -37,6 +37,8 @@ enum class RecordKind : uint8_t {
   forget_refunds = 26,
   configure = 32,
   place_slots = 33,  // in a cluster: the map of slots, or what a move brings beside money
+  // The first commit after a restore, or after the recovery of a majority.
+  begin_incarnation = 34,
   seal = 64,
   open = 65,
 };

@@ -52,13 +52,19 @@ T* given(T* pointer, const char* argument) {
   return pointer;
 }
 
-// Returns the size of a caller's struct. No struct has grown yet: the one that does has to take its
-// first size here too, and be copied by the smaller of both.
+// The size of a struct in the first release that had it.
+template <class T>
+inline constexpr size_t kFirstSize = sizeof(T);
+template <>
+inline constexpr size_t kFirstSize<casbook_payment_info> = offsetof(casbook_payment_info,
+                                                                    incarnation);
+
+// Returns the size of a caller's struct, which may be that of an earlier or a later release.
 template <class T>
 size_t size_of(const T* theirs, const char* argument) {
   constexpr size_t kBytesMax = 4096;
   const size_t size = given(theirs, argument)->size;
-  expect(size >= sizeof(T) && size <= kBytesMax && size % alignof(T) == 0, argument,
+  expect(size >= kFirstSize<T> && size <= kBytesMax && size % alignof(T) == 0, argument,
          "its member `size` to be the sizeof of the struct");
   return size;
 }
@@ -68,10 +74,11 @@ template <class T>
 T take(const T* theirs, const char* argument, size_t index = 0) {
   const size_t size = size_of(theirs, argument);
   const char* const bytes = reinterpret_cast<const char*>(theirs) + index * size;
-  expect(std::all_of(bytes + sizeof(T), bytes + size, [](char byte) { return byte == 0; }),
-         argument, "zeros in the fields that this release of the library does not know");
-  T ours;
-  std::memcpy(&ours, bytes, sizeof ours);
+  const size_t known = std::min(size, sizeof(T));
+  expect(std::all_of(bytes + known, bytes + size, [](char byte) { return byte == 0; }), argument,
+         "zeros in the fields that this release of the library does not know");
+  T ours{};
+  std::memcpy(&ours, bytes, known);
   return ours;
 }
 
@@ -86,7 +93,7 @@ class Out {
   void put(T ours, size_t index = 0) const {
     if (!bytes_) return;
     ours.size = static_cast<uint32_t>(size_);
-    std::memcpy(std::memset(bytes_ + index * size_, 0, size_), &ours, sizeof ours);
+    std::memcpy(std::memset(bytes_ + index * size_, 0, size_), &ours, std::min(size_, sizeof ours));
   }
 
  private:

@@ -49,7 +49,8 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
                             .position = info.position.value,
                             .posting_count = info.posting_count,
                             .user_data = {info.user_data[0], info.user_data[1]},
-                            .time_ms = info.time_ms};
+                            .time_ms = info.time_ms,
+                            .incarnation = info.incarnation};
   for (uint32_t i = 0; i < info.posting_count; ++i) {
     const auto& [account, side, amount] = info.postings[i];
     ours.postings[i] = {for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side), amount};
@@ -74,7 +75,8 @@ PaymentInfo original_of(const casbook_payment_info& theirs) {
                    .posting_count = static_cast<uint32_t>(theirs.posting_count),
                    .code = theirs.code,
                    .user_data = {theirs.user_data[0], theirs.user_data[1]},
-                   .kind = static_cast<PaymentKind>(theirs.kind)};
+                   .kind = static_cast<PaymentKind>(theirs.kind),
+                   .incarnation = theirs.incarnation};
   for (uint32_t i = 0; i < info.posting_count; ++i)
     info.postings[i] = posting_of(theirs.postings[i]);
   if (theirs.related[0] != 0) info.related = *PaymentId::parse(text_in(theirs.related));

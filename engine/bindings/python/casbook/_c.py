@@ -73,7 +73,7 @@ class Receipt(Sized):
 class PaymentInfo(Sized):
     _fields_ = _fields((c_uint32, "size refusal kind code"), (c_uint64, "position posting_count"),
                        (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
-                       (c_char * 48, "id related"), (c_char * 144, "reference"))
+                       (c_char * 48, "id related"), (c_char * 144, "reference"), (c_uint64, "incarnation"))
 
 
 class HoldInfo(Sized):
@@ -90,7 +90,7 @@ class Grant(Sized):
 
 
 def _load() -> ctypes.CDLL:
-    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.1"
+    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.2"
     try:
         library = ctypes.CDLL(name)
     except OSError as error:

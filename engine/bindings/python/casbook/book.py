@@ -310,7 +310,8 @@ class Book:
         high, low = divmod(info.user_data, 2**64)
         return _c.PaymentInfo(0, info.kind == "capture", info.code, info.position, len(info.postings),
                               (low, high), info.time_ms, tuple(self._encode_postings(info.postings)),
-                              *(_c.text(each, "of") for each in (info.id, info.related, info.reference)))
+                              *(_c.text(each, "of") for each in (info.id, info.related, info.reference)),
+                              info.incarnation)
 
     def _decode(self, info: _c.PaymentInfo) -> PaymentInfo:
         postings = tuple(Posting(self._describe(each.account).id,
@@ -320,7 +321,7 @@ class Book:
         return PaymentInfo(_c.decoded(info.id), refusal, info.position, info.time_ms, postings,
                            _KINDS.get(info.kind) if postings else None, _c.decoded(info.related),
                            _c.decoded(info.reference), info.code,
-                           info.user_data[1] << 64 | info.user_data[0])
+                           info.user_data[1] << 64 | info.user_data[0], info.incarnation)
 
 
 def _place(name: str, directory: Directory) -> tuple[bytes, bytes | None]:

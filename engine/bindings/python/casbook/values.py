@@ -74,6 +74,7 @@ class PaymentInfo(NamedTuple):
     reference: str
     code: int
     user_data: int
+    incarnation: int = 0  # the line of history that made it; 0: it was not durable yet
 
 
 class Hold(NamedTuple):

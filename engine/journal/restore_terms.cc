@@ -1,0 +1,63 @@
+#include "journal/restore_terms.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "journal/block_file.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::journal {
+
+namespace {
+
+constexpr uint64_t kRestoresKeptApart = 16;
+
+struct RestoreNoteBlock {
+  uint64_t magic;
+  uint32_t format, reserved;
+  uint64_t last_skipped_term;
+  uint64_t checksum;  // of the bytes above
+};
+static_assert(sizeof(RestoreNoteBlock) == 32);
+
+BlockFile describe_note(const std::string& name) {
+  return {.name = name.c_str(),
+          .magic = 0x53524b4f4f4243,  // "CBOOKRS"
+          .format = 1,
+          .what = "note of restores"};
+}
+
+}  // namespace
+
+uint64_t last_term_to_skip(uint64_t term, uint64_t wanted) {
+  CASBOOK_ASSERT(term <= kTermMax);
+  const uint64_t rounds = (std::max(wanted, term + 1) - term + kTermStarts - 1) / kTermStarts;
+  return std::max(term, std::min<uint64_t>(term + rounds * kTermStarts, kTermMax - 1));
+}
+
+RestoreNote::RestoreNote(const std::string& journal_directory, const BookShape& book) {
+  std::error_code unknown;
+  directory_ = std::filesystem::weakly_canonical(journal_directory, unknown).parent_path();
+  const uint64_t seed = book.header.geometry.hash_seed;
+  name_ = ".casbook-restores-" + std::to_string(base::hash_bytes(&seed, sizeof seed));
+}
+
+uint64_t RestoreNote::skip_earlier_restores(uint64_t term, uint64_t last_skipped) const {
+  const auto storage = DirectoryStorage::observe(directory_);
+  if (!storage) return last_skipped;
+  const auto note = read_block_of<RestoreNoteBlock>(**storage, describe_note(name_));
+  if (!note || note->last_skipped_term >= last_skipped + (kRestoresKeptApart - 1) * kTermStarts)
+    return last_skipped;
+  return last_term_to_skip(term, std::max(last_skipped, note->last_skipped_term + kTermStarts));
+}
+
+Result<void> RestoreNote::write(uint64_t last_skipped) const {
+  const auto storage = DirectoryStorage::open(directory_);
+  if (!storage) return storage.error();
+  return write_block_of(**storage, describe_note(name_),
+                        RestoreNoteBlock{.last_skipped_term = last_skipped});
+}
+
+}  // namespace casbook::journal

@@ -1,4 +1,6 @@
 // feed: a program of its own does it, engine/feed.
+#include "base/incarnation_text.h"
+#include "base/quote.h"
 #include "cli/arguments.h"
 #include "cli/feed_options.h"
 #include "cli/own_program.h"
@@ -17,13 +19,28 @@ constexpr CommandText kFeedText{
     "Examples:\n"
     "  casbook feed demo --to postgresql://casbook@localhost/shop\n"
     "  casbook feed demo --to redis://localhost:6379/0\n"
-    "  casbook feed demo --to - --after 281474976710700 --once"};
+    "  casbook feed demo --to - --after 281474976710700 --incarnation 5f0c19e2a7b4d863"};
 
 ExitCode start_feed(const FeedOptions& given, const Common& common) {
   FeedOptions options = given;
   options.directory = common.directory;
   setenv(FeedOptions::kTargetVariable, options.to.c_str(), 1);
   return become_program("feed", options.words());
+}
+
+CLI::Option* add_incarnation(CLI::App& command, uint64_t& incarnation) {
+  const auto check = [](const std::string& text) -> std::string {
+    if (base::parse_incarnation(text).value_or(0) != 0) return "";
+    return "expected the 16 hexadecimal digits of a commit line, got " + base::quoted(text);
+  };
+  const auto store = [&incarnation](const std::string& text) {
+    incarnation = base::parse_incarnation(text).value_or(0);
+  };
+  return command
+      .add_option_function<std::string>("--incarnation", store,
+                                        "With --after: incarnation of that commit line")
+      ->type_name("ID")
+      ->check(check, "", "");
 }
 
 }  // namespace
@@ -38,8 +55,9 @@ void add_feed_command(Menu& menu) {
   command.add_option("--schema", options->schema, "Of PostgreSQL; in Redis how keys begin")
       ->capture_default_str()
       ->type_name("NAME");
-  add_whole_number(command, "--after", options->after,
-                   "With --to -: position of the last commit line");
+  CLI::Option* const after = add_whole_number(command, "--after", options->after,
+                                              "With --to -: position of the last commit line");
+  add_incarnation(command, options->incarnation)->needs(after);
   const auto add_gaps = [&](const char* name, Gaps gaps, const char* purpose) {
     return command.add_flag_callback(
         name, [options, gaps] { options->gaps = gaps; }, purpose);

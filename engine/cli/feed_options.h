@@ -15,7 +15,7 @@ enum class Gaps { by_book, refused, accepted };
 
 struct FeedOptions {
   std::string book, directory, to, schema = "casbook";
-  uint64_t after = 0;
+  uint64_t after = 0, incarnation = 0;
   bool once = false;
   Gaps gaps = Gaps::by_book;
 
@@ -28,16 +28,18 @@ struct FeedOptions {
             schema,
             std::to_string(after),
             once ? "once" : "follow",
-            std::to_string(static_cast<int>(gaps))};
+            std::to_string(static_cast<int>(gaps)),
+            std::to_string(incarnation)};
   }
   static std::optional<FeedOptions> of_words(std::span<const char* const> words) {
     const char* const url = std::getenv(kTargetVariable);
-    if (words.size() != 6 || !url) return std::nullopt;
+    if (words.size() != 7 || !url) return std::nullopt;
     return FeedOptions{.book = words[0],
                        .directory = words[1],
                        .to = url,
                        .schema = words[2],
                        .after = std::strtoull(words[3], nullptr, 10),
+                       .incarnation = std::strtoull(words[6], nullptr, 10),
                        .once = words[4] == std::string("once"),
                        .gaps = static_cast<Gaps>(std::strtol(words[5], nullptr, 10))};
   }

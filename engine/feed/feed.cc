@@ -8,6 +8,7 @@
 #include "book/reading.h"
 #include "cli/output.h"
 #include "log/durable.h"
+#include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 #include "past/timeline.h"
@@ -64,13 +65,14 @@ Result<std::string> Feed::identify() const {
 Result<void> Feed::check_cursor() const {
   if (sent_ == Position{}) return {};
   const commit::Store& store = core_->store;
+  const log::Ancestry ancestry(store);
   // A deposed leader's book cannot judge what came after it.
-  if (store.is_replicated() && sent_.lsn() > safe_lsn())
+  if (store.is_replicated() && sent_.lsn() > safe_lsn() && !ancestry.has_dropped(sent_))
     return base::error_of(Code::wait_timeout,
                           "the target is ahead of this host; if that stays so, the book was "
                           "restored, and needs an empty target");
-  bool is_held =
-      sent_.lsn() < log::log_end(store) && log::standing_of(store, sent_) != log::Standing::undone;
+  bool is_held = sent_.lsn() < log::log_end(store) &&
+                 log::standing_of(store, cursor_.incarnation, sent_) != log::Standing::undone;
   const auto compare = [&](const log::Record& record) {
     is_held &=
         record.position == sent_ && (cursor_.time_ms == 0 || record.time_ms == cursor_.time_ms);
@@ -80,6 +82,11 @@ Result<void> Feed::check_cursor() const {
     compare(*record_);
   else if (past::Timeline timeline(core_); is_held && timeline.open())
     (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // else its term has to do
+  if (is_held && cursor_.incarnation == 0 &&
+      ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
+    cli::print_error(
+        "warning: the book was restored, and the position came without its incarnation, so it "
+        "may be from another restore of the same backup (see --incarnation)");
   if (is_held) return {};
   return base::error_of(Code::undone, "the target has position " + std::to_string(sent_.value) +
                                           ", and this book does not, as after a restore: keep that "
@@ -192,6 +199,7 @@ Result<void> Feed::write_rows() {
 
 Result<void> Feed::commit() {
   if (auto written = write_rows(); !written) return written;
+  cursor_.incarnation = log::Ancestry(core_->store).incarnation_of(cursor_.position);
   if (auto committed = target_.commit(cursor_); !committed) return committed;
   sent_ = cursor_.position, is_in_batch_ = false, committed_ns_ = base::monotonic_ns();
   return {};

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/error.h"
+#include "base/incarnation_text.h"
 #include "cli/output.h"
 #include "feed/target.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 class JsonLines final : public Target {
  public:
-  explicit JsonLines(Position after) : cursor_{after} {}
+  explicit JsonLines(const Cursor& after) : cursor_(after) {}
 
   Result<Cursor> open(const std::string& book_id) override {
     if (!book_id_.empty() && book_id != book_id_)
@@ -38,6 +39,7 @@ class JsonLines final : public Target {
     if (cursor.position == cursor_.position) return {};
     batch_ += cli::json_line({{"type", "commit"},
                               {"position", std::to_string(cursor.position.value)},
+                              {"incarnation", base::format_incarnation(cursor.incarnation)},
                               {"book_id", book_id_}});
     // No io_error: part of it may be out, and must not be written again.
     if (std::fwrite(batch_.data(), batch_.size(), 1, stdout) != 1 || std::fflush(stdout) != 0)
@@ -55,7 +57,7 @@ class JsonLines final : public Target {
 
 }  // namespace
 
-std::unique_ptr<Target> make_json_lines(Position after) {
+std::unique_ptr<Target> make_json_lines(const Cursor& after) {
   return std::make_unique<JsonLines>(after);
 }
 

@@ -7,6 +7,7 @@
 #include <libpq-fe.h>
 
 #include "base/error.h"
+#include "base/incarnation_text.h"
 #include "feed/schema.h"
 #include "feed/target.h"
 
@@ -30,11 +31,7 @@ class Postgres final : public Target {
   Result<void> write(RowKind kind, const Json& rows) override {
     return run(kRowStatements[static_cast<size_t>(kind)], {rows.dump()});
   }
-  Result<void> commit(const Cursor& cursor) override {
-    const auto noted = run("UPDATE @.feed SET position = $1, time_ms = $2, seen_at = now()",
-                           {std::to_string(cursor.position.value), std::to_string(cursor.time_ms)});
-    return noted ? run("COMMIT") : noted;
-  }
+  Result<void> commit(const Cursor& cursor) override;
 
  private:
   Result<void> connect();
@@ -50,6 +47,7 @@ class Postgres final : public Target {
 
   const std::string url_, schema_;
   std::string book_id_;
+  std::string incarnation_;  // as the table has it; empty for NULL
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, PQfinish};
   std::unique_ptr<PGresult, decltype(&PQclear)> answer_{nullptr, PQclear};
 };
@@ -62,13 +60,16 @@ Result<Cursor> Postgres::open(const std::string& book_id) {
   if (done)
     done =
         run("UPDATE @.feed SET book_id = $1 WHERE coalesce(book_id, $1) = $1 "
-            "RETURNING position, time_ms",
+            "RETURNING position, time_ms, incarnation",
             {book_id});
   if (!done) return done.error();
   if (!has_row())
     return base::error_of(Code::foreign_journal,
                           "schema " + schema_ + " has another book: choose another by --schema");
-  const Cursor cursor{{static_cast<uint64_t>(number(0))}, number(1)};
+  incarnation_ = PQgetvalue(answer_.get(), 0, 2);
+  const Cursor cursor{.position = {static_cast<uint64_t>(number(0))},
+                      .time_ms = number(1),
+                      .incarnation = base::parse_incarnation(incarnation_).value_or(0)};
   done = run("COMMIT");
   return done ? Result(cursor) : done.error();
 }
@@ -76,12 +77,22 @@ Result<Cursor> Postgres::open(const std::string& book_id) {
 Result<void> Postgres::begin(Position after) {
   auto done = run(kBeginTransaction);
   if (done)
-    done =
-        run("SELECT FROM @.feed WHERE position = $1 AND book_id = $2 AND version = $3 FOR UPDATE",
-            {std::to_string(after.value), book_id_, std::to_string(kMigrations.size())});
+    done = run(
+        "SELECT FROM @.feed WHERE position = $1 AND book_id = $2 AND version = $3 "
+        "AND coalesce(incarnation, '') = $4 FOR UPDATE",
+        {std::to_string(after.value), book_id_, std::to_string(kMigrations.size()), incarnation_});
   if (!done || has_row()) return done;
   connection_.reset();
   return base::error_of(Code::io_error, "another feed has written to schema " + schema_);
+}
+
+Result<void> Postgres::commit(const Cursor& cursor) {
+  incarnation_ = base::format_incarnation(cursor.incarnation);
+  const auto noted =
+      run("UPDATE @.feed SET position = $1, time_ms = $2, incarnation = $3, seen_at = now()",
+          {std::to_string(cursor.position.value), std::to_string(cursor.time_ms), incarnation_});
+  if (!noted) return noted;
+  return run("COMMIT");
 }
 
 Result<void> Postgres::connect() {

@@ -7,6 +7,7 @@
 #include <hiredis/hiredis.h>
 
 #include "base/error.h"
+#include "base/incarnation_text.h"
 #include "base/random_word.h"
 #include "feed/target.h"
 
@@ -19,7 +20,7 @@ constexpr const char* kOpenScript = R"(
   if redis.call('EXISTS', KEYS[1]) == 0 then
     redis.call('HSET', KEYS[1], 'book_id', ARGV[1], 'position', '0', 'time_ms', '0', 'life', ARGV[2])
   end
-  return redis.call('HMGET', KEYS[1], 'book_id', 'position', 'time_ms', 'life'))";
+  return redis.call('HMGET', KEYS[1], 'book_id', 'position', 'time_ms', 'life', 'incarnation'))";
 
 // ARGV[2] tells this hash from one that was made anew after a flush, ARGV[3] is the position that
 // the batch goes on from. A position has more digits than a number of Lua.
@@ -39,7 +40,7 @@ constexpr const char* kWriteScript = R"(
   end)";
 constexpr const char* kCommitScript = R"(
   if not is_before(ARGV[4], feed[2]) then
-    redis.call('HSET', KEYS[1], 'position', ARGV[4], 'time_ms', ARGV[5],
+    redis.call('HSET', KEYS[1], 'position', ARGV[4], 'time_ms', ARGV[5], 'incarnation', ARGV[6],
                'seen_at', redis.call('TIME')[1])
   end)";
 
@@ -106,7 +107,8 @@ class Redis final : public Target {
   }
   Result<void> commit(const Cursor& cursor) override {
     return run_in_batch(kCommitScript, {},
-                        {std::to_string(cursor.position.value), std::to_string(cursor.time_ms)});
+                        {std::to_string(cursor.position.value), std::to_string(cursor.time_ms),
+                         base::format_incarnation(cursor.incarnation)});
   }
 
  private:
@@ -138,6 +140,7 @@ Result<Cursor> Redis::open(const std::string& book_id) {
       !parse_whole(field(2), cursor.time_ms))
     return base::error_of(Code::foreign_journal,
                           "the keys " + prefix_ + ":* have another book: delete them");
+  cursor.incarnation = base::parse_incarnation(field(4)).value_or(0);
   book_id_ = book_id, life_ = field(3);
   return cursor;
 }

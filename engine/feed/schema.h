@@ -39,7 +39,9 @@ constexpr std::array kMigrations{
     R"(
   CREATE VIEW @.statements AS
     SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line
-    FROM @.postings JOIN @.payments USING (position, item))"};
+    FROM @.postings JOIN @.payments USING (position, item))",
+    R"(
+  ALTER TABLE @.feed ADD COLUMN incarnation text)"};
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.

@@ -21,7 +21,9 @@ constexpr std::array kRowKindNames{"gap", "account", "payment", "hold", "hold_en
 // The last record that a target has.
 struct Cursor {
   Position position{};  // {}: none
-  int64_t time_ms = 0;  // tells it from a restored book's record at that position; 0: not known
+  // The next two tell it from a restored book's record at that position; 0: not known.
+  int64_t time_ms = 0;
+  uint64_t incarnation = 0;
 };
 
 class Target {
@@ -41,6 +43,6 @@ class Target {
 // None connects yet. Errors: bad_argument, without the URL, which may have a password.
 Result<std::unique_ptr<Target>> make_postgres(const std::string& url, const std::string& schema);
 Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix);
-std::unique_ptr<Target> make_json_lines(Position after);
+std::unique_ptr<Target> make_json_lines(const Cursor& after);
 
 }  // namespace casbook::feed

@@ -59,7 +59,7 @@ class ToPostgres(Scene):
         book.pay_linked([Payment(id).debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
         self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
         book.freeze("bob", credits=False)
-        self.sql("DROP VIEW statements; UPDATE feed SET version = 1")
+        self.sql("DROP VIEW statements; ALTER TABLE feed DROP incarnation; UPDATE feed SET version = 1")
         host.run(self.feed + " --once")
         self.assertEqual(self.sql("SELECT id, kind, amount FROM statements WHERE account = 'bob' ORDER BY position, item"),
                          ["sale capture 3.00", "back refund -1.00", "l1 payment -0.01", "l2 payment -0.01"])

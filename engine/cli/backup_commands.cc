@@ -36,9 +36,8 @@ constexpr CommandText kBackupText{
 
 constexpr CommandText kRestoreText{
     "restore", "Make a journal from a backup",
-    "DIR must hold no journal. The book that is served from it stands as the backup does, under "
-    "an\n"
-    "identity of its own: segments and backups of the former journal are never mixed with it.\n"
+    "DIR must hold no journal. The book that is served from it has the state of the backup, and\n"
+    "begins a new incarnation: positions of the commits that the restore dropped are refused.\n"
     "Remove or rename what is left of the former book in /dev/shm before it is served, or give\n"
     "the restored one another name.\n"
     "For a group, restore the same backup on every host, and serve with [cluster].\n"
@@ -68,8 +67,12 @@ Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
 }
 
 Result<void> bring_archive(const std::string& from, const std::string& to, Position last) {
-  const auto copied = past::copy_archive(from, to, last);
+  const auto copied = past::copy_history(from, to, last);
   if (copied) return {};
+  if (!past::has_archive(from)) {
+    print_error("warning: the history in " + from + " was not copied: " + copied.error().message());
+    return {};
+  }
   return base::error_of(copied.error().code, "the book is whole in " + to +
                                                  ", its archive is not: " + copied.error().detail);
 }
@@ -101,9 +104,9 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     const auto copied = back_up(*book, *position, arguments.target);
     if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
     if (!copied) return refuse(common, copied.error());
-    if (!arguments.without_archive)
-      if (auto kept = bring_archive(book->status().journal.directory, arguments.target, *position);
-          !kept)
+    const std::string directory = book->status().journal.directory;
+    if (!arguments.without_archive && past::has_archive(directory))
+      if (auto kept = bring_archive(directory, arguments.target, *position); !kept)
         return refuse(common, kept.error());
     print_object(checkpoint_json(*copied), common.json);
     return ExitCode::done;
@@ -127,6 +130,13 @@ Result<int64_t> read_until(const std::string& text, const journal::Storage& from
                             from.describe() + " begins");
 }
 
+void warn_of_missing_note(const Error& error) {
+  print_error(
+      "warning: this restore could not be noted beside --dir, so another restore of the "
+      "book may repeat its positions and fencing tokens: " +
+      error.message());
+}
+
 Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   std::error_code ignored;
   const auto path = std::filesystem::absolute(arguments.backup, ignored);
@@ -140,7 +150,8 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   const auto to = DirectoryStorage::open(arguments.directory);
   if (!to) return to.error();
   const journal::RestoreRequest request{.book = arguments.book,
-                                        .checkpoint = is_file ? path.filename().string() : ""};
+                                        .checkpoint = is_file ? path.filename().string() : "",
+                                        .on_note_failure = warn_of_missing_note};
   const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
     const auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
     return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();

@@ -14,8 +14,12 @@ constexpr CommandText kResizeText{
     "tokens, payment ids inside the window. That takes about a second per GiB, and the memory of\n"
     "both files. The book is shut meanwhile; who has it open is answered book_moved, and opens it\n"
     "again. What is not given stays as it is; a limit that is too small for what the book holds\n"
-    "is refused. Records stay behind: without an archive (casbook serve --archive), earlier\n"
-    "payments can no longer be shown in full, or refunded by their id.\n"
+    "is refused.\n"
+    "\n"
+    "The history in the journal is kept, in the directory archive of the journal. A book without "
+    "a\n"
+    "journal loses its history: earlier payments can no longer be shown in full or refunded by "
+    "id.\n"
     "\n"
     "If one daemon keeps the book, stop it first, and run this as its user. If a group keeps it,\n"
     "run this once, on the host that leads, while the daemons run: payments pause, every host\n"
@@ -45,24 +49,32 @@ void print_book(const std::string& book, const daemon::Resized& done, const Comm
   print_object(object, common.json);
 }
 
-ExitCode upgrade(const std::string& book, const Common& common) {
-  const auto done = daemon::upgrade(common.directory, book);
-  if (!done) return refuse(common, done.error());
-  print_book(book, *done, common);
-  return ExitCode::done;
-}
-
 struct ResizeArguments {
   std::string book;
   daemon::NewLimits limits;
   std::chrono::milliseconds window{};
+  daemon::History history = daemon::History::keep;
 };
+
+void add_drop_history(CLI::App& command, daemon::History& history) {
+  command.add_flag_callback(
+      "--drop-history", [&history] { history = daemon::History::drop; },
+      "Delete the journal's records instead of keeping them, unless the daemon archives");
+}
+
+ExitCode upgrade(const ResizeArguments& arguments, const Common& common) {
+  const auto done = daemon::upgrade(common.directory, arguments.book, arguments.history);
+  if (!done) return refuse(common, done.error());
+  print_book(arguments.book, *done, common);
+  return ExitCode::done;
+}
 
 ExitCode resize(ResizeArguments arguments, const Common& common) {
   if (arguments.window.count() != 0) arguments.limits.window = arguments.window;
   if (arguments.limits == daemon::NewLimits{})
     return refuse_usage(common, "expected a limit to change, like --accounts 100000");
-  const auto done = daemon::resize(common.directory, arguments.book, arguments.limits);
+  const auto done =
+      daemon::resize(common.directory, arguments.book, arguments.limits, arguments.history);
   if (!done) return refuse(common, done.error());
   print_book(arguments.book, *done, common);
   return ExitCode::done;
@@ -91,7 +103,9 @@ void add_resize_commands(Menu& menu) {
                    "Sessions at one time, over all processes");
   add_whole_number(command, "--records", limits.records, "Records kept in the ring, at least");
   add_whole_number(command, "--ledgers", limits.ledgers, "Ledgers it can hold");
-  add_on_book(menu, kUpgradeText, upgrade);
+  add_drop_history(command, arguments->history);
+  add_drop_history(add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade),
+                   arguments->history);
 }
 
 }  // namespace casbook::cli

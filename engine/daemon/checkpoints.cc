@@ -22,12 +22,13 @@ constexpr int64_t kCheckpointRetryNs = 60'000'000'000;
 }  // namespace
 
 Checkpoints::Checkpoints(const commit::Store& store, journal::Storage& storage, uint64_t journal_id,
-                         const journal::BookShape& shape, const CheckpointConfig& config)
+                         const journal::BookShape& shape, const Config& config)
     : store_(store),
       storage_(storage),
       journal_id_(journal_id),
       shape_(shape),
-      config_(config),
+      config_(config.checkpoint),
+      is_archive_configured_(config.journal.archive),
       last_ns_(base::monotonic_ns()) {}
 
 Checkpoints::~Checkpoints() {
@@ -199,12 +200,25 @@ Result<void> Checkpoints::write() {
   return {};
 }
 
+bool Checkpoints::must_archive() const {
+  return is_archive_configured_ || past::is_archive_active(storage_.describe());
+}
+
+Result<void> Checkpoints::update_archive(Position last) const {
+  const std::string directory = storage_.describe();
+  if (!past::is_archive_active(directory)) {
+    if (auto activated = past::activate_archive(directory); !activated) return activated;
+    log_event(Severity::warn, "archive_recreated", {{"directory", past::archive_path(directory)}});
+  }
+  return past::update_archive(directory, store_, last, [this] { return must_stop(); });
+}
+
 void Checkpoints::archive_up_to(Position last) {
-  if (!past::has_archive(storage_.describe())) {
+  if (!must_archive()) {
     clear_trouble("archive_failed");
     return;
   }
-  const auto done = past::update_archive(storage_.describe(), last, [this] { return must_stop(); });
+  const auto done = update_archive(last);
   if (done) {
     archived_below_ = last.lsn() + 1;
     clear_trouble("archive_failed");
@@ -223,7 +237,7 @@ uint64_t Checkpoints::needed_from() const {
   if (!names || names->size() < 2) return 0;
   const Position oldest = journal::checkpoint_position(names->back()).value_or(Position{});
   return std::min({oldest.lsn() + 1, holds_ ? holds_->lowest() : UINT64_MAX,
-                   past::has_archive(storage_.describe()) ? archived_below_ : UINT64_MAX});
+                   must_archive() ? archived_below_ : UINT64_MAX});
 }
 
 void Checkpoints::tell_kept() {

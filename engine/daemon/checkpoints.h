@@ -17,7 +17,7 @@ namespace casbook::daemon {
 class Checkpoints {
  public:
   Checkpoints(const commit::Store& store, journal::Storage& storage, uint64_t journal_id,
-              const journal::BookShape& shape, const CheckpointConfig& config);
+              const journal::BookShape& shape, const Config& config);
   // Gives up the one that is being taken.
   ~Checkpoints();
   Checkpoints(const Checkpoints&) = delete;
@@ -56,6 +56,8 @@ class Checkpoints {
   bool is_due(uint64_t bytes_written) const;
   uint64_t needed_from() const;
   Result<void> write();
+  bool must_archive() const;
+  Result<void> update_archive(Position last) const;
   void archive_up_to(Position last);
   Result<uint64_t> copy_records(uint64_t from, uint64_t to,
                                 const std::function<void(std::span<const uint64_t>)>& sink) const;
@@ -72,6 +74,7 @@ class Checkpoints {
   const uint64_t journal_id_;
   const journal::BookShape& shape_;
   const CheckpointConfig config_;
+  const bool is_archive_configured_;
   uint64_t journal_begin_ = 0;
   std::function<uint64_t()> synced_lsn_{};
   const journal::SegmentHolds* holds_ = nullptr;

@@ -22,7 +22,7 @@ struct JournalConfig {
   std::chrono::milliseconds flush_interval{5};
   bool direct = true;  // O_DIRECT where the file system can
   bool in_memory = false;  // for tests: a directory in memory is taken, and nothing is durable
-  bool archive = false;    // begins an archive; one that is there is kept up in any case
+  bool archive = false;    // keeps an archive; an active one is kept up in any case
 };
 
 struct CheckpointConfig {

@@ -20,6 +20,7 @@
 #include "log/check.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
+#include "past/archive.h"
 
 namespace casbook::daemon {
 
@@ -74,7 +75,7 @@ class Opening {
     const auto request =
         plan_next_file(store.mapping(), config_.create.directory, config_.book, {});
     if (!request) return request.error();
-    if (!log::is_journaled(store)) return resize_locked(served().core(), *request, nullptr);
+    if (!log::is_journaled(store)) return resize_locked(served().core(), *request, &storage_);
     // Payers of a killed daemon are still at work: they are not stopped in vain.
     if (auto read = expect_subscribers_caught_up(store, Subscribers::all); !read) return read;
     served().shut();
@@ -288,6 +289,8 @@ class Opening {
     const uint64_t next = served().follower().next_lsn();
     log::Record before;
     const bool is_known = next > 1 && log::fetch(store, next - 1, before) == log::Fetch::got;
+    if (past::has_archive(storage_.describe()))
+      if (auto kept = past::archive_ring(storage_.describe(), store, next); !kept) return kept;
     opened_.is_adopted = true;
     opened_.adopted_lsn = next;
     log_event(Severity::info, "book_adopted", {{"book", config_.book}, {"lsn", next}});

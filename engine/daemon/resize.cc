@@ -1,6 +1,7 @@
 #include "daemon/resize.h"
 
 #include "api/book_impl.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "commit/executor.h"
 #include "daemon/group_resize.h"
@@ -27,21 +28,38 @@ namespace {
 // The caller holds the lock of the book, and that of its journal.
 class Resize {
  public:
-  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request)
-      : core_(std::move(core)), old_(core_->store), request_(std::move(request)) {}
+  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request, History history)
+      : core_(std::move(core)),
+        old_(core_->store),
+        request_(std::move(request)),
+        history_(history) {}
 
   Result<void> run(journal::Storage* storage) {
     if ((gate() >> 1) + 1 >= kTermMax)
       return error_of(Code::book_full, "terms: go on in another book");
     if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
-    return storage ? resize_journaled(*storage) : resize_in_memory();
+    if (!log::is_journaled(old_)) return resize_in_memory(storage);
+    CASBOOK_ASSERT(storage != nullptr);
+    return resize_journaled(*storage);
   }
 
  private:
   // [gate] Only looked at.
   uint64_t gate() const { return old_.control().gate.load_acquire(); }
 
-  Result<void> resize_in_memory() {
+  // Precondition: the book is shut.
+  Result<void> archive_history(const std::string& directory) const {
+    if (history_ == History::drop && !past::is_archive_active(directory)) return {};
+    auto kept = past::ensure_archive(directory);
+    if (kept && log::is_journaled(old_))
+      kept = past::update_archive(directory, old_, log::durable_position(old_));
+    if (kept) kept = past::archive_ring(directory, old_, log::log_end(old_));
+    if (kept || past::is_archive_active(directory)) return kept;
+    return error_of(kept.error().code, "the history could not be kept: " + kept.error().detail +
+                                           "; --drop-history continues without it");
+  }
+
+  Result<void> resize_in_memory(const journal::Storage* adopter) {
     const bool was_retired = core_->has_retired();  // Z2
     if (!(gate() & 1) && !was_retired) return Code::quarantined;
     api::quarantine(old_);
@@ -52,6 +70,8 @@ class Resize {
       if (!filled) return filled.error();
       // Once more: payments went on until the gate was shut.
       if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
+      if (adopter)
+        if (auto kept = archive_history(adopter->describe()); !kept) return kept;
       const commit::Store store(mapping);
       commit::Executor(store).open(term + 1);
       return keep_followers(store);
@@ -113,7 +133,7 @@ class Resize {
     const Position last = log::durable_position(old_);
     const auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
     if (!end) return end.error();
-    if (auto archived = past::update_archive(storage.describe(), last); !archived) return archived;
+    if (auto archived = archive_history(storage.describe()); !archived) return archived;
     const auto make = [&](arena::Mapping& mapping) -> Result<void> {
       if (auto filled = fill_next_file(old_, mapping, last); !filled) return filled.error();
       const commit::Store store(mapping);
@@ -156,10 +176,11 @@ class Resize {
   const std::shared_ptr<api::Core> core_;
   const commit::Store& old_;
   const arena::CreateRequest request_;
+  const History history_;
 };
 
 Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
-                             const arena::CreateRequest& request) {
+                             const arena::CreateRequest& request, History history) {
   const auto book_lock = LockFile::hold(*core->mapping);
   if (!book_lock && book_lock.error().code == Code::already_served)
     return error_of(Code::already_served, "stop the daemon of " + request.name + " first");
@@ -172,7 +193,7 @@ Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
   if (!locked) return locked.error();
   if (locked->state.journal_id != log::journal_of(core->store).id)
     return error_of(Code::foreign_journal, directory);
-  return resize_locked(core, request, locked->storage.get());
+  return resize_locked(core, request, locked->storage.get(), history);
 }
 
 Resized describe_format(const arena::Mapping& mapping) {
@@ -184,12 +205,13 @@ Resized describe_format(const arena::Mapping& mapping) {
 }  // namespace
 
 Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
-                           const arena::CreateRequest& request, journal::Storage* storage) {
-  return Resize(core, request).run(storage);
+                           const arena::CreateRequest& request, journal::Storage* storage,
+                           History history) {
+  return Resize(core, request, history).run(storage);
 }
 
 Result<Resized> resize(const std::string& directory, const std::string& book,
-                       const NewLimits& limits) {
+                       const NewLimits& limits, History history) {
   base::arm_fault_from_environment();
   auto mapping = arena::attach(directory, book, arena::Access::read_write);
   if (!mapping) return mapping.error();
@@ -199,8 +221,8 @@ Result<Resized> resize(const std::string& directory, const std::string& book,
   if (!request) return request.error();
   auto core = std::make_shared<api::Core>(std::move(*mapping));
   if (core->store.is_replicated()) core.reset();
-  const auto done =
-      core ? lock_and_resize(core, *request) : ask_group_to_resize(directory, book, limits);
+  const auto done = core ? lock_and_resize(core, *request, history)
+                         : ask_group_to_resize(directory, book, limits);
   if (!done) return done.error();
   return resized;
 }
@@ -211,10 +233,10 @@ Result<Resized> format_of(const std::string& directory, const std::string& book)
   return describe_format(**mapping);
 }
 
-Result<Resized> upgrade(const std::string& directory, const std::string& book) {
+Result<Resized> upgrade(const std::string& directory, const std::string& book, History history) {
   auto format = format_of(directory, book);
   if (!format || format->old_format == format->format) return format;
-  return resize(directory, book, {});
+  return resize(directory, book, {}, history);
 }
 
 }  // namespace casbook::daemon

@@ -45,6 +45,10 @@ struct NewLimits {
   bool operator==(const NewLimits&) const = default;
 };
 
+// What becomes of the records that the journal of a single host has. The new file needs a new
+// journal, so they are kept in the archive, which is made for them if there is none.
+enum class History { keep, drop };
+
 // What came of it.
 struct Resized {
   uint32_t old_format = 0, format = 0;
@@ -56,13 +60,16 @@ struct Resized {
 // book_closed: its daemon was killed; damaged; those of creating a book, of the journal and of
 // ask_group_to_resize().
 Result<Resized> resize(const std::string& directory, const std::string& book,
-                       const NewLimits& limits);
-// Resizes for a caller that holds the locks of the book and of its journal; null: it has none.
+                       const NewLimits& limits, History history = History::keep);
+// Resizes for a caller that holds the locks of the book and of `storage`. That is the book's
+// journal, or the one that is about to adopt the book, or null.
 Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
-                           const arena::CreateRequest& request, journal::Storage* storage);
+                           const arena::CreateRequest& request, journal::Storage* storage,
+                           History history = History::keep);
 // Returns the format of the book's cells, and the one that upgrade() brings.
 Result<Resized> format_of(const std::string& directory, const std::string& book);
 // The same limits in the format of this release. Where the book has that, nothing is done.
-Result<Resized> upgrade(const std::string& directory, const std::string& book);
+Result<Resized> upgrade(const std::string& directory, const std::string& book,
+                        History history = History::keep);
 
 }  // namespace casbook::daemon

@@ -49,8 +49,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
   tell_kept_limits(config_, mapping().geometry());
   introduce_daemon(mapping().journal(), storage.describe());
-  checkpoints_ =
-      std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_.checkpoint);
+  checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
   equip(*checkpoints_);
   checkpoints_->tell_kept();
 }

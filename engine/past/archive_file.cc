@@ -46,6 +46,11 @@ uint64_t sum_header(const Header& header, uint64_t seed) {
   return base::hash_bytes(&header, offsetof(Header, checksum), seed);
 }
 
+uint64_t sum_incarnation(const ArchiveHeader& header) {
+  if (header.incarnation == 0) return 0;
+  return base::hash_bytes(&header.incarnation, sizeof header.incarnation, header.checksum);
+}
+
 Error damage_in(const journal::Storage& storage, const std::string& name, const std::string& what) {
   return base::error_of(Code::damaged, storage.describe() + "/" + name + ": " + what +
                                            "; replace it by a copy, or move it away");
@@ -62,7 +67,8 @@ Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
   if (header.magic == kArchiveMagic && header.format > kArchiveFormat)
     return base::error_of(Code::format_newer, storage.describe() + "/" + name);
   if (header.checksum != sum_header(header, kArchiveMagic) || header.first.lsn() == 0 ||
-      header.first.lsn() > header.last.lsn())
+      header.first.lsn() > header.last.lsn() ||
+      header.incarnation_checksum != sum_incarnation(header))
     return damage_in(storage, name, "its header is damaged");
   if (header.file_bytes != (*file)->bytes())
     return damage_in(storage, name, "expected " + std::to_string(header.file_bytes) + " bytes");
@@ -188,7 +194,7 @@ Result<void> ArchiveWriter::begin_file(Position first) {
   file_ = std::move(*file);
   header_ = {.magic = kArchiveMagic,
              .format = kArchiveFormat,
-             .header_bytes = sizeof header_,
+             .header_bytes = offsetof(ArchiveHeader, incarnation),
              .first = first,
              .file_bytes = kBlockBytes,
              .layout = layout_};
@@ -232,6 +238,8 @@ Result<void> ArchiveWriter::finish() {
   if (!file_) return {};
   if (auto written = write_frame(); !written) return written;
   header_.checksum = sum_header(header_, kArchiveMagic);
+  header_.incarnation = incarnation_of_ ? incarnation_of_(header_.last) : 0;
+  header_.incarnation_checksum = sum_incarnation(header_);
   DiskBlock block{};
   std::memcpy(block.bytes, &header_, sizeof header_);
   if (auto written = file_->write(0, block.bytes); !written) return written;

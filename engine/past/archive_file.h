@@ -28,12 +28,15 @@ struct ArchiveHeader {
   Dates dates;
   arena::FixedHeader layout;  // of the arena whose cells the records name
   uint64_t checksum;
+  // The incarnation of the last record, and a checksum of that id. Both are 0 if it is not known,
+  // as in the files of release 0.2, which ignores these bytes.
+  uint64_t incarnation, incarnation_checksum;
 
   // Returns "records-FIRST-LAST", both positions in 20 digits.
   std::string name() const;
 };
 static_assert(offsetof(ArchiveHeader, first) == 16 && offsetof(ArchiveHeader, dates) == 48);
-static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 576);
+static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 592);
 static_assert(std::has_unique_object_representations_v<ArchiveHeader>);
 
 // LSNs, both included.
@@ -60,8 +63,12 @@ Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveH
 // leaves it whole, or a `records.new` that the next writer removes.
 class ArchiveWriter {
  public:
-  ArchiveWriter(journal::Storage& storage, const arena::FixedHeader& layout)
-      : storage_(storage), layout_(layout) {}
+  // Returns the incarnation of a position, or 0.
+  using IncarnationOf = std::function<uint64_t(Position)>;
+
+  ArchiveWriter(journal::Storage& storage, const arena::FixedHeader& layout,
+                IncarnationOf incarnation_of = {})
+      : storage_(storage), layout_(layout), incarnation_of_(std::move(incarnation_of)) {}
   // Removes a file that is not finished.
   ~ArchiveWriter();
 
@@ -76,6 +83,7 @@ class ArchiveWriter {
 
   journal::Storage& storage_;
   const arena::FixedHeader layout_;
+  const IncarnationOf incarnation_of_;
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};
   std::vector<uint64_t> pending_;

@@ -9,6 +9,8 @@
 #include "journal/directory_storage.h"
 #include "journal/resize_order.h"
 #include "journal/segment_records.h"
+#include "log/incarnations.h"
+#include "log/terms.h"
 
 namespace casbook::past {
 
@@ -162,6 +164,22 @@ Result<void> Stored::list_journal(Position last) {
     if (const auto layout = find_layout(era, landmarks, first.shape);
         layout && era.range.first <= era.range.last)
       stretches_.push_back({era.range, *layout});
+  return {};
+}
+
+Result<void> Stored::expect_history_of(const commit::Store& book, Position last) const {
+  const log::Ancestry ancestry(book);
+  for (const ArchiveHeader& file : files_) {
+    // A follower may have been given files that are ahead of its book.
+    const bool is_reached = file.last.lsn() <= last.lsn();
+    if (file.layout.geometry.hash_seed != book.mapping().geometry().hash_seed ||
+        ancestry.excludes(is_reached || !book.is_replicated() ? file.incarnation : 0, file.last) ||
+        (file.last.term() < last.term() &&
+         log::standing_of(book, file.last) == log::Standing::undone))
+      return base::error_of(Code::foreign_journal,
+                            archive_->describe() + "/" + file.name() +
+                                " has records that are not this book's: move it away");
+  }
   return {};
 }
 

@@ -2,6 +2,7 @@
 // layout of the cells that it names. Only reads; the daemon may write and remove meanwhile.
 #pragma once
 
+#include "commit/store.h"
 #include "past/archive_file.h"
 
 namespace casbook::past {
@@ -22,6 +23,10 @@ class Stored {
   // Lists what is there up to `last`, which is committed; "": a book without a journal. Errors:
   // damaged; foreign_journal: a file of another book, or of a history that a restore gave up.
   static Result<std::unique_ptr<Stored>> open(const std::string& journal_directory, Position last);
+
+  // Checks that each file of the archive up to `last` belongs to the history of `book`.
+  // Errors: foreign_journal.
+  Result<void> expect_history_of(const commit::Store& book, Position last) const;
 
   // Returns the stretch that has `lsn`, the archive's first; else the next one; else null.
   const Stretch* find(uint64_t lsn) const;

@@ -63,17 +63,9 @@ Result<void> Timeline::list() {
   stored_ = std::move(*stored);
   if (stored_->journal_id() != 0 && stored_->journal_id() != log::journal_of(store).id)
     return base::error_of(Code::foreign_journal, directory);
+  if (auto own = stored_->expect_history_of(store, end_); !own) return own;
   std::vector<Range> ranges{{std::max(log::log_floor(store), commit::kFirstLsn), UINT64_MAX}};
-  for (const Stretch& stretch : stored_->stretches()) {
-    ranges.push_back(stretch.range);
-    if (stretch.file &&
-        (stretch.layout.geometry.hash_seed != store.mapping().geometry().hash_seed ||
-         (stretch.file->last.term() < end_.term() &&
-          log::standing_of(store, stretch.file->last) == log::Standing::undone)))
-      return base::error_of(Code::foreign_journal,
-                            archive_path(directory) + "/" + stretch.file->name() +
-                                " has records that are not this book's: move it away");
-  }
+  for (const Stretch& stretch : stored_->stretches()) ranges.push_back(stretch.range);
   runs_ = join_ranges(std::move(ranges));
   return {};
 }

@@ -162,9 +162,7 @@ class JsonFeed(Feed):
         payments = [(line["id"], tuple(Posting(each["account"], minor_units(each["amount"])) for each in line["postings"]))
                     for line in lines if line["type"] == "payment"]
         if lines:
-            target = f"--after {lines[-1]['position']}"
-            if "incarnation" in lines[-1]:
-                target += f" --incarnation {lines[-1]['incarnation']}"
+            target = f"--after {lines[-1]['position']} --incarnation {lines[-1]['incarnation']}"
         return Delivery(payments, any(line["type"] == "gap" for line in lines)), target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:

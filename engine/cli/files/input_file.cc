@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #include "base/error.h"
 #include "base/quote.h"
@@ -55,15 +54,13 @@ void wait_for_writer(int fd, const timespec& written) {
 
 }  // namespace
 
-void InputFile::Closer::operator()(gzFile_s* file) const { gzclose(file); }
-
 Result<InputFile> InputFile::open(const std::string& path, const std::string& encoding) {
-  InputFile input;
+  InputFile input(
+      arena::OsFile(path == "-" ? dup(STDIN_FILENO) : ::open(path.c_str(), O_RDONLY | O_CLOEXEC)));
+  const bool is_open = input.bytes_.fd() >= 0 && fstat(input.bytes_.fd(), &input.at_first_) == 0;
+  const int failure = errno;
   input.path_ = path == "-" ? "standard input" : path;
-  input.fd_ = path == "-" ? dup(STDIN_FILENO) : ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (input.fd_ >= 0) input.file_.reset(gzdopen(input.fd_, "r"));
-  if (!input.file_ || fstat(input.fd_, &input.at_first_) != 0)
-    return cannot_read(input.path_, std::strerror(errno));
+  if (!is_open) return cannot_read(input.path_, std::strerror(failure));
   if (S_ISDIR(input.at_first_.st_mode))
     return cannot_read(input.path_, "it is a directory: name one file of that folder");
   if (auto read = input.read_piece(); !read) return read.error();
@@ -81,23 +78,20 @@ Result<InputFile> InputFile::open(const std::string& path, const std::string& en
 Result<void> InputFile::read_piece() {
   const size_t before = raw_.size();
   raw_.resize(before + kPieceBytes);
-  const int bytes = gzread(file_.get(), raw_.data() + before, kPieceBytes);
-  int failure = Z_OK;
-  gzerror(file_.get(), &failure);
-  if (failure == Z_ERRNO) return cannot_read(path_, std::strerror(errno));
-  if (failure != Z_OK || bytes < 0)
-    return base::bad_argument(
-        "FILE: it is compressed by gzip, and cut or damaged. Nothing is paid");
-  raw_.resize(before + static_cast<size_t>(bytes));
-  is_at_end_ = static_cast<unsigned>(bytes) < kPieceBytes;
+  const auto bytes = bytes_.read(std::span(raw_).subspan(before));
+  if (!bytes && bytes.error().code == Code::io_error)
+    return cannot_read(path_, bytes.error().detail.c_str());
+  if (!bytes) return bytes.error();
+  raw_.resize(before + *bytes);
+  is_at_end_ = *bytes < kPieceBytes;
   return expect_unchanged();
 }
 
 Result<void> InputFile::expect_unchanged() const {
   if (!S_ISREG(at_first_.st_mode)) return {};
-  if (is_at_end_) wait_for_writer(fd_, at_first_.st_mtim);
+  if (is_at_end_) wait_for_writer(bytes_.fd(), at_first_.st_mtim);
   struct stat now {};
-  if (fstat(fd_, &now) != 0) return cannot_read(path_, std::strerror(errno));
+  if (fstat(bytes_.fd(), &now) != 0) return cannot_read(path_, std::strerror(errno));
   if (now.st_size == at_first_.st_size && now.st_mtim.tv_sec == at_first_.st_mtim.tv_sec &&
       now.st_mtim.tv_nsec == at_first_.st_mtim.tv_nsec)
     return {};

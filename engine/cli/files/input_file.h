@@ -2,16 +2,14 @@
 // is UTF-16, UTF-32 or of an encoding that was named.
 #pragma once
 
-#include <memory>
 #include <optional>
 
 #include <sys/stat.h>
 
 #include <casbook/result.h>
 
+#include "cli/files/byte_reader.h"
 #include "cli/files/encoding.h"
-
-struct gzFile_s;
 
 namespace casbook::cli {
 
@@ -29,16 +27,13 @@ class InputFile {
   Result<void> read_more();
 
  private:
-  struct Closer {
-    void operator()(gzFile_s* file) const;
-  };
+  explicit InputFile(arena::OsFile file) : bytes_(std::move(file)) {}
   Result<void> read_piece();
   Result<void> convert();
   Result<void> expect_unchanged() const;
 
   std::string path_, encoding_, raw_, text_;
-  std::unique_ptr<gzFile_s, Closer> file_;
-  int fd_ = -1;  // file_ owns it
+  ByteReader bytes_;
   struct stat at_first_ {};
   std::optional<Converter> converter_;
   size_t taken_ = 0;

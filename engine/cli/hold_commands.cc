@@ -137,8 +137,18 @@ ExitCode print_hold(const Book& book, const Result<HoldInfo>& hold, const Common
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
-  const auto hold = writer->session.void_hold(payment_id(arguments.related), arguments.until());
-  return print_hold(writer->book, hold, common);
+  const Book& book = writer->book;
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto hold =
+      writer->session.void_hold(payment_id(arguments.related), arguments.level.required());
+  if (!hold) return refuse_at_level(common, book, wait, hold.error());
+  const auto level = wait.finish(book, hold->ended);
+  if (!level) return refuse(common, level.error());
+  Names names(book);
+  Json object = hold_json(*hold, names, common.json);
+  object["level"] = *level;
+  print_object(object, common.json);
+  return ExitCode::done;
 }
 
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
@@ -197,9 +207,20 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
 ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
+  const Book& book = writer->book;
+  const Until required = arguments.level.required();
+  if (auto available = check_level(arguments.book, common.directory, required.level); !available)
+    return refuse(common, available.error());
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto count = writer->session.expire_holds();
   if (!count) return refuse(common, count.error());
-  print_object({{"expired", *count}}, common.json);
+  const Position position = book.position();
+  if (required.level != Level::memory)
+    if (auto reached = book.wait(position, required.level, required.timeout); !reached)
+      return refuse(common, reached.error());
+  const auto level = wait.finish(book, position);
+  if (!level) return refuse(common, level.error());
+  print_object({{"expired", *count}, {"level", *level}}, common.json);
   return ExitCode::done;
 }
 
@@ -232,7 +253,7 @@ void add_hold_commands(Menu& menu) {
   add_id(list, "--account", arguments->account, "Only those of this account");
   list.add_flag("--sum", arguments->as_sums, "Their number and sum in each ledger");
   add_csv(list, arguments->as_csv);
-  add_with_book(menu, group, kExpireText, arguments, expire_holds);
+  add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds), *arguments);
 }
 
 }  // namespace casbook::cli

@@ -18,10 +18,10 @@ constexpr CommandText kPayText{
     "The payment id makes it safe to send again: the same id with the same content gets the first\n"
     "answer. Unless the id carries its time (ULID, UUIDv7), that promise lasts as long as the\n"
     "book's window. Refusals for want of money are final for the id; others are not recorded.\n"
-    "With --durable it ends with 0 only when the answer is on disk, with 4 when the time is over:\n"
-    "send the same id again then. That needs a daemon (casbook serve). With --quorum the memory "
-    "of\n"
-    "a majority of the cluster is enough; there --durable means the disks of a majority.\n"
+    "It waits for the book's best level, which is durable if a daemon serves the book, and prints\n"
+    "the level reached. A lower level is a warning. With --durable it ends with 0 only when the\n"
+    "answer is on disk, and with 4 when the time is over: then send the same id again. In a\n"
+    "cluster, --durable means the disks of a majority and --quorum their memory.\n"
     "Without --amount it has 2 to 8 postings ACCOUNT=AMOUNT, which balance in each ledger.\n"
     "\n"
     "Examples:\n"
@@ -119,8 +119,9 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   if (!arguments.lease.empty())
     requests.front().payment.guard(lease_by_name(book, arguments.lease, arguments.token));
   PaymentFinder finder(book, arguments.book, common.directory);
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto receipts =
-      Sender(book, writer->session, finder, arguments.until()).send_linked(requests);
+      Sender(book, writer->session, finder, arguments.level.required()).send_linked(requests);
   if (!receipts) {
     Error error = asked_to_write(book, receipts.error());
     Json subject = Json::object();
@@ -130,13 +131,14 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
       if (error.posting) subject["account"] = row.fields[1 + *error.posting];
       print_error("the list is refused for payment " + row.fields[0]);
     }
-    return refuse(common, error, subject);
+    return refuse_at_level(common, book, wait, error, subject);
   }
+  const auto level = wait.finish(book, receipts->front().position);
+  if (!level) return refuse(common, level.error());
   Names names(book);
   for (size_t i = 0; i < requests.size(); ++i) {
     if (i > 0 && !common.json) print("\n");
-    print_object(receipt_json(requests[i], (*receipts)[i], arguments.until().level, names),
-                 common.json);
+    print_object(receipt_json(requests[i], (*receipts)[i], *level, names), common.json);
   }
   return ExitCode::done;
 }

@@ -52,18 +52,20 @@ Error soften_conflict(const Draft& draft, Error error) {
 
 }  // namespace
 
-Until PayArguments::until() const {
-  return {is_durable ? Level::durable : is_quorum ? Level::quorum : Level::memory, timeout};
+ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
+                         const Error& error, Json subject) {
+  const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
+                         error.code != Code::undone;
+  if (!is_judged) return refuse(common, error, std::move(subject));
+  const auto level = wait.finish(book, {error.position});
+  if (!level) return refuse(common, level.error(), std::move(subject));
+  subject["level"] = *level;
+  return refuse(common, error, std::move(subject));
 }
 
 void add_level_options(CLI::App& command, PayArguments& arguments) {
-  CLI::Option* durable = command.add_flag("--durable", arguments.is_durable,
-                                          "Answer when it is on disk, refusals too");
-  command
-      .add_flag("--quorum", arguments.is_quorum,
-                "Answer when a majority of the cluster has it in memory")
-      ->excludes(durable);
-  add_duration(command, "--timeout", arguments.timeout, "How long to wait for the level")
+  add_level_flags(command, arguments.level);
+  add_duration(command, "--timeout", arguments.level.timeout, "How long to wait for the level")
       ->default_str("5s");
 }
 
@@ -154,15 +156,20 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
   Payment& payment = draft.request.payment;
   if (!arguments.lease.empty())
     payment.guard(lease_by_name(book, arguments.lease, arguments.token));
-  const auto receipt = Sender(book, writer->session, finder, arguments.until()).send(draft.request);
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto receipt =
+      Sender(book, writer->session, finder, arguments.level.required()).send(draft.request);
   if (!receipt)
-    return refuse(common, asked_to_write(book, soften_conflict(draft, receipt.error())),
-                  subject_of(draft, receipt.error()));
+    return refuse_at_level(common, book, wait,
+                           asked_to_write(book, soften_conflict(draft, receipt.error())),
+                           subject_of(draft, receipt.error()));
+  const auto level = wait.finish(book, receipt->position);
+  if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));
   if (payment.posting_count() == 0)  // the book has made them
     if (const auto made = finder.find(payment.id()))
       for (const Posting& posting : postings_of(made->payment)) payment.add(posting);
   Names names(book);
-  Json object = receipt_json(draft.request, *receipt, arguments.until().level, names);
+  Json object = receipt_json(draft.request, *receipt, *level, names);
   if (kind != PaymentKind::payment) object["kind"] = payment_kind_name(kind);
   if (!arguments.related.empty()) object["related"] = arguments.related;
   print_object(object, common.json);

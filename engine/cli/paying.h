@@ -3,6 +3,7 @@
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/levels.h"
 #include "cli/order.h"
 
 namespace casbook::cli {
@@ -11,13 +12,10 @@ struct PayArguments {
   std::string book, id, related, amount, ledger, code, time, reference, ttl, lease;
   std::vector<std::string> debits, credits;
   Position token;
-  bool is_durable = false, is_quorum = false;
-  std::chrono::milliseconds timeout = std::chrono::seconds(5);
-
-  Until until() const;
+  LevelOptions level;
 };
 
-// --durable, --quorum, --timeout.
+// --durable, --quorum, --memory, --timeout.
 void add_level_options(CLI::App& command, PayArguments& arguments);
 // Those, --lease and --token.
 void add_guard_options(CLI::App& command, PayArguments& arguments);
@@ -40,6 +38,10 @@ struct Draft {
   // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with --amount.
   Result<void> post_all();
 };
+
+// Reports a refusal when what it depends on has reached its level, and names that level.
+ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
+                         const Error& error, Json subject = Json::object());
 
 // Has `complete` add the postings, sends the request, and prints the answer.
 ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,

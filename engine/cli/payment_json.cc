@@ -63,16 +63,13 @@ Json payment_json(const PaymentInfo& payment, Names& names) {
   return object;
 }
 
-Json receipt_json(const Request& request, const Receipt& receipt, Level level, Names& names) {
+Json receipt_json(const Request& request, const Receipt& receipt, const std::string& level,
+                  Names& names) {
   const Payment& payment = request.payment;
-  Json object = {{"id", payment.id().value.text()},
-                 {"outcome", "executed"},
-                 {"replayed", receipt.replayed},
-                 {"position", std::to_string(receipt.position.value)},
-                 {"time", format_time(receipt.time_ms)},
-                 {"level", level == Level::durable  ? "durable"
-                           : level == Level::quorum ? "quorum"
-                                                    : "memory"}};
+  Json object = {
+      {"id", payment.id().value.text()},      {"outcome", "executed"},
+      {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
+      {"time", format_time(receipt.time_ms)}, {"level", level}};
   if (!payment.reference().empty()) object["reference"] = payment.reference();
   const std::span postings(payment.postings().data(), payment.posting_count());
   const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;

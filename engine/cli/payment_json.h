@@ -21,7 +21,8 @@ Json others_json(const PaymentInfo& payment, Account account, Names& names);
 // id, outcome, position, time; code, user_data and postings where its record is known.
 Json payment_json(const PaymentInfo& payment, Names& names);
 // The answer to a payment that was executed: once, or now again.
-Json receipt_json(const Request& request, const Receipt& receipt, Level level, Names& names);
+Json receipt_json(const Request& request, const Receipt& receipt, const std::string& level,
+                  Names& names);
 // "alice -> bob 12.50 CZK"; of more than two postings each with its side.
 std::string postings_text(const PaymentInfo& payment, Names& names);
 

@@ -83,6 +83,8 @@ class Upgrade : public testing::Test {
     for (std::string line; std::getline(lines, line); ++count) {
       json asked = json::parse(line);
       asked["answer"].erase("detail");
+      // That release did not wait for the book's best level.
+      if (asked["answer"].value("level", "") == "memory") asked["words"].push_back("--memory");
       expect_answer(asked["words"].get<Words>(), asked["answer"]);
     }
     EXPECT_GT(count, 15);

@@ -11,6 +11,9 @@
 #include "cli/apply_leader.h"
 #include "cli/apply_summary.h"
 #include "cli/arguments.h"
+#include "cli/earlier_rejects.h"
+#include "cli/levels.h"
+#include "cli/pain_matching.h"
 #include "cli/progress_bar.h"
 #include "cli/whole_file.h"
 
@@ -33,7 +36,16 @@ constexpr const char* kApplyRules =
     "  link_id         rows that follow one another with the same are paid as a whole\n"
     "  postings        so many rows with one id and one account each are one payment\n"
     "  user_data       in place of a time: two numbers, like 7_0\n"
-    "In pain.001 the payment id is made of MsgId, PmtInfId and the number of the transfer.\n"
+    "  debit_bank      the bank of an account number, such as a sort code or a BIC\n"
+    "  credit_bank     the same for the payee; the account is then BANK/NUMBER\n"
+    "A row is rejected if its status is one like Failed, or if a column like Date or Value date\n"
+    "has a later day. --column status= and --column execution_date= turn these checks off.\n"
+    "\n"
+    "In pain.001 the payment id is made of MsgId, PmtInfId and the number of the transfer. To\n"
+    "correct such a file, keep its MsgId and its paid transfers, in any order: only the others "
+    "are\n"
+    "paid. If a paid transfer is changed or missing, the file is refused. A new MsgId means new\n"
+    "payments.\n"
     "\n"
     "Applying a file again is safe: a payment id gets its first answer again (for the book's\n"
     "window, unless it carries its time).\n"
@@ -41,7 +53,8 @@ constexpr const char* kApplyRules =
     "rows of different payers are not. A process that is killed is replaced. Rows that moved no\n"
     "money are listed in the rejects file, with their line, the reason, and whether it is final.\n"
     "Correct that file and apply it. A file with payment_kind, link_id or postings is sent in its\n"
-    "order, by one process.\n"
+    "order, by one process. An earlier rejects file with other rows is kept under a numbered "
+    "name.\n"
     "\n"
     "A transfer that breaks off leaves a file that ends within a row. Such a row is not paid, nor\n"
     "is a last row without a line end, unless it ends with an amount that has as many decimals as\n"
@@ -52,6 +65,8 @@ constexpr const char* kApplyRules =
     "the 15th digit, #NAME?. Nothing of such a file is paid, or it would be paid again under the\n"
     "right ids. Zeros that a spreadsheet took away in front of an id cannot be seen.\n"
     "\n"
+    "It waits for the book's best level and prints the level reached. A lower level is a warning.\n"
+    "With --durable or --quorum, a row that does not reach that level has no answer.\n"
     "In a group of hosts a row is answered when a majority has it. An election is waited for. "
     "When\n"
     "another host leads, it ends and names that host: apply the same file there.\n"
@@ -77,18 +92,49 @@ struct ApplyArguments {
   PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
   LimitsText limits;  // of the accounts that it opens
   ExpectedFile expected;
-  std::chrono::milliseconds wait = std::chrono::seconds(5);
+  LevelOptions level;  // its timeout also limits each wait for a leader
+  bool is_new_message = false;
 };
+
+bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
+  return await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
+}
+
+Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
+  return {.code = Code::not_leader, .detail = explain_leader(arguments.book, common.directory)};
+}
+
+// Compares a pain.001 or its rejects with the book. Returns the lock of its messages, which must be
+// held until the rows are sent.
+Result<arena::OsFile> match_pain_rows(const ApplyArguments& arguments, const Common& common,
+                                      Plan& plan) {
+  arena::OsFile lock;
+  if (plan.message_tags.empty()) return lock;
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return book.error();
+  if (!arguments.plan.only_checks) {
+    auto locked = lock_messages(plan, book->status().path);
+    if (!locked) return locked;
+    lock = std::move(*locked);
+    // A follower may lack transfers that are paid, and may lead by the time that rows are sent.
+    if (!leads_in_time(*book, arguments)) return other_host_leads(arguments, common);
+  }
+  const auto ids = KnownIds::open(arguments.book, common.directory);
+  if (!ids) return ids.error();
+  const auto matched = plan.form.batches.empty()
+                           ? reject_paid_transfers(plan, *book, *ids)
+                           : match_transfers(plan, *book, *ids, arguments.is_new_message);
+  if (!matched) return matched.error();
+  return lock;
+}
 
 // The book is attached only while it is asked.
 Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return book.error();
   // A host that does not lead may have an empty book for now: that is no fault of the file.
-  if (!await_leading(*book, std::chrono::steady_clock::now() + arguments.wait) &&
-      book->ledgers().empty())
-    return Error{.code = Code::not_leader,
-                 .detail = explain_leader(arguments.book, common.directory)};
+  if (!leads_in_time(*book, arguments) && book->ledgers().empty())
+    return other_host_leads(arguments, common);
   auto plan = make_plan(arguments.file, arguments.plan, *book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
@@ -114,6 +160,11 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
     if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
       object["columns_not_read"].push_back(column.name);
   const auto written = rejects.finish();
+  std::vector<std::string> kept = written ? *written : std::vector<std::string>();
+  const std::string listed_only = object.contains("check") ? rejects.path() : "";
+  std::erase_if(kept,
+                [&](const auto& path) { return !drop_repeated_rows(path, plan, listed_only); });
+  if (!kept.empty()) object["earlier_rejects_files"] = kept;
   const bool is_listed = written && summary.unpaid() > 0 && !rejects.path().empty();
   if (is_listed) object["rejects_file"] = rejects.path();
   print_object(object, common.json);
@@ -121,6 +172,9 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   if (is_listed)
     print_error(rejects.path() +
                 " lists the rows that were not paid or not answered: correct it, and apply it");
+  for (const std::string& path : kept)
+    print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
+                "are kept in " + path + ": apply it if they are still to be paid, or delete it");
   for (const std::string& reason : summary.first_reasons) print_error(reason);
   if (!written)
     print_error(written.error().detail + ": apply the same file again to have the list");
@@ -184,8 +238,31 @@ void report_workers(const CrewReport& crew, const ApplySummary& summary,
     print_error("nothing was sent: " + leader);
 }
 
+// The workers have waited for the level that is required. This waits for the book's best one.
+Result<std::string> finish_level(const ApplyArguments& arguments, const Common& common,
+                                 const LevelWait& wait, Position position) {
+  if (position == Position{}) return std::string("none");
+  // The daemon syncs sooner for an attached process than for an observer.
+  auto book = Book::attach(arguments.book, common.directory);
+  if (!book) book = Book::observe(arguments.book, common.directory);
+  if (book) return wait.finish(*book, position);
+  print_error("warning: the level reached is not known: " + book.error().message());
+  return std::string("memory");
+}
+
+Result<LevelWait> begin_level(const ApplyArguments& arguments, const Common& common) {
+  const Level required = arguments.level.required().level;
+  if (auto available = check_level(arguments.book, common.directory, required); !available)
+    return available.error();
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return book.error();
+  return LevelWait(*book, arguments.book, common.directory, arguments.level);
+}
+
 ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFile& rejects,
                    const Common& common) {
+  const auto wait = begin_level(arguments, common);
+  if (!wait) return refuse(common, wait.error());
   ApplyBoard board(plan.shares.size());
   for (ScratchFile& file : board.refusals)
     if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
@@ -194,7 +271,8 @@ ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFil
           ? open_missing_accounts(arguments.book, common.directory, plan, arguments.limits)
           : std::vector<PlannedAccount>{};
   if (!opened) return refuse(common, opened.error());
-  const ApplySetting setting{arguments.book, common.directory, plan, board, arguments.wait};
+  ApplySetting setting{arguments.book, common.directory, plan, board, arguments.level.timeout, {}};
+  if (arguments.level.is_given()) setting.level = arguments.level.required().level;
   CrewReport crew;
   {
     ProgressBar bar(std::reduce(plan.shares.begin(), plan.shares.end()));
@@ -208,7 +286,10 @@ ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFil
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
+  const auto level = finish_level(arguments, common, *wait, summary->position);
   Json object = summary->json(plan);
+  object["level"] = level ? *level : "none";
+  if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);
   object["workers_killed"] = crew.killed;
   object["seconds"] = common.json ? seconds : std::round(seconds * 1000) / 1000;
   object["payments_per_second"] = seconds > 0 ? static_cast<uint64_t>(sent / seconds) : 0;
@@ -218,7 +299,9 @@ ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFil
   }
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_workers(crew, *summary, leader);
-  return crew.failures.empty() && is_listed ? summary->exit_code() : ExitCode::environment;
+  if (!level) print_error("a recovery or failover dropped some answers: apply the same file again");
+  if (!crew.failures.empty() || !is_listed) return ExitCode::environment;
+  return level ? summary->exit_code() : ExitCode::outcome_unknown;
 }
 
 // Returns "" for none.
@@ -236,7 +319,8 @@ std::string find_rejects_path(const ApplyArguments& arguments) {
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
     return refuse_usage(common, "--processes: expected 1 to " + std::to_string(kProcessesMax));
-  if (arguments.wait < std::chrono::milliseconds(100) || arguments.wait > std::chrono::hours(24))
+  const std::chrono::milliseconds wait = arguments.level.timeout;
+  if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
     return refuse_usage(common, "--wait: expected 100ms to 24h");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
@@ -244,8 +328,11 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
-  const auto plan = make_checked_plan(arguments, common);
+  auto plan = make_checked_plan(arguments, common);
   if (!plan) return refuse(common, plan.error());
+  const auto lock = match_pain_rows(arguments, common, *plan);
+  if (!lock) return refuse(common, lock.error());
+  for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   return (arguments.plan.only_checks ? check_plan : send_plan)(arguments, *plan, rejects, common);
 }
 
@@ -260,6 +347,15 @@ void add_form_options(CLI::App& command, FileOptions& file) {
       ->check(CLI::IsMember({"dmy", "mdy"}));
   command.add_option("--encoding", file.encoding, "Like windows-1250 (found out unless given)")
       ->type_name("NAME");
+  command
+      .add_option("--bank-codes", file.bank_codes,
+                  "Whether an account number with a bank code is the account BANK/NUMBER")
+      ->check(CLI::IsMember({"use", "ignore"}));
+  command
+      .add_option("--pay-status", file.payable_statuses,
+                  "Pay only the rows that have this status; give it once for each status")
+      ->type_name("STATUS")
+      ->allow_extra_args(false);
 }
 
 }  // namespace
@@ -292,9 +388,12 @@ void add_apply_command(Menu& menu) {
                   "Pay nothing unless the amounts of the file sum up to this; once for each ledger")
       ->type_name("[LEDGER=]AMOUNT")
       ->allow_extra_args(false);
-  add_duration(command, "--wait", arguments->wait,
-               "In a group: each wait for a leader or a majority")
+  add_duration(command, "--wait,--timeout", arguments->level.timeout,
+               "Limit of each wait for a level, and for a leader in a cluster")
       ->default_str("5s");
+  add_level_flags(command, arguments->level);
+  command.add_flag("--new-message", arguments->is_new_message,
+                   "Confirm that release 0.2 paid no earlier version of this pain.001");
   command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
                    "Take ids that look as if a spreadsheet had changed them");
 }

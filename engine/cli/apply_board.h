@@ -4,6 +4,8 @@
 // Every word has one writer at a time: a worker's successor is forked after it was reaped.
 #pragma once
 
+#include <casbook/types.h>
+
 #include "base/atomic.h"
 #include "base/shared_array.h"
 #include "cli/files/spool.h"
@@ -16,6 +18,7 @@ using base::SharedArray;
 struct ShareProgress {
   uint64_t offset;  // in the plan's spool: its steps that end up to here are answered
   uint64_t executed, replayed, refused;  // rows
+  Position position;                     // the latest of those answers
   uint64_t refusal_bytes;                // of its file; what stands behind was never noted
 };
 

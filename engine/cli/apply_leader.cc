@@ -38,6 +38,9 @@ std::string explain_leader(const std::string& book, const std::string& directory
   const auto observed = Book::observe(book, directory);
   const BookStatus status = observed ? observed->status() : BookStatus{};
   const ClusterStatus& cluster = status.cluster;
+  if (!cluster.clustered)
+    return "the disk did not confirm them in time (daemon: " + status.journal.state +
+           "): apply the same file again";
   if (cluster.leads) return "no majority answered in time: apply the same file again";
   if (does_another_lead(cluster))
     return "node " + std::to_string(cluster.leader) + " at " + cluster.leader_address +

@@ -3,8 +3,10 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
+#include "cli/account_names.h"
 #include "cli/apply_rows.h"
 #include "cli/changed_ids.h"
+#include "cli/files/pain.h"
 
 namespace casbook::cli {
 
@@ -18,6 +20,7 @@ class Planner {
         options_(options),
         book_(book),
         judge_(plan, options.file, book),
+        account_names_(plan, options, book),
         changed_ids_(book) {}
 
   Result<void> take(const CsvRecord& record) {
@@ -29,8 +32,13 @@ class Planner {
       if (auto begun = find_step(record, !fields); !begun) return begun;
     PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
     judge_.settle_amount(row);
+    if (fields) {
+      judge_.take_stored_readings(row);
+      if (auto resolved = account_names_.resolve(row); !resolved) return resolved;
+    }
     const auto order = fields ? judge_.read(row) : fields.error();
     if (order) {
+      if (auto single = expect_one_use(*order, row); !single) return single;
       note(*order, row);
     } else {
       row.reject = order.error().code, row.detail = order.error().detail;
@@ -47,6 +55,8 @@ class Planner {
 
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
+    for (const PainBatch& batch : plan_.form.batches)
+      plan_.message_tags.insert(tag_of_message(batch.message_id));
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
     if (is_book_full_ && options_.opens_accounts)
       return base::error_of(
@@ -89,7 +99,29 @@ class Planner {
                               " to follow one another. Nothing is paid");
   }
 
+  // A book pays an id again after its window, and exports both payments. This book would replay
+  // the second one or refuse it.
+  Result<void> expect_one_use(const Order& order, const PlannedRow& row) {
+    if (!header_.is_export || order.kind > PaymentKind::hold) return {};
+    uint64_t commit = 0;
+    for (size_t i = 0; i < header_.columns.size() && i < row.fields.size(); ++i)
+      if (header_.columns[i].name == "position" || header_.columns[i].name == "booked_at")
+        commit = base::hash_bytes(row.fields[i].data(), row.fields[i].size(), commit);
+    const std::string id = order.id.value.canonical().text();
+    const auto first = exported_ids_.find(id);
+    if (!first) return first.error();
+    if (!first->has_value()) return exported_ids_.put(id, {commit, row.line});
+    const auto [first_commit, first_line, unused] = **first;
+    if (first_commit == commit) return {};
+    return base::bad_argument("line " + std::to_string(row.line) + ": the payment in line " +
+                              std::to_string(first_line) + " also has the id " + base::quoted(id) +
+                              ", but was booked at another position. Nothing is paid. Give one of "
+                              "the two another id, also where related_id refers to it");
+  }
+
   void note(const Order& order, const PlannedRow& row) {
+    if (header_.is_of_rejects && header_.has_transfer_keys() && order.user_data[1] != 0)
+      plan_.message_tags.insert(order.user_data[0]);
     step_.worker = has_steps_ ? 0
                               : static_cast<uint32_t>(base::reduce(HashOfId()(order.debit->value),
                                                                    plan_.shares.size()));
@@ -142,8 +174,9 @@ class Planner {
   const PlanOptions& options_;
   const Book& book_;
   RowJudge judge_;
+  AccountNames account_names_;
   ChangedIds changed_ids_;
-  SpoolMap lists_;
+  SpoolMap lists_, exported_ids_;
   bool has_steps_ = false, is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
   uint64_t broken_line_ = 0;
@@ -177,6 +210,17 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, cons
   if (!read) return read.error();
   if (auto finished = planner.finish(); !finished) return finished.error();
   return plan;
+}
+
+Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit) {
+  Step step;
+  for (SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes()); !steps.is_at_end();) {
+    const auto bytes = steps.next();
+    if (!bytes) return bytes.error();
+    step.decode(*bytes);
+    if (auto visited = visit(step); !visited) return visited;
+  }
+  return {};
 }
 
 }  // namespace casbook::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <unordered_map>
+#include <unordered_set>
 
 #include "cli/apply_step.h"
 #include "cli/files/payment_file.h"
@@ -37,6 +38,8 @@ struct Plan {
   std::vector<uint64_t> shares;  // rows of each worker
   uint64_t rows = 0;
   uint64_t cut_line = 0;  // of the last row, where the file breaks off in it
+  std::unordered_set<uint64_t> message_tags;  // of a pain.001 or its rejects: files/pain.h
+  std::vector<std::string> warnings;          // a few, for stderr
 };
 
 struct PlanOptions {
@@ -50,7 +53,11 @@ struct PlanOptions {
 // or several postings.
 //
 // Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
-// RowJudge and ChangedIds; bad_argument: the rows of a list stand apart; book_full.
+// RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
+// has two payments with one id; book_full.
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book);
+
+// Calls `visit` for each step in file order, until it fails. Errors: also io_error.
+Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);
 
 }  // namespace casbook::cli

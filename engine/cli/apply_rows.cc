@@ -1,10 +1,10 @@
 #include "cli/apply_rows.h"
 
 #include <algorithm>
-#include <ctime>
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "cli/account_names.h"
 #include "cli/files/local_forms.h"
 #include "cli/time_text.h"
 
@@ -20,22 +20,6 @@ constexpr size_t kDetailColumn = 3;
 std::pair<char, size_t> find_decimals(std::string_view amount) {
   const char mark = find_decimal_mark(amount);
   return {mark, mark ? amount.size() - amount.find(mark) - 1 : 0};
-}
-
-// Without a zone it is a day or time of this host.
-Result<void> expect_due(const std::string& date) {
-  if (date.empty()) return {};
-  const auto due_ms = parse_time(date);
-  if (!due_ms)
-    return base::bad_argument("execution date: expected one like 2026-03-01, got " +
-                              base::quoted(date));
-  const time_t now = std::time(nullptr);
-  tm local{};
-  if (date.find_first_of("Zz+-UG", std::size("2026-03-")) == date.npos) localtime_r(&now, &local);
-  if (*due_ms <= (now + local.tm_gmtoff) * 1000) return {};
-  return base::error_of(
-      Code::payment_from_future,
-      "its execution date is " + date + ": apply the rejects file then, not the whole file");
 }
 
 bool is_free_text(const FileHeader& header, size_t place) {
@@ -56,6 +40,9 @@ bool RowJudge::is_whole(const CsvRecord& record) const {
   const OrderPart last = header_.columns.back().part;
   if (!last || record.fields.size() > header_.columns.size()) return true;
   const OrderText text = header_.text_of(record.fields);
+  if (last == &OrderText::status) return !text.status.empty();  // a part of one is not payable
+  if (last == &OrderText::debit_bank) return !needs_bank(text.debit_account);
+  if (last == &OrderText::credit_bank) return !needs_bank(text.credit_account);
   const size_t ledger = find_ledger(text.ledger);
   if (ledger == plan_.ledgers.size()) return false;
   if (last == &OrderText::amount)
@@ -105,6 +92,7 @@ Result<void> RowJudge::check_fields(const CsvRecord& record) {
 
 // A payment that the book has under another reading of the same bytes must not be paid again.
 void RowJudge::take_stored_readings(PlannedRow& row) {
+  if (!plan_.form.code_page || !header_.has(&OrderText::amount)) return;
   for (const OrderPart part :
        {&OrderText::payment_id, &OrderText::debit_account, &OrderText::credit_account}) {
     const auto is_stored = [&](const std::string& text) {
@@ -177,11 +165,17 @@ Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
   return time;
 }
 
+// The id of a transfer of a pain.001 may have been another transfer's: see pain_matching.h.
+bool RowJudge::is_paid(const Order& order) const {
+  if (!plan_.form.batches.empty() || header_.has_transfer_keys()) return false;
+  const auto known = book_.lookup(order.id);
+  return known && known->executed && order.kind <= PaymentKind::hold;
+}
+
 Result<Order> RowJudge::read(PlannedRow& row) {
   if (!header_.has(&OrderText::amount))
     return base::bad_argument(
         "this rejects file has only the ids: correct the file that it came from");
-  if (plan_.form.code_page) take_stored_readings(row);
   const auto time = read_time(&OrderText::time, row),
              due = read_time(&OrderText::execution_date, row);
   OrderText text = header_.text_of(row.fields);
@@ -193,7 +187,9 @@ Result<Order> RowJudge::read(PlannedRow& row) {
   row.time = *time;
   text.amount = row.amount, text.time = row.time;
   auto order = parse_order(text, plan_.ledgers[row.ledger]);
-  if (auto is_due = expect_due(*due); order && !is_due) return is_due.error();
+  if (!order) return order;
+  // A row that is paid must not be listed as unpaid: it could be paid again after the window.
+  if (auto is_due = due_rows_.check(row, *due); !is_due && !is_paid(*order)) return is_due.error();
   return order;
 }
 

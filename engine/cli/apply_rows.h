@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cli/apply_plan.h"
+#include "cli/due_rows.h"
 
 namespace casbook::cli {
 
@@ -17,10 +18,13 @@ class RowJudge {
         header_(plan.form.header),
         options_(options),
         book_(book),
+        due_rows_(plan, options),
         decimals_(plan.ledgers.size()) {}
 
   // Returns what keeps its fields from being told apart, or from being whole.
   Result<void> check_fields(const CsvRecord& record);
+  // Rewrites ids that the book has under another reading of the file's code page.
+  void take_stored_readings(PlannedRow& row);
   // Fills ledger, amount and time of the row. The order points into it.
   Result<Order> read(PlannedRow& row);
   // Rewrites the amount of a row where a rejects file would read it otherwise.
@@ -34,7 +38,7 @@ class RowJudge {
   size_t find_ledger(std::string_view name) const;
   bool is_whole(const CsvRecord& record) const;
   bool has_right_width(const CsvRecord& record);
-  void take_stored_readings(PlannedRow& row);
+  bool is_paid(const Order& order) const;
   Result<void> read_amount(const OrderText& text, PlannedRow& row);
   Result<std::string> read_time(OrderPart part, PlannedRow& row) const;
 
@@ -42,6 +46,7 @@ class RowJudge {
   const FileHeader& header_;
   const FileOptions& options_;
   const Book& book_;
+  DueRows due_rows_;
   std::vector<Decimals> decimals_;  // of every amount of a ledger; {} also when they differ
   size_t first_width_ = 0;
   bool has_decimal_comma_ = false;

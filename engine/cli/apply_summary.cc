@@ -80,6 +80,7 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
   for (size_t i = 0; i < plan.shares.size(); ++i) {
     const ShareProgress progress = board.workers[i].progress();
     summary.executed += progress.executed, summary.replayed += progress.replayed;
+    summary.position = std::max(summary.position, progress.position);
     refusals.emplace_back(board.refusals[i], progress.refusal_bytes);
   }
   Step step;

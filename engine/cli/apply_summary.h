@@ -18,6 +18,7 @@ struct ApplySummary {
   uint64_t refused = 0;     // by the book
   uint64_t rejected = 0;    // never sent: the row itself is wrong
   uint64_t unanswered = 0;  // not sent, or sent by a worker that died: send the file again
+  Position position;        // the latest answer of the book
   std::map<std::string, uint64_t> reasons;  // of all but executed and replayed, by code
   std::vector<std::string> first_reasons;   // for the screen
 

@@ -24,7 +24,8 @@ constexpr size_t kUnconfirmedStepsMax = 4096;
 
 enum class Answer { executed, replayed, refused };
 
-// In a group an answer counts only when a majority has it: the next leader may lack it otherwise.
+// An answer counts only when it has reached the level. In a cluster the default is a majority,
+// because the next leader may lack it otherwise.
 struct UnconfirmedStep {
   uint64_t end, rows;  // end: in the spool
   Position position;   // {}: there is nothing to wait for
@@ -45,6 +46,7 @@ class Worker {
         mine_(setting.board.workers[worker]),
         worker_(worker),
         patience_(setting.patience),
+        chosen_level_(setting.level),
         book_(book),
         session_(std::move(session)),
         finder_(book, setting.book, setting.directory),
@@ -53,7 +55,8 @@ class Worker {
   // Progress: each round confirms a row, or uses up patience.
   Result<void> run() {
     for (;; std::this_thread::sleep_for(kBackpressurePause)) {
-      is_in_group_ = book_.activity().cluster.clustered;
+      level_ = chosen_level_.value_or(book_.activity().cluster.clustered ? Level::quorum
+                                                                         : Level::memory);
       auto done = send_share();
       if (auto confirmed = confirm(); done) done = std::move(confirmed);
       if (done || !is_of_a_change_of_leader(done.error().code)) return done;
@@ -83,7 +86,7 @@ class Worker {
     const auto find = [this](const AccountId& id) { return book_.find_account(id); };
     if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
       return made;
-    if (is_in_group_ && unconfirmed_.empty()) durable_before_ = book_.durable_position();
+    if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
     const auto receipt = pay();
     const size_t rows = step_.rows.size();
     if (receipt)
@@ -104,7 +107,7 @@ class Worker {
 
   Result<void> note(UnconfirmedStep&& step) {
     mine_.has_sent.store_relaxed(1);
-    if (!is_in_group_) return put(step);
+    if (level_ == Level::memory) return put(step);
     unconfirmed_.push_back(std::move(step));
     return {};
   }
@@ -112,6 +115,7 @@ class Worker {
   Result<void> put(const UnconfirmedStep& step) {
     ShareProgress progress = mine_.progress();
     progress.offset = step.end;
+    progress.position = std::max(progress.position, step.position);
     if (step.answer == Answer::refused) {
       const RefusalHead head{step.end, static_cast<uint64_t>(step.code)};
       std::string item;
@@ -129,13 +133,13 @@ class Worker {
     return {};
   }
 
-  // Puts the answers that a majority has on the board. The other rows are as if never sent.
+  // Puts the answers that reach the level on the board. The other rows are as if never sent.
   Result<void> confirm() {
     for (const UnconfirmedStep& step : std::exchange(unconfirmed_, {})) {
       // An answer that is replayed may be of a term that wait() no longer knows.
       if (step.position > durable_before_) {
         const auto left = std::chrono::ceil<milliseconds>(deadline() - steady_clock::now());
-        if (auto reached = book_.wait(step.position, Level::quorum, left); !reached) return reached;
+        if (auto reached = book_.wait(step.position, level_, left); !reached) return reached;
       }
       if (auto noted = put(step); !noted) return noted;
     }
@@ -169,6 +173,7 @@ class Worker {
   WorkerBoard& mine_;
   const uint32_t worker_;
   const milliseconds patience_;
+  const std::optional<Level> chosen_level_;
   const Book& book_;
   Session session_;
   PaymentFinder finder_;
@@ -176,7 +181,7 @@ class Worker {
   Step step_;
   std::vector<Request> requests_;
   milliseconds waited_{0};
-  bool is_in_group_ = false;
+  Level level_ = Level::memory;
   std::vector<UnconfirmedStep> unconfirmed_;
   Position durable_before_{};  // the first of them was sent
   std::optional<steady_clock::time_point> deadline_;

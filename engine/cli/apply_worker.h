@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include "cli/apply_board.h"
@@ -13,7 +14,10 @@ struct ApplySetting {
   std::string book, directory;
   const Plan& plan;
   const ApplyBoard& board;
-  std::chrono::milliseconds patience;  // in a group: for a leader, and for a majority
+  std::chrono::milliseconds patience;  // for a leader, and for the level
+  // A row is answered when it has reached this level. By default that is quorum in a cluster, and
+  // memory on a single host.
+  std::optional<Level> level;
 };
 
 // In a process of its own, which attaches for itself. Sends every order of the share that has no

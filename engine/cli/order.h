@@ -12,6 +12,7 @@ struct OrderText {
   std::string_view payment_id, debit_account, credit_account, amount, ledger;
   std::string_view code, time, reference;
   std::string_view payment_kind, related_id, hold_ttl, link_id, postings, user_data, execution_date;
+  std::string_view debit_bank, credit_bank, status;
 };
 
 struct Order {

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/files/csv.h"
+#include "cli/files/headings.h"
 
 namespace casbook::cli {
 
@@ -35,15 +36,10 @@ constexpr KnownColumn kKnownColumns[] = {
     {"hold_ttl", &OrderText::hold_ttl},
     {"link_id", &OrderText::link_id},
     {"postings", &OrderText::postings},
-    {"user_data", &OrderText::user_data}};
-
-// "Payment ID" is "payment_id".
-std::string simplify_heading(std::string_view heading) {
-  std::string simple;
-  for (const unsigned char c : trim_blanks(heading))
-    if (c >= 0x80 || std::isalnum(c)) simple += static_cast<char>(std::tolower(c));
-  return simple;
-}
+    {"user_data", &OrderText::user_data, "transfer key"},
+    {"debit_bank", &OrderText::debit_bank},
+    {"credit_bank", &OrderText::credit_bank},
+    {"status", &OrderText::status, "payment status, transaction status, transfer status"}};
 
 std::vector<size_t> find_headings(std::span<const std::string> headings,
                                   const std::vector<std::string>& names) {
@@ -61,6 +57,12 @@ std::vector<size_t> find_headings(std::span<const std::string> headings,
 std::vector<size_t> find_column(std::span<const std::string> headings, const KnownColumn& column) {
   auto places = find_headings(headings, {column.name});
   if (!places.empty()) return places;
+  if (column.part == &OrderText::debit_bank || column.part == &OrderText::credit_bank) {
+    const Side side = column.part == &OrderText::debit_bank ? Side::debit : Side::credit;
+    places = find_bank_headings(headings, side);
+    places.resize(std::min<size_t>(places.size(), 1));  // a sort code and a BIC name the same bank
+    return places;
+  }
   return find_headings(headings, split_line(column.other_names, ',').fields);
 }
 
@@ -83,13 +85,14 @@ class HeaderParser {
       : free_(headings.begin(), headings.end()) {
     for (const std::string& heading : headings) header_.columns.push_back({heading});
     header_.is_of_rejects = begins_as_rejects(headings);
-    header_.is_escaped =
-        header_.is_of_rejects || find_headings(headings, {"payment_kind", "booked_at"}).size() == 2;
+    header_.is_export = find_headings(headings, {"payment_kind", "booked_at"}).size() == 2;
+    header_.is_escaped = header_.is_of_rejects || header_.is_export;
   }
 
-  Result<FileHeader> parse(std::span<const std::string> chosen) {
+  Result<FileHeader> parse(std::vector<std::string> chosen) {
     if (header_.is_of_rejects && free_.size() == std::size(kRejectColumns)) return header_;
-    if (header_.is_of_rejects) chosen = {};  // it has them under their own names
+    if (header_.is_of_rejects)
+      std::erase_if(chosen, [this](const std::string& choice) { return is_settled(choice); });
     size_t understood = 0;
     for (const KnownColumn& column : kKnownColumns) {
       const auto choice = find_choice(chosen, column);
@@ -115,6 +118,9 @@ class HeaderParser {
     }
     if (const auto dates = find_headings(free_, {"date"}); dates.size() == 1)
       header_.date_beside_time = dates[0];
+    for (const Side side : {Side::credit, Side::debit})
+      if (auto single = expect_one_account_column(side); !single) return single.error();
+    note_possible_columns(chosen);
     return header_;
   }
 
@@ -123,9 +129,64 @@ class HeaderParser {
     return &column < kKnownColumns + kNeededColumns;
   }
 
+  // A rejects file has the columns that were chosen for its original under their own names.
+  bool is_settled(const std::string& choice) const {
+    const size_t sign = choice.find('=');
+    if (sign == choice.npos) return true;
+    const std::string heading = choice.substr(sign + 1);
+    return !heading.empty() && (!find_headings(free_, {choice.substr(0, sign)}).empty() ||
+                                find_headings(free_, {heading}).empty());
+  }
+
+  const std::string& heading_of(Side side) const {
+    const OrderPart part =
+        side == Side::debit ? &OrderText::debit_account : &OrderText::credit_account;
+    return header_.columns[header_.find(part)].name;
+  }
+
+  // A heading like "Beneficiary" may be above the names of people, beside "Beneficiary IBAN".
+  Result<void> expect_one_account_column(Side side) const {
+    const auto names_an_account = [this](Side of) {
+      return simplify_heading(heading_of(of)).find("account") != std::string::npos;
+    };
+    if (names_an_account(side)) return {};
+    const auto rivals = find_account_headings(free_, side, side == Side::credit);
+    if (rivals.empty()) return {};
+    const std::string column = side == Side::debit ? "debit_account" : "credit_account";
+    return base::bad_argument("header: both " + base::quoted(heading_of(side)) + " and " +
+                              base::quoted(free_[rivals[0]]) + " may hold the " + column +
+                              ". Nothing is paid. --column " + column + "=HEADING chooses one");
+  }
+
+  // Choosing `execution_date` or `status`, even as no column, settles the question. The headings
+  // then change so that the rejects file needs no option.
+  void note_possible_columns(std::span<const std::string> chosen) {
+    const auto is_chosen = [&](std::string_view prefix) {
+      return std::ranges::any_of(chosen, [&](const auto& one) { return one.starts_with(prefix); });
+    };
+    for (size_t i = 0; i < header_.columns.size(); ++i) {
+      FileColumn& column = header_.columns[i];
+      if (!column.part && is_state_heading(column.name)) {
+        if (is_chosen("status="))
+          column.name += kNotRead;
+        else
+          header_.possible_statuses.push_back(i);
+      }
+      if ((column.part && column.part != &OrderText::time) ||
+          header_.has(&OrderText::execution_date) || !is_payment_date_heading(column.name))
+        continue;
+      if (!is_chosen("execution_date="))
+        header_.possible_due_dates.push_back(i);
+      else if (column.part)
+        column.name = "time";
+      else if (i != header_.date_beside_time)
+        column.name += kNotRead;
+    }
+  }
+
   void mark_unread(const KnownColumn& column) {
     for (size_t i = 0; i < free_.size(); ++i)
-      if (!find_column({&free_[i], 1}, column).empty()) header_.columns[i].name += " (not read)";
+      if (!find_column({&free_[i], 1}, column).empty()) header_.columns[i].name += kNotRead;
   }
 
   Result<void> take(const KnownColumn& column, const std::vector<size_t>& places,
@@ -177,7 +238,7 @@ OrderText FileHeader::text_of(std::span<const std::string> fields) const {
 
 Result<FileHeader> parse_header(std::span<const std::string> headings,
                                 std::span<const std::string> chosen) {
-  return HeaderParser(headings).parse(chosen);
+  return HeaderParser(headings).parse({chosen.begin(), chosen.end()});
 }
 
 size_t count_needed_columns(std::span<const std::string> headings,

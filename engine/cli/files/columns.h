@@ -10,6 +10,11 @@ using OrderPart = std::string_view OrderText::*;
 // What a rejects file begins with.
 constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "detail", "final"};
 
+// Ends the heading of a column that the caller chose not to read.
+constexpr std::string_view kNotRead = " (not read)";
+// The column in which a pain.001 and its rejects have the user data: files/pain.h.
+constexpr std::string_view kTransferKeyColumn = "transfer_key";
+
 struct FileColumn {
   std::string name;          // under which it is read the same way without --column
   OrderPart part = nullptr;  // null: not read
@@ -18,12 +23,19 @@ struct FileColumn {
 struct FileHeader {
   std::vector<FileColumn> columns;
   std::optional<size_t> date_beside_time;  // read where the time is one of day
+  // Columns that may say that a row is not to be paid now, though their headings leave it open.
+  std::vector<size_t> possible_due_dates, possible_statuses;
   bool is_of_rejects = false;
+  bool is_export = false;   // or the rejects of one
   bool is_escaped = false;  // casbook wrote it: cli/csv_cell.h
 
   // Returns the number of columns if there is no such.
   size_t find(OrderPart part) const;
   bool has(OrderPart part) const { return find(part) < columns.size(); }
+  bool has_transfer_keys() const {
+    return has(&OrderText::user_data) &&
+           columns[find(&OrderText::user_data)].name == kTransferKeyColumn;
+  }
   // Returns the number of columns without those at the end that have no name.
   size_t count_named() const;
   OrderText text_of(std::span<const std::string> fields) const;

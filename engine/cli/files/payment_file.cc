@@ -25,6 +25,8 @@ class TableReader {
 
   Result<void> read(const RowSink& sink) {
     if (auto found = read_header(); !found) return found;
+    const bool lacks_keys = try_add_key_columns(form_.header);
+    TransferKeys keys;
     CsvRecord record;
     // Progress: each round takes a row or reads a piece.
     while (!input_.text().empty() || !input_.is_at_end()) {
@@ -48,6 +50,8 @@ class TableReader {
                            "another header than the first: apply each part of the file by itself");
       if (form_.header.is_escaped)
         for (std::string& field : record.fields) field = unescape_cell(field);
+      if (lacks_keys)
+        if (auto added = add_key_fields(form_.header, keys, record); !added) return added;
       if (auto taken = sink(record); !taken) return taken;
     }
     return {};
@@ -167,8 +171,10 @@ class TableReader {
 
 }  // namespace
 
-Result<void> read_payment_file(const std::string& path, const FileOptions& options, FileForm& form,
+Result<void> read_payment_file(const std::string& path, FileOptions options, FileForm& form,
                                const RowSink& sink) {
+  if (options.bank_codes == "ignore")
+    options.columns.insert(options.columns.end(), {"debit_bank=", "credit_bank="});
   auto input = InputFile::open(path, options.encoding);
   if (!input) return input.error();
   const size_t first = input->text().find_first_not_of(" \t\r\n");

@@ -12,6 +12,14 @@ namespace casbook::cli {
 struct FileOptions {
   std::vector<std::string> columns;
   std::string encoding, decimal, dates;
+  std::string bank_codes;  // "use" or "ignore"
+  std::vector<std::string> payable_statuses;
+};
+
+// A PmtInf element of a pain.001 that has transfers.
+struct PainBatch {
+  std::string message_id, id;
+  uint64_t transfers = 0;
 };
 
 struct FileForm {
@@ -20,6 +28,7 @@ struct FileForm {
   char decimal_mark = 0;              // where the caller or the format says it
   std::optional<CodePage> code_page;  // named, or from the first field on that is no UTF-8
   std::string first_decoded;          // that field
+  std::vector<PainBatch> batches;     // of a pain.001, in the order of its rows
 };
 
 // An error ends the reading.
@@ -27,7 +36,7 @@ using RowSink = std::function<Result<void>(const CsvRecord&)>;
 
 // Fills `form`, and passes on each row that is not blank. Errors: io_error; bad_argument: the
 // file is of another kind, is being written, or its rows cannot be told apart.
-Result<void> read_payment_file(const std::string& path, const FileOptions& options, FileForm& form,
+Result<void> read_payment_file(const std::string& path, FileOptions options, FileForm& form,
                                const RowSink& sink);
 
 }  // namespace casbook::cli

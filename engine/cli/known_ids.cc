@@ -1,0 +1,59 @@
+#include "cli/known_ids.h"
+
+#include "api/core.h"
+#include "book/id_entry.h"
+#include "book/slot_check.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// The table keeps a ULID as its 128 bits.
+ExternalId id_of_form(const book::IdForm& form) {
+  if (form.kind != book::kUlidKind)
+    return ExternalId::of_words(static_cast<ExternalId::Kind>(form.kind), form.bytes, form.words);
+  constexpr std::string_view kUlidDigits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+  __extension__ using Bits = unsigned __int128;
+  Bits bits = Bits{form.words[1]} << 64 | form.words[0];
+  std::string text(26, '0');
+  for (size_t i = text.size(); i-- > 0; bits >>= 5)
+    text[i] = kUlidDigits[static_cast<size_t>(bits & 31)];
+  return *ExternalId::parse(text);
+}
+
+}  // namespace
+
+Result<KnownIds> KnownIds::open(const std::string& book, const std::string& directory) {
+  auto core = api::open_core(directory, book, arena::Access::read_only);
+  if (!core) return core.error();
+  return KnownIds(std::move(*core));
+}
+
+std::vector<uint64_t> KnownIds::hash_contents(const Payment& payment) const {
+  book::PaymentContent content;
+  content.take(payment);
+  if (!book::SlotTable(core_->store).head().is_placed()) return {content.hash()};
+  return {content.hash(), book::placed_content(core_->store, core_->tables, payment)};
+}
+
+void KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
+  const commit::IdBucket& shape = core_->tables.id_bucket();
+  const uint64_t horizon = core_->ids.age().peek_horizon();
+  commit::CellImage bucket;
+  for (uint64_t index = 0; index < core_->tables.payment_buckets(); ++index) {
+    commit::peek_cell(core_->store, core_->tables.payments(index), shape.words, bucket);
+    for (uint32_t entry = 0; entry < shape.entries; ++entry) {
+      const uint64_t print = shape.print_at(bucket.value[book::kSummary], entry);
+      if (print == 0 || print == shape.print_mask()) continue;  // free, or the rest of a long id
+      const book::IdAnswer answer = book::answer_of(bucket, entry);
+      visit({.id = {id_of_form(book::whole_form_of(bucket, entry, shape.entries))},
+             .content = answer.content,
+             .position = {answer.position},
+             .time_ms = answer.time_ms,
+             .is_executed = answer.code == 0 || answer.code == book::kCrossing,
+             .is_in_window = answer.position > horizon});
+    }
+  }
+}
+
+}  // namespace casbook::cli

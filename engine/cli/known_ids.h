@@ -1,0 +1,43 @@
+// The book's table of payment ids, read as a whole. For each id it has the answer and a hash of the
+// payment's content. Unlike the record of a payment, those outlast a reboot and a resize.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <casbook/book.h>
+
+namespace casbook::api {
+struct Core;
+}
+
+namespace casbook::cli {
+
+struct KnownId {
+  PaymentId id;
+  uint64_t content = 0;
+  Position position;
+  int64_t time_ms = 0;
+  bool is_executed = false;  // or on its way to another group; otherwise it is a recorded refusal
+  bool is_in_window = false;
+};
+
+class KnownIds {
+ public:
+  // Errors: those of Book::observe().
+  static Result<KnownIds> open(const std::string& book, const std::string& directory);
+
+  // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
+  // a sharded deployment.
+  std::vector<uint64_t> hash_contents(const Payment& payment) const;
+  // Visits every id that was answered before the call and is not evicted during it. The time that
+  // this takes grows with the size of the table.
+  void scan(const std::function<void(const KnownId&)>& visit) const;
+
+ private:
+  explicit KnownIds(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
+
+  std::shared_ptr<api::Core> core_;
+};
+
+}  // namespace casbook::cli

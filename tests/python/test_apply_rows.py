@@ -1,0 +1,188 @@
+"""No order of a file vanishes, goes to the wrong account, or is paid on the wrong day."""
+import datetime
+import gzip
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
+from scene import main
+
+IBAN, PRINTED = "DE89370400440532013000", "DE89 3704 0044 0532 0130 00"
+
+
+def later(*ids):
+    return f"{HEADER},execution_date\n" + "".join(f"{id},bank,alice,1,EUR,2999-01-01\n" for id in ids)
+
+
+class Rejects(FileScene):
+    def listed(self):
+        """Returns the payment ids in each rejects file."""
+        return {path.name: [line.split(",")[1] for line in path.read_text().splitlines()[1:]]
+                for path in self.folder.glob("*.csv")}
+
+    def test_orders_of_an_earlier_file_are_kept(self):
+        self.apply(later("monday"))
+        second = self.apply(later("tuesday"))
+        self.assertEqual(second.summary["earlier_rejects_files"], [str(self.folder / "orders.1.rejects.csv")])
+        self.assertIn("orders.1.rejects.csv: apply it", second.errors)
+        self.assertEqual(self.apply(f"{HEADER}\nnow,bank,bob,1,EUR\n").code, 0)
+        self.assertEqual(self.listed(), {"orders.1.rejects.csv": ["monday"], "orders.2.rejects.csv": ["tuesday"],
+                                         "orders.rejects.csv": []})
+        self.assertEqual(self.apply_path("orders.1.rejects.csv", "--column", "execution_date=").counts(), (1, 0))
+
+    def test_rows_that_the_new_file_has_are_not_kept_twice(self):
+        self.apply(later("a", "b"))
+        self.assertNotIn("earlier_rejects_files", self.apply(later("a", "b")).summary)
+        self.apply(later("b", "c"))
+        self.assertEqual(self.listed(), {"orders.1.rejects.csv": ["a"], "orders.rejects.csv": ["b", "c"]})
+
+    def test_another_order_under_the_same_id_is_kept(self):
+        self.apply(later("1"))
+        self.apply(later("1").replace("alice", "bob"))
+        self.assertIn("bank,alice", (self.folder / "orders.1.rejects.csv").read_text())
+
+    def test_a_list_is_kept_whole(self):
+        rows = f"{HEADER},link_id\na,bank,alice,1,EUR,L\nb,bank,nobody,1,EUR,L\n"
+        self.apply(rows)
+        self.apply(rows.replace("nobody", "somebody"))
+        self.assertEqual(self.listed()["orders.1.rejects.csv"], ["a", "b"])
+
+    def test_pipes_share_a_name_and_lose_nothing(self):
+        self.apply_path("-", input=later("first"))
+        runs = [self.host.spawn(f"apply till - --rejects {self.folder}/stdin.rejects.csv", stdin=-1) for _ in range(4)]
+        for number, each in enumerate(runs):
+            each.stdin.write(later(number).encode())
+        for each in runs:
+            each.stdin.close()
+        self.assertEqual([each.wait() for each in runs], [1] * 4)
+        self.assertCountEqual(sum(self.listed().values(), []), ["first", "0", "1", "2", "3"])
+
+    def test_a_check_keeps_rows_that_it_did_not_pay(self):
+        rows = f"{HEADER}\na,bank,carol,1,EUR\n"
+        self.apply(rows)
+        self.open("carol")
+        self.apply(rows, "--check", "--rejects", str(self.rejects))
+        self.assertEqual(self.listed(), {"orders.1.rejects.csv": ["a"], "orders.rejects.csv": []})
+
+    def test_a_file_of_another_kind_is_kept(self):
+        self.rejects.write_text("notes\n")
+        self.apply(later("a"))
+        self.assertEqual((self.folder / "orders.1.rejects.csv").read_text(), "notes\n")
+
+
+class WholeFiles(FileScene):
+    def test_every_byte_of_a_gzip_file_counts(self):
+        first = gzip.compress(f"{HEADER}\na,bank,alice,1,EUR\n".encode())
+        rows = "".join(f"{i},bank,bob,1,EUR,{' ' * 300}\n" for i in range(2000)).encode()
+        second = gzip.compress(rows, 0)
+        for tail in b"X" + second[1:], rows, second[:-1], second[:1], second + b"\n", bytes(len(second)):
+            self.expect_refused(first + tail, "cut or damaged")
+        self.assertEqual(self.apply(first + gzip.compress(b"") + second).counts(), (2001, 0))
+
+    def test_an_export_with_two_payments_under_one_id_is_refused(self):
+        self.host.run("pay till --id rent --debit bank=500 --credit alice=500")
+        self.host.run("hold place till --id h --debit alice --amount 1 --ttl 1h")
+        self.host.run("hold void till h")
+        export = self.host.run("payment search till --csv").stdout
+        self.assertEqual(self.apply(export + export).code, 0)  # overlapping exports repeat a position
+        *start, position, booked_at = export.splitlines()[1].split(",")
+        again = ",".join([*start, str(int(position) + 9), booked_at])
+        self.expect_refused(f"{export}{again}\n", 'line 5: the payment in line 2 also has the id "rent"')
+
+
+class Accounts(FileScene):
+    TWO_BANKS = message("M", batch([Transfer("12345678", 1, bank="11-11-11"), Transfer("12345678", 2, bank="222222")]))
+
+    def test_one_number_at_two_banks_is_two_accounts(self):
+        self.assertEqual(self.apply(self.TWO_BANKS, "--open-accounts").code, 0)
+        self.apply(message("N", batch([Transfer("12345678", 4, bank="333333")])), "--open-accounts")
+        self.apply(f"{HEADER},BIC,Sort code\nc,bank,12345678,10,EUR,ABCDGB2L,111111\n")
+        self.assertEqual(self.received(), {"111111/12345678": 11, "222222/12345678": 2, "333333/12345678": 4})
+        self.assertEqual(self.apply(self.TWO_BANKS).counts(), (0, 2))
+
+    def test_the_payers_bank_counts_too(self):
+        agent = "<DbtrAgt><FinInstnId><BICFI>ABCDGB2LXXX</BICFI></FinInstnId></DbtrAgt><DbtrAcct>"
+        content = message("M", batch([Transfer("alice", 1)], payer="777")).replace("<DbtrAcct>", agent)
+        self.assertEqual(self.apply(content, "--open-accounts").summary["first_opened"], ["ABCDGB2L/777"])
+
+    def test_an_account_under_its_bare_number_keeps_working(self):
+        self.open("12345678")
+        applied = self.apply(message("N", batch([Transfer("12345678", 4, bank="111111")])), "--open-accounts")
+        self.assertEqual((applied.code, self.received()), (0, {"12345678": 4}))
+        self.assertIn("its bank is not checked", applied.errors)
+
+    def test_two_banks_for_a_bare_number_need_an_option(self):
+        self.open("12345678")
+        self.expect_refused(self.TWO_BANKS, "--bank-codes use", "--open-accounts")
+        self.assertEqual(self.apply(self.TWO_BANKS, "--bank-codes", "use").summary["reasons"], {"account_missing": 2})
+        self.apply(self.rejects.read_text(), "--open-accounts")
+        self.assertEqual(self.apply(self.TWO_BANKS.replace(">M<", ">N<"), "--bank-codes", "ignore").code, 0)
+        self.assertEqual(self.received(), {"111111/12345678": 1, "222222/12345678": 2, "12345678": 3})
+
+    def test_an_iban_is_one_account_in_all_its_forms(self):
+        forms = PRINTED, IBAN, PRINTED.lower(), PRINTED.replace(" ", "\u00a0")
+        rows = "".join(f"{i},bank,{form},1,EUR,COBADEFF\n" for i, form in enumerate(forms))
+        self.assertEqual(self.apply(f"{HEADER},BIC\n{rows}".rstrip(), "--open-accounts").code, 0)
+        self.apply(f"{HEADER}\nl,bank,{IBAN.lower()},1,EUR\nh,bank,ab12cd34ef56ab78,1,EUR\n", "--open-accounts")
+        self.assertEqual(self.received(), {IBAN: 5, "ab12cd34ef56ab78": 1})
+
+    def test_an_iban_that_was_opened_with_spaces_keeps_working(self):
+        self.open(PRINTED)
+        self.apply(f"{HEADER}\na,bank,{PRINTED},1,EUR\nb,bank,{IBAN},2,EUR\n", "--open-accounts")
+        self.assertEqual(self.received(), {PRINTED: 3})
+
+    def test_a_name_does_not_win_over_an_account(self):
+        row = f"\n1,bank,Ann Lee,1,EUR,{IBAN}\n"
+        for heading in "Beneficiary IBAN", "IBAN", "Account number", "payee_account", "IBAN of recipient":
+            self.expect_refused(f"ID,Payer,Beneficiary,Amount,Currency,{heading}{row}", "--column credit_account=")
+        self.expect_refused(f"ID,Payer,Payee,Amount,Currency,Payer IBAN{row}", "--column debit_account=")
+        self.apply(f"ID,Payer,Payee,Amount,Currency,IBAN{row}", "--column", "credit_account=IBAN")
+        self.assertEqual(self.apply(self.rejects.read_text(), "--open-accounts").code, 0)
+        self.assertEqual(self.received(), {IBAN: 1})
+
+    def test_older_rejects_with_two_account_columns_take_the_option(self):
+        older = "line,payment_id,reason,detail,final,Payer,Payee,Amount,Currency,IBAN\n2,1,,,false,bank,Ann,1,EUR,bob\n"
+        self.expect_refused(older, "--column credit_account=")
+        self.apply(older, "--column", "credit_account=IBAN")
+        self.assertEqual(self.received(), {"bob": 1})
+
+
+class Days(FileScene):
+    def rows(self, heading, *values):
+        return f"{HEADER},{heading}\n" + "".join(f"{heading}{i},bank,alice,1,EUR,{v}\n" for i, v in enumerate(values))
+
+    def test_a_later_day_is_not_paid_today(self):
+        today = datetime.date.today()
+        for heading in "Date", "Payment date", "Value Date", "Timestamp":
+            content = self.rows(heading, "2020-01-01", today, today + datetime.timedelta(2), "31.01.2099")
+            self.assertEqual(self.apply(content, "--check").counts("would_execute rejected"), (2, 2))
+            applied = self.apply(content)
+            self.assertEqual(applied.counts("executed reasons"), (2, {"payment_from_future": 2}))
+            self.assertIn("--column execution_date=", applied.errors)
+            self.assertEqual(self.apply(self.rejects.read_text()).counts("executed rejected"), (0, 2))
+            self.assertEqual(self.apply(content, "--column", "execution_date=").counts(), (2, 2))
+            self.assertEqual(self.apply(content).counts("replayed rejected"), (4, 0))  # paid rows are not listed
+
+    def test_a_date_that_may_be_later_is_not_paid(self):
+        applied = self.apply(self.rows("Due date", "03/04/2020", "1 May 2020", "", "ASAP", "03/04/2099", "1 May 2099"))
+        self.assertEqual(applied.counts("executed reasons"), (4, {"bad_argument": 1, "payment_from_future": 1}))
+
+    def test_a_time_delays_nothing_but_is_pointed_out(self):
+        applied = self.apply(self.rows("time", "2099-01-01"))
+        self.assertEqual(applied.counts(), (1, 0))
+        self.assertIn("is on a later day", applied.errors)
+
+    def test_only_a_payable_status_is_paid(self):
+        content = self.rows("Status", "Approved", "COMPLETED", "", "Failed", "Storniert")
+        applied = self.apply(content)
+        self.assertEqual(applied.counts("executed rejected"), (3, 2))
+        self.assertIn('"Status" has "Failed"', applied.errors)
+        self.assertEqual(self.apply(self.rejects.read_text()).counts("executed rejected"), (0, 2))
+        self.assertEqual(self.apply(content, "--column", "status=").counts(), (2, 3))
+        chosen = self.apply(self.rows("Payment status", "Frei", "Approved", ""), "--pay-status", "frei")
+        self.assertEqual(chosen.counts("executed rejected"), (1, 2))
+
+    def test_a_state_may_be_a_place(self):
+        self.assertEqual(self.apply(self.rows("State", "Texas", "DECLINED")).counts("executed rejected"), (1, 1))
+
+
+if __name__ == "__main__":
+    main()

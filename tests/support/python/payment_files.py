@@ -1,0 +1,90 @@
+"""A book for tests of `casbook apply`, and the files that they apply."""
+import csv
+import io
+import json
+import subprocess
+from typing import Any, NamedTuple
+
+from scene import Host, Scene, run
+
+HEADER = "payment_id,debit_account,credit_account,amount,ledger"
+
+
+class Transfer(NamedTuple):
+    payee: str
+    amount: int
+    end_to_end_id: str | None = "NOTPROVIDED"
+    text: str = "Invoice"
+    bank: str = ""
+
+    def xml(self) -> str:
+        own = f"<EndToEndId>{self.end_to_end_id}</EndToEndId>" if self.end_to_end_id else ""
+        agent = f"<CdtrAgt><FinInstnId><ClrSysMmbId><MmbId>{self.bank}</MmbId></ClrSysMmbId></FinInstnId></CdtrAgt>"
+        return (f"<CdtTrfTxInf><PmtId>{own}</PmtId><Amt><InstdAmt Ccy='EUR'>{self.amount}</InstdAmt></Amt>"
+                f"{agent if self.bank else ''}<CdtrAcct><Id><Othr><Id>{self.payee}</Id></Othr></Id></CdtrAcct>"
+                f"<RmtInf><Ustrd>{self.text}</Ustrd></RmtInf></CdtTrfTxInf>\n")
+
+
+def batch(transfers: list[Transfer], name: str = "B", day: str = "2020-01-06", payer: str = "bank") -> str:
+    return (f"<PmtInf><PmtInfId>{name}</PmtInfId><ReqdExctnDt>{day}</ReqdExctnDt><DbtrAcct><Id><Othr><Id>{payer}"
+            f"</Id></Othr></Id></DbtrAcct>\n{''.join(each.xml() for each in transfers)}</PmtInf>")
+
+
+def message(name: str, *batches: str) -> str:
+    return (f"<Document><CstmrCdtTrfInitn><GrpHdr><MsgId>{name}</MsgId></GrpHdr>{''.join(batches)}"
+            "</CstmrCdtTrfInitn></Document>\n")
+
+
+class Applied(NamedTuple):
+    code: int
+    summary: dict[str, Any]
+    errors: str
+
+    def counts(self, keys: str = "executed replayed") -> tuple[Any, ...]:
+        return tuple(self.summary.get(key) for key in keys.split())
+
+
+class FileScene(Scene):
+    """Has the book "till" without a daemon, with the accounts bank, alice and bob."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.host = Host(self)
+        self.file = self.folder / "orders"
+        self.rejects = self.folder / "orders.rejects.csv"
+        self.start_book()
+        self.host.run("ledger open till EUR --scale 2")
+        self.open("bank", "alice", "bob")
+
+    def start_book(self) -> None:
+        self.host.run("create till --accounts 64 --payments 20000 --records 1024 --sessions 8")
+
+    def open(self, *accounts: str) -> None:
+        for account in accounts:
+            self.host.run(f"account open till '{account}' --ledger EUR")
+
+    def command(self, *words: object, **options: Any) -> "subprocess.CompletedProcess[str]":
+        return run("casbook", *words, code=None, env=self.host.env, cwd=self.folder, **options)
+
+    def apply_path(self, path: object, *words: str, **options: Any) -> Applied:
+        done = self.command("apply", "till", path, "--json", *words, **options)
+        return Applied(done.returncode, json.loads(done.stdout), done.stderr)
+
+    def apply(self, content: str | bytes, *words: str) -> Applied:
+        self.file.unlink(missing_ok=True)  # apply waits longer for a file that was rewritten
+        self.file.write_bytes(content.encode() if isinstance(content, str) else content)
+        return self.apply_path(self.file, *words)
+
+    def received(self) -> dict[str, int]:
+        """Returns the whole euros of each account that has more than none."""
+        accounts = csv.DictReader(io.StringIO(self.host.run("account list till --csv").stdout))
+        return {each["account"]: int(float(each["available"])) for each in accounts if float(each["available"]) > 0}
+
+    def expect_refused(self, content: str | bytes, reason: str, *words: str) -> None:
+        """Both --check and the run itself refuse the whole file, and commit nothing."""
+        before = self.host.ask("status till")[0]["position"]
+        for more in ("--check",), ():
+            applied = self.apply(content, *words, *more)
+            self.assertEqual(applied.code, 2, applied)
+            self.assertIn(reason, applied.errors)
+        self.assertEqual(self.host.ask("status till")[0]["position"], before)

@@ -7,6 +7,8 @@
 
 #include <fcntl.h>
 
+#include <casbook/remote_account.h>
+
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -30,17 +32,19 @@ std::span<const RowContent> find_rows(std::span<const RowContent> sorted, uint64
   return {begin, end};
 }
 
-// Returns nothing for a row that cannot have been paid, because it is malformed or an account is
-// missing.
+// Returns nothing for a malformed row. An account that the book lacks may be in another group.
 std::optional<Payment> payment_of_row(const Plan& plan, const Book& book, const PlannedRow& row) {
   if (row.reject != Code{} && row.reject != Code::payment_from_future) return {};
   const LedgerInfo& ledger = plan.ledgers[row.ledger];
   const auto order = parse_order(row.text(plan.form.header), ledger);
   if (!order || !order->debit || !order->credit) return {};
-  const auto debit = book.find_account(*order->debit), credit = book.find_account(*order->credit);
-  if (!debit || !credit) return {};
+  const auto find = [&](const AccountId& id) {
+    const auto found = book.find_account(id);
+    return found ? *found : remote_account(id);
+  };
   Payment payment = request_of(*order).payment;
-  return payment.debit(*debit, order->amount).credit(*credit, order->amount);
+  return payment.debit(find(*order->debit), order->amount)
+      .credit(find(*order->credit), order->amount);
 }
 
 Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {

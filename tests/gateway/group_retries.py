@@ -82,6 +82,20 @@ class AfterMove(PartedCase):
             summary = self.two.ask(f"apply b {file} {options}")
             self.assertEqual((summary["executed"], summary["replayed"]), (0, 2), summary)
 
+    def test_a_reordered_pain_001_is_replayed(self) -> None:
+        def apply(host: Any, *amounts: int) -> tuple[int, int]:
+            transfers = "".join(f"<CdtTrfTxInf><Amt><InstdAmt Ccy='EUR'>{amount}</InstdAmt></Amt><CdtrAcct><Id>"
+                                f"<Othr><Id>{ALICE}</Id></Othr></Id></CdtrAcct></CdtTrfTxInf>" for amount in amounts)
+            file = self.folder / "wages.xml"
+            file.write_text("<CstmrCdtTrfInitn><GrpHdr><MsgId>M</MsgId></GrpHdr><PmtInf><PmtInfId>B</PmtInfId><DbtrAcct>"
+                            f"<Id><Othr><Id>{BANK}</Id></Othr></Id></DbtrAcct>{transfers}</PmtInf></CstmrCdtTrfInitn>")
+            summary = host.ask(f"apply b {file}")
+            return summary["executed"], summary["replayed"]
+
+        self.assertEqual(apply(self.one, 30, 5), (2, 0))
+        self.part()
+        self.assertEqual(apply(self.two, 5, 30), (0, 2))
+
     def test_python_gets_the_first_answer_for_each_kind(self) -> None:
         def send_all(book: casbook.Book) -> list[Any]:
             return [book.pay(transfer("p")),

@@ -243,7 +243,7 @@ TEST_F(Upgrade, IsNamedOnceByEveryCommand) {
   for (const Words& words : commands) EXPECT_EQ(run(words).err, "");
 }
 
-// A resize makes the file the only source of the book: the journal's history goes.
+// A resize makes the file the only source of the book.
 class ResizeOfAStoppedBook : public Upgrade {
  protected:
   void SetUp() override {

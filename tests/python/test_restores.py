@@ -1,0 +1,197 @@
+"""Positions that are kept outside the book across restores, and history across resizes and upgrades."""
+import gzip
+import itertools
+import shutil
+import signal
+import time
+
+from scene import ROOT, Host, Scene, main, open_accounts, payment, until
+
+import casbook
+from casbook import Book, Payment
+
+
+def replace_by_restore(host, backup, forget_earlier_restores=False):
+    host.daemon.end(signal.SIGTERM)
+    host.run("destroy till")
+    shutil.rmtree(host.journal)
+    if forget_earlier_restores:  # as on another host
+        for note in host.folder.glob(".casbook-restores-*"):
+            note.unlink()
+    host.run(f"restore {backup} --dir {host.journal}")
+    host.start()
+
+
+def restart(host):
+    host.daemon.end(signal.SIGTERM)
+    host.start()
+
+
+def pay_and_look_up(host, id):
+    host.run(payment(id))
+    with Book.attach("till", host.shm) as book:
+        return book.lookup(id)
+
+
+def commit_line(host):
+    return host.ask("feed till --to - --once")[-1]
+
+
+class Incarnations(Scene):
+    def setUp(self):
+        super().setUp()
+        self.host = Host(self)
+        self.host.config.write_text(self.host.config.read_text().replace("50000", "50"))
+        self.host.configure('arena.window = "1s"')
+        open_accounts(self.host.start())
+        self.backup = self.folder / "backup"
+        self.fillers = itertools.count()
+
+    def evict(self, *ids):
+        """Pays until the book no longer remembers these ids."""
+        def are_gone():
+            time.sleep(0.3)
+            with Book.attach("till", self.host.shm) as book:
+                for _ in range(200):
+                    try:
+                        book.pay(Payment(f"f{next(self.fillers)}").debit("bank", 1).credit("bob", 1),
+                                 level=casbook.Level.MEMORY)
+                    except casbook.Error as error:
+                        self.assertIn("payment_window_full", str(error))
+            return all(self.host.run(f"payment show till {id} --recent", None).returncode for id in ids)
+        until(are_gone)
+
+    def refund(self, original, id):
+        """Returns the text of the refusal, or None."""
+        def send():
+            try:
+                with Book.attach("till", self.host.shm) as book:
+                    book.refund(original, Payment(id), 10, timeout=60)
+            except casbook.Error as error:
+                return None if "payment_window_full" in str(error) else [str(error)]
+            return [None]
+        return until(send)[0]
+
+    def test_only_a_payment_of_this_history_is_refunded_by_a_saved_lookup(self):
+        host = self.host
+        kept = pay_and_look_up(host, "kept")
+        restart(host)
+        host.run(f"backup till {self.backup}")
+        lost = pay_and_look_up(host, "lost")
+        replace_by_restore(host, self.backup)
+        of_sibling = pay_and_look_up(host, "sibling")
+        replace_by_restore(host, self.backup, forget_earlier_restores=True)
+        own = pay_and_look_up(host, "own")
+        self.assertEqual(own.position, of_sibling.position)
+        for _ in range(3):
+            restart(host)
+        self.evict("kept", "own")
+        for original in lost, lost._replace(incarnation=0), of_sibling:
+            self.assertIn("that this book has made", self.refund(original, "never"))
+        self.assertIsNone(self.refund(kept._replace(incarnation=0), "first"))
+
+        for _ in range(65):  # each of them ends a term
+            host.run("quarantine till on")
+            until(lambda: host.run("quarantine till off", None).returncode == 0)
+        self.assertIn("no incarnation", self.refund(kept._replace(incarnation=0), "never"))
+        for original in lost, lost._replace(incarnation=0), of_sibling:
+            self.assertIsNotNone(self.refund(original, "never"))
+        self.assertIsNone(self.refund(kept, "second"))
+        self.assertIsNone(self.refund(own, "third"))
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.70")
+
+    def test_wait_tells_kept_positions_from_those_of_the_parent_and_of_an_earlier_restore(self):
+        host = self.host
+        early = pay_and_look_up(host, "early")
+        restart(host)
+        late = pay_and_look_up(host, "late")
+        host.run(f"backup till {self.backup}")
+        lost = pay_and_look_up(host, "lost")
+        replace_by_restore(host, self.backup)
+        of_sibling = pay_and_look_up(host, "sibling")
+        replace_by_restore(host, self.backup)
+        self.assertGreater(pay_and_look_up(host, "own").position, of_sibling.position)
+        for _ in range(3):
+            restart(host)
+        with Book.attach("till", host.shm) as book:
+            for info in early, late:
+                book.wait(info.position, timeout=60)
+            for info in lost, of_sibling:
+                self.assertRaisesRegex(casbook.Error, "undone", book.wait, info.position, timeout=60)
+        status = host.ask("status till")[0]
+        self.assertEqual([each["incarnation"] for each in status["ancestors"]], [f"{early.incarnation:016x}"])
+        self.assertNotIn(int(status["incarnation"], 16), (0, early.incarnation, of_sibling.incarnation))
+
+    def test_a_cursor_and_an_archive_of_another_restore_are_refused_at_equal_positions(self):
+        host = self.host
+        host.configure("journal.archive = true")
+        restart(host)
+        host.run(f"backup till {self.backup}")
+        replace_by_restore(host, self.backup)
+        paid, cursor = pay_and_look_up(host, "sibling"), commit_line(host)
+        host.run("checkpoint till")
+        shutil.copytree(host.journal / "archive", self.folder / "archive")
+        replace_by_restore(host, self.backup, forget_earlier_restores=True)
+        self.assertEqual(pay_and_look_up(host, "own").position, paid.position)
+        for id in range(5):
+            host.run(payment(id))
+        resume = f"feed till --to - --once --after {cursor['position']}"
+        self.assertIn("undone", host.run(f"{resume} --incarnation {cursor['incarnation']}", 1).stderr)
+        self.assertIn("without its incarnation", host.run(resume).stderr)
+        self.assertIn("16 hexadecimal digits", host.run(f"{resume} --incarnation 12", 2).stderr)
+        host.run("statement till alice")
+        shutil.copytree(self.folder / "archive", host.journal / "archive", dirs_exist_ok=True)
+        self.assertIn("move it away", host.run("statement till alice", 3).stderr)
+
+
+class History(Scene):
+    def has_record(self, host, id):
+        return host.ask(f"payment show till {id}")[0]["record_held"]
+
+    def test_a_configured_archive_that_is_moved_is_made_again(self):
+        (host := Host(self)).configure("journal.archive = true")
+        open_accounts(host.start())
+        host.run("checkpoint till")
+        (host.journal / "archive").rename(host.folder / "cold")
+        position = int(host.ask(payment("after"))[0]["position"])
+        host.run("checkpoint till")
+        self.assertIn("event=archive_recreated", host.daemon.said())
+        ranges = [file.name.split("-")[1:] for file in (host.journal / "archive").glob("records-*")]
+        self.assertTrue(any(int(first) <= position <= int(last) for first, last in ranges), ranges)
+
+    def test_a_resize_keeps_history_without_starting_to_archive(self):
+        host = self.served_host()
+        host.run(payment("sale"))
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --accounts 3000")
+        kept = sorted((host.journal / "archive").iterdir())
+        host.start().run("refund till sale --id back")
+        host.run("checkpoint till")
+        self.assertEqual(sorted((host.journal / "archive").iterdir()), kept)
+
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --accounts 4000 --drop-history")
+        host.start()
+        self.assertEqual([self.has_record(host, id) for id in ("sale", "back")], [True, False])
+
+        host.configure("journal.archive = true")
+        restart(host)
+        host.run("checkpoint till")
+        self.assertFalse((host.journal / "archive/paused").exists())
+        self.assertGreater(len(list((host.journal / "archive").iterdir())), len(kept) - 1)
+
+    def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
+        host = Host(self)
+        host.config.write_text(host.config.read_text().replace('"till"', '"older"'))
+        (host.shm / "casbook.older").write_bytes(gzip.decompress((ROOT / "tests/stored/casbook.older.gz").read_bytes()))
+        before = host.ask("statement older bank")
+        self.assertIn("event=book_upgraded", host.start().daemon.said())
+        host.daemon.end(signal.SIGTERM)
+        (host.shm / "casbook.older").unlink()
+        after = host.start().ask("statement older bank")
+        self.assertGreater(len(before), 3)
+        self.assertEqual(after[1:-1], before[1:-1])
+
+
+if __name__ == "__main__":
+    main()

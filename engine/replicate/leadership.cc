@@ -24,7 +24,7 @@ void Leadership::receive(uint64_t from, const Message& message) {
 }
 
 void Leadership::tick() {
-  if (node_.now_ns >= next_round_ns_ || node_.book.confirm_asked() > sent_.asked) begin_round();
+  if (node_.now_ns >= next_round_ns_ || count_questions() > sent_.asked) begin_round();
   followers_.bid_farewell(sent_.number);
 }
 
@@ -33,7 +33,7 @@ void Leadership::tick() {
 Result<bool> Leadership::collect() {
   if (!node_.standing.is_open() || node_.standing.led_term() != term_) return false;
   request_sync_of_sent_entries();
-  if (node_.book.confirm_asked() > sent_.asked) begin_round();
+  if (count_questions() > sent_.asked) begin_round();
   if (!may_take_entry()) return false;
   auto entry = std::make_shared<LogEntry>();
   const uint64_t next = node_.log.next_lsn();
@@ -94,8 +94,16 @@ uint64_t Leadership::quorum_index() const {
 
 // --- proof that it leads ---
 
+// Returns how many confirmations the readers of the leading book have asked for. Each arena counts
+// from zero, and a node can be elected while its former arena is still being replaced. The count of
+// that arena would confirm as many reads of the next one in advance.
+uint64_t Leadership::count_questions() const {
+  const bool is_own = node_.standing.is_open() && node_.standing.led_term() == term_;
+  return is_own ? node_.book.confirm_asked() : 0;
+}
+
 void Leadership::begin_round() {
-  sent_ = {sent_.number + 1, node_.book.confirm_asked(), node_.now_ns};
+  sent_ = {sent_.number + 1, count_questions(), node_.now_ns};
   rounds_.push_back(sent_);
   if (rounds_.size() > kRoundsKept) rounds_.pop_front();
   next_round_ns_ = node_.now_ns + node_.heartbeat_ns();

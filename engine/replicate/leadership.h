@@ -53,6 +53,7 @@ class Leadership {
   bool may_take_entry() const;
   void request_sync(uint64_t index, Waits waits);
   void request_sync_of_sent_entries();
+  uint64_t count_questions() const;
   void begin_round();
   void note_rounds();
   void judge(uint64_t from, const DigestAnswer& answer);

@@ -74,6 +74,7 @@ TEST(KeptConfiguration, RefusesWhatItIsNot) {
 class PlainBook final : public HostedBook {
  public:
   uint64_t end = 1, term = 0, bytes = 60'000;
+  uint64_t asked = 0, confirmed = 0;
   void seal(uint64_t) override {}
   Result<bool> take(uint64_t from_lsn, uint64_t, LogEntry& entry) override {
     if (from_lsn >= end) return false;
@@ -88,8 +89,8 @@ class PlainBook final : public HostedBook {
   bool is_undone(Position /*position*/) const override { return false; }
   void tell_leader(const std::optional<Server>&, uint64_t) override {}
   void tell_leading_until(int64_t) override {}
-  uint64_t confirm_asked() const override { return 0; }
-  void tell_confirmed(uint64_t) override {}
+  uint64_t confirm_asked() const override { return asked; }
+  void tell_confirmed(uint64_t count) override { confirmed = std::max(confirmed, count); }
   void quarantine(const std::optional<Divergence>&) override {}
 };
 
@@ -116,6 +117,7 @@ class Pair {
     std::unique_ptr<Log> log;
     std::unique_ptr<Node> node;
     uint64_t boots = 0;
+    bool is_building = false;  // its book's tasks do not end
   };
 
   Result<void> open(Host& it) {
@@ -204,6 +206,7 @@ class Pair {
     if (auto done = it.log->appender().prepare_spare(); !done) return done;
     if (auto done = it.log->roll(); !done) return done;
     if (auto done = it.node->disk_moved(now_); !done) return done;
+    if (it.is_building) return {};
     for (Task task = it.node->next_task(); task.kind != Task::Kind::none;
          task = it.node->next_task()) {
       if (task.entry && task.entry->count) it.book.end = task.entry->first_lsn + task.entry->count;
@@ -217,6 +220,28 @@ class Pair {
   std::vector<std::pair<uint64_t, std::vector<std::byte>>> arrivals_;
   int64_t now_ = 1'000'000'000;
 };
+
+TEST(ConfirmationRound, IgnoresTheQuestionsOfAReplacedArena) {
+  Pair pair(1);
+  for (const uint64_t id : {1, 2}) {
+    pair.node(id).is_building = true;
+    pair.node(id).book.asked = 1000;
+  }
+  const auto is_elected = [&](uint64_t id) {
+    return pair.node(id).node->rules().role() == Role::leader;
+  };
+  ASSERT_TRUE(pair.run_until([&] { return is_elected(1) || is_elected(2); }));
+  pair.run(500);
+  for (const uint64_t id : {1, 2}) {
+    pair.node(id).is_building = false;
+    pair.node(id).book.asked = 0;
+  }
+  ASSERT_TRUE(pair.run_until([&] { return pair.leader(); }));
+  PlainBook& book = pair.leader()->book;
+  EXPECT_EQ(book.confirmed, 0u);
+  book.asked = 1;
+  EXPECT_TRUE(pair.run_until([&] { return book.confirmed == 1; }));
+}
 
 // The follower has the change, forgets the segment with its entry, and loses power at the nth step
 // from the change on. Whether it still knows three members where its log has the entry no more.

@@ -1,6 +1,7 @@
 // The answers of one connection, in the order of its requests.
 //
-//  A1  An answer becomes sendable only when the log that it may show has reached its level.
+//  A1  An answer becomes sendable only when the log that it may show has reached its level, and
+//      a majority has answered its confirmation round, if it has one.
 //  A2  One that does not get there is never sent: an error takes its place, or the queue ends.
 //  A3  All conditions and watermarks are of one file of the book, in which an LSN never names
 //      two records. Before the gateway leaves a file it empties each queue by final watermarks.
@@ -38,6 +39,9 @@ struct Condition {
   uint64_t lsn = 0;
   uint64_t deadline_ms = 0;
   std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
+  uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
+
+  bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };
 
 struct Watermarks {
@@ -45,7 +49,10 @@ struct Watermarks {
   bool are_final = false;  // nothing more is to be expected of this file
   bool are_of_group = false;
   bool is_file_left = false;
+  uint64_t confirmed_round = 0;
+  bool has_lost_lead = false;
 
+  bool confirm(uint64_t round) const { return round <= confirmed_round; }
   bool cover(Level level, uint64_t lsn) const {
     return level == Level::memory || lsn <= durable_lsn ||
            (level == Level::quorum && lsn <= quorum_lsn);

@@ -41,23 +41,57 @@ Watermarks BookFile::read_watermarks() const {
   // positions are read, so that what was published before the end counts.
   const bool are_final =
       api::is_over(*core_) || (is_of_group() ? !has_daemon() : !api::check_journal(*core_));
+  const bool has_lost_lead = !leads();
   return {.quorum_lsn = log::quorum_position(core_->store).lsn(),
           .durable_lsn = log::durable_position(core_->store).lsn(),
           .are_final = are_final,
-          .are_of_group = is_of_group()};
+          .are_of_group = is_of_group(),
+          .confirmed_round = core_->store.replication().confirmed.load_acquire(),  // [confirm]
+          .has_lost_lead = has_lost_lead};
 }
 
 // The waiter's side of arena/event.h, with the sleep left to the relay.
-void BookFile::demand(Level level, uint64_t lsn) {
+template <class IsReached>
+void BookFile::await(Level level, const IsReached& is_reached) {
   const bool is_quorum = level == Level::quorum;
   arena::EventLine& event =
       core_->store.own_event(is_quorum ? arena::kQuorumEvent : arena::kDurableEvent);
   std::optional<EventRelay>& relay = is_quorum ? quorum_relay_ : durable_relay_;
   if (!relay) relay.emplace(event, wake_);
   arena::prepare_wait(event);
-  if (read_watermarks().cover(level, lsn)) uv_async_send(wake_);
+  if (is_reached(read_watermarks())) uv_async_send(wake_);
   arena::notify(core_->store.own_event(arena::kDemandEvent));
   relay->ask();
+}
+
+void BookFile::demand(Level level, uint64_t lsn) {
+  await(level, [&](const Watermarks& watermarks) { return watermarks.cover(level, lsn); });
+}
+
+// The daemon reads the counter before it begins a round. So a round that carries a value which the
+// counter does not have yet begins after this load, whichever process raises the counter.
+uint64_t BookFile::reserve_round() {
+  CASBOOK_ASSERT(is_of_group());
+  reserved_round_ = core_->store.replication().confirm_asked.load_acquire() + 1;  // [confirm]
+  return reserved_round_;
+}
+
+bool BookFile::request_reserved_round() {
+  arena::ReplicationLines& lines = core_->store.replication();
+  const uint64_t previous = reserved_round_ - 1;
+  if (reserved_round_ == 0 || lines.confirmed.load_acquire() < previous) return false;  // [confirm]
+  // [confirm] If the CAS fails, another process has requested the round.
+  const bool is_requested = lines.confirm_asked.cas_acq_rel(previous, previous + 1);
+  reserved_round_ = 0;
+  arena::notify(core_->store.own_event(arena::kDemandEvent));
+  return is_requested;
+}
+
+// The daemon announces a confirmation by the event of the level `quorum`.
+void BookFile::await_round(uint64_t round) {
+  // A reserved round can be requested as soon as the one before it is confirmed.
+  const uint64_t next = round == reserved_round_ ? round - 1 : round;
+  await(Level::quorum, [&](const Watermarks& watermarks) { return watermarks.confirm(next); });
 }
 
 Result<const LedgerInfo*> BookFile::find_ledger(std::string_view name) {

@@ -43,6 +43,16 @@ class BookFile {
   // `level`, or within 10 ms. To be repeated before each sleep of the loop.
   void demand(Level level, uint64_t lsn);
 
+  // Returns the number of a confirmation round that has not been requested yet, and that therefore
+  // begins after this call. All callers get the same number until it is requested.
+  // Precondition: is_of_group().
+  uint64_t reserve_round();
+  // Requests the reserved round unless an earlier one is still unanswered, and returns whether it
+  // did. Reads that arrive during one round thus share the next.
+  bool request_reserved_round();
+  // Has the loop woken when `round` may be confirmed, in the same way as demand().
+  void await_round(uint64_t round);
+
   // The pointer is valid as long as this object. Errors: ledger_missing.
   Result<const LedgerInfo*> find_ledger(std::string_view name);
   // Returns whether the handle means this account in every later file of a group too.
@@ -50,6 +60,8 @@ class BookFile {
 
  private:
   BookFile(std::shared_ptr<api::Core> core, Book book, Session session, uv_async_t* wake);
+  template <class IsReached>
+  void await(Level level, const IsReached& is_reached);
 
   const std::shared_ptr<api::Core> core_;
   const std::shared_ptr<const Book> book_;
@@ -57,6 +69,7 @@ class BookFile {
   std::unique_ptr<cluster::Seat> seat_;
   uv_async_t* const wake_;
   std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes
+  uint64_t reserved_round_ = 0;
   std::optional<EventRelay> quorum_relay_, durable_relay_;
 };
 

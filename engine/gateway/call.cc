@@ -41,6 +41,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   if (effect != Effect::reads || level != best)
     if (auto given = api::check_level(current->core(), level); !given) return given;
   file = current;
+  needs_confirmation = needs_leader && current->is_of_group();
   condition = {.level = level, .effect = effect, .deadline_ms = deadline_ms()};
   return {};
 }

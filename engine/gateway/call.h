@@ -2,6 +2,8 @@
 //
 // A command gets at the book by enter_*() only. From then on its answer, a refusal too, is held
 // back until all that the book had when the command ended has reached the level (dispatch.cc).
+// In a group, an answer that only the leader may give also waits for a confirmation round, unless
+// the command clears `needs_confirmation`.
 #pragma once
 
 #include "gateway/service.h"
@@ -21,11 +23,15 @@ struct Call {
 
   BookFile* file = nullptr;   // once entered
   LeaseStep* step = nullptr;  // within a step
+  StepChanges* changes = nullptr;  // within a step
   // Of a command in a script or transaction: the request's call, which notes the keys seen free.
   Call* request = nullptr;
   std::vector<std::string> free_keys{};
   Condition condition{};  // its LSN may be set by a command that shows less than all
   bool is_postponed = false;
+  // Set on entering a group's leader. A command clears it if its answer reports its own commit: a
+  // deposed leader's commit reaches no majority, so the level already gives the proof.
+  bool needs_confirmation = false;
 
   const User& user() const { return *client.user; }
   uint64_t deadline_ms() const;

@@ -44,6 +44,7 @@ struct Client {
   bool accepts_stale_reads = false;  // READONLY
   bool is_asking = false;            // the request before this one was ASKING
   bool is_dismissed = false;         // no further request is read
+  bool has_forgotten_grants = false;  // set by GrantMemory
   Transaction transaction{};
 
   // Of a request that was postponed: when it was first tried, and what is being done for it.

@@ -25,6 +25,8 @@ Result<void> run_command(Call& call, const Command& command) {
   call.routing_key = command.first_key(call.words);
   if (transaction.is_open && !command.is(kImmediate)) return queue_command(call, command);
   auto outcome = command.is(kInStep) ? run_step(call, command.run) : command.run(call);
+  const bool reads_leases = command.is(kInStep) && !command.is(kWrites);
+  if (reads_leases && call.client.accepts_stale_reads) call.needs_confirmation = false;
   if (!outcome && api::is_shut(outcome.error())) return handle_shut_book(call, outcome.error());
   if (outcome && command.is(kWrites)) call.service.shut_since_ms.reset();
   return outcome;
@@ -32,13 +34,21 @@ Result<void> run_command(Call& call, const Command& command) {
 
 // Returns what the answer has to wait for. All that a command can have seen or done stands at or
 // before the end of the log as read here, after it.
+//
+// A confirmed answer is linearized at the command's read of the book. The round begins after that
+// read, and proves that no later leader had been elected by then (../replicate/PROTOCOL.md, 8).
 Condition condition_of(const Call& call) {
   Condition condition = call.condition;
   if (condition.promise) return condition;
-  if (!call.file || condition.level == Level::memory) return {};
+  if (!call.file) return {};
+  if (call.needs_confirmation) condition.round = call.file->reserve_round();
+  if (condition.is_immediate()) return {};
   if (condition.lsn == 0) condition.lsn = call.file->last_lsn();
   // The answer may be of the next file, of which the watermarks here say nothing: it is lost.
-  if (call.file->is_of_group() && call.file->core().has_moved()) condition.lsn = UINT64_MAX;
+  if (call.file->is_of_group() && call.file->core().has_moved()) {
+    condition.lsn = UINT64_MAX;
+    if (call.needs_confirmation) condition.round = UINT64_MAX;
+  }
   return condition;
 }
 

@@ -1,6 +1,7 @@
 // Redis's commands on strings with a time to live, on leases.
 //
 // A command checks all its keys before it writes one: a script may catch its error and go on.
+#include "gateway/options.h"
 #include "gateway/routing.h"
 #include "gateway/steps.h"
 
@@ -54,6 +55,7 @@ Result<void> retime(Call& call, std::string_view key, milliseconds ttl) {
   call.step->set_deadline(key, ttl);
   const auto after = call.step->read(key);
   if (!after) return after.error();
+  call.changes->note_renewal(key);
   if (time_left(*after) >= ttl) return {};
   return base::error_of(Code::lease_expired, base::quoted(key) + " is being revoked: release it");
 }
@@ -63,7 +65,7 @@ struct Assignment {
   std::optional<milliseconds> ttl = kNoEnd;  // none: KEEPTTL
   enum { always, if_free, if_held, if_equal } when = always;
   std::string_view expected{};
-  enum { ok, former_value, count } answer = ok;
+  enum { ok, former_value, count, token } answer = ok;
 
   bool applies_to(const LeaseView& view) const {
     if (when == if_free) return !view.held;
@@ -77,6 +79,7 @@ Result<void> put_value(Call& call, const Assignment& set, const LeaseView& view)
   if (view.held && view.value == set.value)
     return set.ttl ? retime(call, set.key, *set.ttl) : Result<void>();
   call.step->grant(set.key, set.value, set.ttl.value_or(time_left(view)));
+  call.changes->note_grant(set.key, set.value, epoch_of_key(call.service, set.key));
   return {};
 }
 
@@ -89,6 +92,8 @@ Result<void> assign(Call& call, const Assignment& set) {
     if (auto put = put_value(call, set, *view); !put) return put;
   if (set.answer == Assignment::former_value) return answered(write_value(call.reply, *view));
   if (set.answer == Assignment::count) return answered(call.reply.integer(applies));
+  if (set.answer == Assignment::token && applies)
+    return answered(call.reply.pending_token(call.changes->number_of_grant(set.key)));
   return answered(applies ? call.reply.ok() : call.reply.nil());
 }
 
@@ -201,8 +206,13 @@ Result<void> release_keys(Call& call, Words keys) {
     if (!view) return view.error();
     count += view->held && std::find(keys.begin(), key, *key) == key;
   }
-  if (count != 0)
-    for (const std::string_view key : keys) call.step->release(key);
+  if (count == 0) return answered(call.reply.integer(0));
+  for (const std::string_view key : keys) {
+    const auto view = call.step->read(key);
+    if (!view) return view.error();
+    call.step->release(key);
+    call.changes->note_release(key, view->lease.token);
+  }
   return answered(call.reply.integer(count));
 }
 
@@ -259,22 +269,43 @@ Result<void> run_ttl(Call& call) {
   return answered(call.reply.integer((time_left(*view).count() + UnitMs / 2) / UnitMs));
 }
 
-// With the caller's value: one whose lock has expired must not be given its successor's token.
+Result<void> take_lock_ttl(Assignment& into, Words values) {
+  return parse_ttl(values[0], kNoEnd, into.ttl.emplace());
+}
+
+// As SET NX, but it answers with the token. Further ways to acquire belong among its options.
+Result<void> run_acquire(Call& call) {
+  static constexpr Option<Assignment> kOptions[] = {{"ttl", 1, take_lock_ttl}};
+  Assignment set{.key = call.words[1],
+                 .value = call.words[2],
+                 .ttl = std::nullopt,
+                 .when = Assignment::if_free,
+                 .answer = Assignment::token};
+  if (auto parsed = parse_options(call.words.subspan(3), kOptions, set); !parsed) return parsed;
+  if (!set.ttl) return base::bad_argument("TTL: expected a number of milliseconds, or forever");
+  return assign(call, set);
+}
+
+// A client whose lock has expired must not get its successor's token. The value tells the two apart
+// if they use different ones, and the connection's own grant does if they use the same.
 Result<void> run_token(Call& call) {
   if (call.words.size() > 3) return wrong_arity(call.words[0]);
-  const auto view = read_key(call, call.words[1], Right::read);
+  const std::string_view key = call.words[1];
+  const auto value = call.words.size() == 3 ? std::optional(call.words[2]) : std::nullopt;
+  const auto view = read_key(call, key, Right::read);
   if (!view) return view.error();
-  if (!view->held || (call.words.size() == 3 && view->value != call.words[2]))
-    return answered(call.reply.nil());
-  if (view->lease.token.value != 0) {
-    const uint32_t epoch = epoch_of_key(call.service, call.words[1]);
-    const std::string prefix = epoch == 0 ? "" : std::to_string(epoch) + ":";
-    return answered(call.reply.text(prefix + std::to_string(view->lease.token.value)));
+  if (!view->held || (value && view->value != *value)) return answered(call.reply.nil());
+  if (view->lease.token.value == 0) {
+    if (view->native) return answered(call.reply.nil());
+    return answered(call.reply.pending_token(call.changes->number_of_grant(key)));
   }
-  if (view->native) return answered(call.reply.nil());
+  const FencingToken token{.epoch = epoch_of_key(call.service, key), .position = view->lease.token};
+  const GrantMemory::Verdict verdict = call.service.grants.judge(call.client, key, value, token);
+  if (verdict == GrantMemory::Verdict::lost) return answered(call.reply.nil());
+  if (verdict == GrantMemory::Verdict::permitted) return answered(call.reply.text(token.text()));
   return base::bad_argument(
-      "CASBOOK.TOKEN: expected after the script or transaction that takes the lock, whose position "
-      "the token is");
+      "CASBOOK.TOKEN: cannot tell whether this connection has lost the lock: take it with "
+      "CASBOOK.ACQUIRE, or use a random value of at least 16 bytes");
 }
 
 constexpr uint32_t kReadsLeases = kInStep | kScriptable | kQueueable;
@@ -301,6 +332,7 @@ constexpr Command kLeaseCommands[] = {
     {"mset", -3, run_mset<false>, kWritesLeases, kKeysAndValues},
     {"msetnx", -3, run_mset<true>, kWritesLeases, kKeysAndValues},
     {"getrange", 4, run_getrange, kReadsLeases, kOneKey},
+    {"casbook.acquire", -3, run_acquire, kWritesLeases, kOneKey},
     {"casbook.token", -2, run_token, kReadsLeases, kOneKey},
 };
 

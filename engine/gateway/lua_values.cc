@@ -56,6 +56,8 @@ int write_top(lua_State* lua, Reply& reply) {
     reply.integer(std::abs(number) < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN);
   } else if (type == LUA_TBOOLEAN && lua_toboolean(lua, -1)) {
     reply.integer(1);
+  } else if (type == LUA_TUSERDATA) {
+    reply.pending_token(*static_cast<const uint32_t*>(lua_touserdata(lua, -1)));
   } else if (type != LUA_TTABLE) {
     reply.nil();
   } else if (const auto error = find_field(lua, "err")) {
@@ -80,6 +82,8 @@ std::string_view view_string(lua_State* lua, int index) {
 }
 
 std::string_view take_argument(lua_State* lua, int index) {
+  if (lua_type(lua, index) == LUA_TUSERDATA)
+    luaL_error(lua, "the token of a lock that this script takes can only be returned");
   if (!lua_isstring(lua, index))
     luaL_error(lua, "Lua redis lib command arguments must be strings or integers");
   if (lua_type(lua, index) == LUA_TNUMBER) {
@@ -101,7 +105,12 @@ void push_words(lua_State* lua, Words words) {
   }
 }
 
-void push_answer(lua_State* lua, std::string_view answer) {
+void push_answer(lua_State* lua, const Reply& reply) {
+  if (!reply.pending_tokens().empty()) {
+    new (lua_newuserdata(lua, sizeof(uint32_t))) uint32_t(reply.pending_tokens().front().number);
+    return;
+  }
+  std::string_view answer = reply.bytes();
   if (answer[0] != '*') return push_scalar(lua, answer);
   take_head(answer);
   lua_newtable(lua);

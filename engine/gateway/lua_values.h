@@ -14,8 +14,9 @@ std::string_view view_string(lua_State* lua, int index);
 // Returns an argument of redis.call; a number is replaced by its digits on the stack.
 std::string_view take_argument(lua_State* lua, int index);
 void push_words(lua_State* lua, Words words);
-// Pushes an answer that Reply wrote in RESP2. Precondition: no array has another in it.
-void push_answer(lua_State* lua, std::string_view answer);
+// Pushes an answer in RESP2. A pending token becomes a userdata, which a script can test and return
+// but not compute with. Precondition: no array contains an array or a pending token.
+void push_answer(lua_State* lua, const Reply& reply);
 // Pops a script's result into `reply`.
 void pop_result(lua_State* lua, Reply& reply);
 // Returns the string `name` of the table on top, which keeps it alive.

@@ -19,6 +19,13 @@ Result<void> parse_timeout(std::string_view word, Patience& into) {
   return parse_within("TIMEOUT in ms", word, 1, kAnswerTimeoutMax.count(), into.timeout);
 }
 
+Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
+                       std::chrono::milliseconds& into) {
+  into = forever;
+  if (is_keyword(word, "forever")) return {};
+  return parse_within("TTL in ms", word, 1, kLeaseTtlMax.count(), into);
+}
+
 Result<void> parse_position(std::string_view field, std::string_view word,
                             std::optional<Position>& into) {
   const auto number = parse_integer<uint64_t>(word);

@@ -16,6 +16,9 @@ struct Option {
 const char* level_name(Level level);
 Result<void> parse_level(std::string_view word, Patience& into);
 Result<void> parse_timeout(std::string_view word, Patience& into);
+// Parses "ms" or "forever", for which it stores `forever`.
+Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
+                       std::chrono::milliseconds& into);
 Result<void> parse_position(std::string_view field, std::string_view word,
                             std::optional<Position>& into);
 

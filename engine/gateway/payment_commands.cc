@@ -92,9 +92,7 @@ Result<void> take_reference(Instruction& into, Words values) {
 }
 
 Result<void> take_ttl(Instruction& into, Words values) {
-  into.ttl = kHoldForever;
-  if (is_keyword(values[0], "forever")) return {};
-  return parse_within("TTL in ms", values[0], 1, kLeaseTtlMax.count(), into.ttl);
+  return parse_ttl(values[0], kHoldForever, into.ttl);
 }
 
 Result<void> take_related(Instruction& into, Words values) {

@@ -1,7 +1,9 @@
 #include "gateway/reply.h"
 
 #include <charconv>
+#include <utility>
 
+#include "base/assert.h"
 #include "base/error.h"
 
 namespace casbook::gateway {
@@ -10,6 +12,8 @@ namespace {
 
 constexpr char kVerbatimMark = '\r';  // begins no detail of the engine
 constexpr size_t kDigitsMax = 20;     // of 64 bits, with the sign
+// About as long as a token, so that the limit on the size of a script's result counts it.
+constexpr size_t kPlaceholderBytes = 32;
 
 const char* retry_name(const Error& error) {
   // The change that it asks for, opening the book again, is the gateway's to make.
@@ -22,6 +26,27 @@ const char* retry_name(const Error& error) {
 Reply& Reply::position(Position position) {
   char digits[kDigitsMax];
   return text({digits, std::to_chars(digits, digits + kDigitsMax, position.value).ptr});
+}
+
+Reply& Reply::pending_token(uint32_t number) {
+  pending_tokens_.push_back({.offset = bytes_.size(), .number = number});
+  bytes_.append(kPlaceholderBytes, ' ');
+  return *this;
+}
+
+void Reply::complete_tokens(std::span<const std::optional<std::string>> tokens) {
+  const std::string draft = std::exchange(bytes_, {});
+  size_t copied = 0;
+  for (const auto [offset, number] : std::exchange(pending_tokens_, {})) {
+    CASBOOK_ASSERT(number < tokens.size());
+    bytes_.append(draft, copied, offset - copied);
+    if (tokens[number])
+      text(*tokens[number]);
+    else
+      nil();
+    copied = offset + kPlaceholderBytes;
+  }
+  bytes_.append(draft, copied);
 }
 
 Reply& Reply::head(char type, int64_t number) {

@@ -1,8 +1,11 @@
 // Writes one answer in RESP2 or RESP3, and words errors.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <casbook/types.h>
 
@@ -12,8 +15,17 @@ enum class Protocol { resp2 = 2, resp3 = 3 };
 
 class Reply {
  public:
+  // A fencing token that is known only when its step has committed.
+  struct PendingToken {
+    size_t offset;    // in bytes()
+    uint32_t number;  // of the grant within the step
+  };
+
   void set_protocol(Protocol protocol) { protocol_ = protocol; }
-  void clear() { bytes_.clear(); }
+  void clear() {
+    bytes_.clear();
+    pending_tokens_.clear();
+  }
   std::string_view bytes() const { return bytes_; }
 
   Reply& ok() { return append("+OK\r\n"); }
@@ -31,6 +43,12 @@ class Reply {
   Reply& array(size_t count) { return head('*', static_cast<int64_t>(count)); }
   Reply& map(uint32_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }
 
+  // Writes a placeholder. The answer cannot be sent before complete_tokens() has replaced it.
+  Reply& pending_token(uint32_t number);
+  std::span<const PendingToken> pending_tokens() const { return pending_tokens_; }
+  // Replaces each placeholder by the token of its number, or by nil if there is none.
+  void complete_tokens(std::span<const std::optional<std::string>> tokens);
+
  private:
   bool is_resp3() const { return protocol_ == Protocol::resp3; }
   Reply& head(char type, int64_t number);
@@ -42,6 +60,7 @@ class Reply {
 
   Protocol protocol_ = Protocol::resp2;
   std::string bytes_;
+  std::vector<PendingToken> pending_tokens_;
 };
 
 // Returns an error that is sent word for word, because clients look for it: "NOSCRIPT ...".

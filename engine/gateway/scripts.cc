@@ -171,7 +171,7 @@ int Scripts::call_command(lua_State* lua) {
     reply.clear();
     reply.error(error_line(ran.error()));
   }
-  push_answer(lua, reply.bytes());
+  push_answer(lua, reply);
   return Raises && !ran ? lua_error(lua) : 1;
 }
 

@@ -54,8 +54,8 @@ class GatewayServer {
   void attach();
   void follow_book();
   void end_turn();
-  void send_answers(bool is_leaving_file);
-  void arrange_wake();
+  Watermarks send_answers(bool is_leaving_file);
+  void arrange_wake(const Watermarks& seen);
   void shed_memory();
   void tick();
   void handle_signal(int number);
@@ -203,35 +203,42 @@ void GatewayServer::end_turn() {
   follow_book();
   // By index: an eviction adds to the agenda.
   for (size_t i = 0; i < bench_.agenda.size(); ++i) bench_.agenda[i]->resume();
-  send_answers(false);
+  const Watermarks seen = send_answers(false);
   std::erase_if(bench_.agenda, [this](Connection* connection) {
     return connection->is_closed() ? connections_.erase(connection->id()) != 0
                                    : connection->try_leave_agenda();
   });
-  arrange_wake();
+  arrange_wake(seen);
   if (has_finished()) uv_stop(loop_.get());
 }
 
 // The last client first, as Redis does: the other order wakes clients while the gateway still has
-// work for their processor.
-void GatewayServer::send_answers(bool is_leaving_file) {
-  if (bench_.agenda.empty()) return;
+// work for their processor. Returns the watermarks by which the answers were judged.
+Watermarks GatewayServer::send_answers(bool is_leaving_file) {
+  if (bench_.agenda.empty()) return {};
   Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};
   watermarks.are_final |= is_leaving_file;  // A3 of answer_queue.h
   watermarks.is_file_left = is_leaving_file;
   for (size_t i = bench_.agenda.size(); i-- > 0;) bench_.agenda[i]->send(watermarks);
+  return watermarks;
 }
 
-void GatewayServer::arrange_wake() {
+// Waits only for what `seen` lacks: a demand that is already met would wake the loop at once.
+void GatewayServer::arrange_wake(const Watermarks& seen) {
   constexpr uint64_t kNone = UINT64_MAX;
-  uint64_t quorum_lsn = kNone, durable_lsn = kNone, resume_ms = kNone;
+  uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = kNone;
   for (const Connection* connection : bench_.agenda) {
     resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
-    if (const Condition* awaited = connection->awaited(); awaited && !awaited->promise) {
-      uint64_t& first = awaited->level == Level::quorum ? quorum_lsn : durable_lsn;
-      first = std::min(first, awaited->lsn);
-    }
+    const Condition* const awaited = connection->awaited();
+    if (!awaited || awaited->promise) continue;
+    if (!seen.confirm(awaited->round)) round = std::min(round, awaited->round);
+    if (seen.cover(awaited->level, awaited->lsn)) continue;
+    uint64_t& first = awaited->level == Level::quorum ? quorum_lsn : durable_lsn;
+    first = std::min(first, awaited->lsn);
   }
+  if (service_.file() && service_.file()->request_reserved_round())
+    ++service_.tally.confirmation_rounds;
+  if (round != kNone) service_.file()->await_round(round);
   if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
   if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
   if (resume_ms != kNone)

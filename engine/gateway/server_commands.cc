@@ -40,6 +40,7 @@ std::string describe_server(Service& service) {
   field("acl_access_denied_auth", tally.logins_refused);
   section("Replication");
   field("role", topology.leads() ? "master" : "slave");
+  field("casbook_confirmation_rounds", tally.confirmation_rounds);
   section("Cluster");
   field("cluster_enabled", 1);
   return out.str();

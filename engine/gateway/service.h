@@ -3,6 +3,7 @@
 
 #include "gateway/agent_board.h"
 #include "gateway/client.h"
+#include "gateway/grants.h"
 #include "gateway/passwords.h"
 #include "gateway/scripts.h"
 #include "gateway/topology.h"
@@ -13,6 +14,7 @@ namespace casbook::gateway {
 struct Tally {
   uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
   uint64_t requests = 0, errors = 0, logins_refused = 0;
+  uint64_t confirmation_rounds = 0;
 };
 
 struct Service {
@@ -32,6 +34,7 @@ struct Service {
   JobLane password_lane{loop}, ring_lane{loop}, journal_lane{loop};
 
   std::map<uint64_t, Client*> clients{};
+  GrantMemory grants{clients};
   size_t client_bytes = 0;
   Tally tally{};
 

@@ -19,6 +19,7 @@ Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
              .words = words,
              .reply = reply,
              .step = outer.step,
+             .changes = outer.changes,
              .request = outer.request ? outer.request : &outer};
   return (*command)->run(inner);
 }
@@ -175,16 +176,23 @@ Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work
   if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
   call.service.scripts.renew_budget();
   uint32_t tries = 0;
+  std::optional<StepChanges> changes;
   const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
     if (++tries > kStepTriesMax)
       return redis_error("TRYAGAIN other processes keep changing these keys");
     call.reply.clear();
     call.free_keys.clear();
     call.step = &step;
+    call.changes = &changes.emplace(call.client.id);
     return work(call);
   });
   call.step = nullptr;
-  if (position) return {};
+  call.changes = nullptr;
+  if (position) {
+    changes->finish(*position, call.reply, call.service.grants);
+    if (changes->needs_commit()) call.needs_confirmation = false;
+    return {};
+  }
   return call.free_keys.empty() ? position.error()
                                 : keep_free_after_failure(call, position.error());
 }

@@ -15,6 +15,7 @@ def ask_once(host: Host, request: str) -> Any:
 
 class GroupCase(Case):
     """A busy machine may cause an election at any time: no test counts on who leads."""
+    election_timeout = "500ms"
 
     def setUp(self) -> None:
         super().setUp()
@@ -28,7 +29,7 @@ class GroupCase(Case):
             nodes = [{nodes}]
             key_file = "{self.folder}/key"
             mode = "unicast"
-            election_timeout = "500ms" """) for node in ips]
+            election_timeout = "{self.election_timeout}" """) for node in ips]
         for host in self.hosts:
             host.serve()
         for host, ip in zip(self.hosts, ips.values()):

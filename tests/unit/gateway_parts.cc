@@ -107,6 +107,20 @@ TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {
   EXPECT_EQ(answers.awaited(), nullptr);
 }
 
+TEST(HeldAnswers, WaitForTheirRoundAtAnyLevel) {
+  AnswerQueue answers;
+  answers.push("a", {.deadline_ms = 100, .round = 7});
+  answers.push("b", {.level = Level::durable, .lsn = 5, .deadline_ms = 100, .round = 8});
+  answers.push("c", {.effect = Effect::changes_leases, .deadline_ms = 100, .round = 9});
+  for (const auto& [round, sendable] : {std::pair{6u, ""}, {7u, "a"}, {8u, "ab"}}) {
+    EXPECT_TRUE(answers.settle({.durable_lsn = 5, .confirmed_round = round}, 99));
+    EXPECT_EQ(answers.sendable(), sendable);
+  }
+  EXPECT_TRUE(
+      answers.settle({.are_of_group = true, .confirmed_round = 8, .has_lost_lead = true}, 99));
+  EXPECT_THAT(std::string(answers.sendable()), testing::StartsWith("ab-CLUSTERDOWN"));
+}
+
 TEST(GatewayUsers, AreRefusedUnlessEachWordIsClear) {
   for (const char* line :
        {"ann read", "ann nopass certificate", "ann password=secret", "ann secret",

@@ -144,6 +144,7 @@ class Recovery {
     own_.destroy_at_end();
     // The payments only: the ring does not hold the opening of so many accounts.
     first_ = copied_ = log::log_end(cells_.store());
+    before_payments_ = checkpoint().name;
     JournalWriter writer(journal_.storage(), shape_, first_);
     Random random(3);
     // As many as leave every id in its window and every record in the journal.
@@ -170,6 +171,9 @@ class Recovery {
   }
   journal::CheckpointInfo load() {
     return must(journal::load_checkpoint(checkpoints_.storage(), last_.name, twin_->store()));
+  }
+  void load_before_payments() {
+    must(journal::load_checkpoint(checkpoints_.storage(), before_payments_, twin_->store()));
   }
   journal::Replayed replay() {
     return must(journal::replay(twin_->store(), journal_.storage(), kJournalId, first_));
@@ -207,6 +211,7 @@ class Recovery {
   OwnDirectory journal_{"journal"}, checkpoints_{"checkpoints"};
   std::optional<Twin> twin_;
   journal::CheckpointInfo last_;
+  std::string before_payments_;  // the older of the two checkpoints that are kept
   uint64_t first_ = commit::kFirstLsn, copied_ = first_, record_bytes_ = 0;
 };
 
@@ -290,6 +295,7 @@ void replay(benchmark::State& state, const Sizes& sizes) {
   int64_t ns = 0;
   for (auto _ : state) {
     from.clear();
+    from.load_before_payments();
     const int64_t start = now_ns();
     records += from.replay().records;
     ns += now_ns() - start;

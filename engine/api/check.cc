@@ -2,6 +2,7 @@
 #include <casbook/book.h>
 
 #include "api/book_impl.h"
+#include "api/refusal.h"
 #include "book/check.h"
 #include "book/hold_reading.h"
 #include "book/settings.h"
@@ -78,6 +79,8 @@ Result<void> Book::set_quarantine(bool on) {
   } else if (core.store.is_replicated()) {
     return Error{Code::not_leader, false, 0, 0,
                  "a cluster keeps this book: whoever is elected next opens it"};
+  } else if (core.has_diverged()) {
+    return api::diverged(core);
   } else if (!(seen & 1) && core.store.closed_code() == Code::quarantined) {
     if (seen >> 1 == kTermMax)
       return Error{Code::book_full, false, 0, 0, "terms: read it, and go on in another book"};

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "api/book_impl.h"
+#include "api/refusal.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
@@ -138,6 +139,7 @@ Result<Position> Book::request_checkpoint(std::chrono::milliseconds timeout) {
   if (core.is_forked()) return Code::forked;
   if (core.is_lost()) return Code::book_moved;
   if (!core.attachment) return Code::read_only;
+  if (core.has_diverged()) return api::diverged(core);
   arena::JournalLines& lines = core.mapping->journal();
   if (!log::is_journaled(core.store) || !api::is_working(api::state_of(lines)) ||
       !api::is_daemon_alive(core))
@@ -152,6 +154,7 @@ Result<Position> Book::request_checkpoint(std::chrono::milliseconds timeout) {
   arena::notify(core.store.own_event(arena::kDemandEvent));
   if (auto answered = api::wait_for_answer(core, seen + 1, timeout); !answered)
     return answered.error();
+  if (core.has_diverged()) return api::diverged(core);
   if (lines.checkpoint_failures.load_relaxed() != failures)
     return Error{.code = Code::io_error, .detail = "the checkpoint failed: see the daemon's log"};
   return Position{lines.checkpoint_position.load_relaxed()};

@@ -49,10 +49,10 @@ namespace api {
 namespace {
 
 // The account that a record of the book's administration is about.
-Account account_of(const Core& core, const log::Record& record) {
+Account account_of(const book::Tables& tables, const log::Record& record) {
   for (uint32_t i = 0; i < record.change_count; ++i) {
     const log::Change& change = record.changes[i];
-    const uint64_t index = core.tables.account_of(change.unit());
+    const uint64_t index = tables.account_of(change.unit());
     if (index == UINT64_MAX || change.word() != book::kTraits) continue;
     return {static_cast<uint32_t>(index),
             static_cast<uint32_t>(change.new_value & book::kLedgerMask)};
@@ -68,20 +68,21 @@ std::string lease_text(const log::Record& record, uint32_t nth) {
 
 }  // namespace
 
-LogRecord translate(const Core& core, const log::Record& record) {
+LogRecord translate(const commit::Store& store, const book::Tables& tables,
+                    const log::Record& record) {
   LogRecord out;
   out.position = record.position;
   out.kind = static_cast<RecordKind>(record.kind);
   out.time_ms = record.time_ms;
-  if (!book::read_payment_record(core.tables, record, out.payment))
-    out.linked = book::read_payments(core.tables, record);
-  const uint64_t incarnation = log::incarnation_if_settled(core.store, record.position);
+  if (!book::read_payment_record(tables, record, out.payment))
+    out.linked = book::read_payments(tables, record);
+  const uint64_t incarnation = log::incarnation_if_settled(store, record.position);
   out.payment.incarnation = incarnation;
   for (PaymentInfo& payment : out.linked) payment.incarnation = incarnation;
-  out.account = account_of(core, record);
+  out.account = account_of(tables, record);
   out.name = lease_text(record, 0);
   out.value = lease_text(record, 1);
-  const auto& leases = core.mapping->cells(arena::CellTable::leases);
+  const auto& leases = store.mapping().cells(arena::CellTable::leases);
   for (uint32_t i = 0; i < record.change_count; ++i) {
     const log::Change& change = record.changes[i];
     if (change.writes())

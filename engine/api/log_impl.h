@@ -12,7 +12,11 @@ namespace casbook {
 namespace api {
 
 // What the record says, in the words of the public interface.
-LogRecord translate(const Core& core, const log::Record& record);
+LogRecord translate(const commit::Store& store, const book::Tables& tables,
+                    const log::Record& record);
+inline LogRecord translate(const Core& core, const log::Record& record) {
+  return translate(core.store, core.tables, record);
+}
 
 }  // namespace api
 

@@ -1,6 +1,7 @@
 #include "api/refusal.h"
 
 #include "arena/refusal_counts.h"
+#include "log/divergence_advice.h"
 #include "log/log_reader.h"
 
 namespace casbook::api {
@@ -23,9 +24,12 @@ const Error& count_refusal(const Core& core, const Error& refusal) {
 
 Error diverged(const Core& core) {
   const Position position{core.store.replication().diverged.load_relaxed()};
+  const char* const from = core.store.is_replicated()
+                               ? "the cluster's book: read on another host, and "
+                               : "its journal: ";
   return {Code::quarantined, false, 0, 0,
-          "at lsn " + std::to_string(position.lsn()) +
-              " it was found to differ from the cluster's book: read on another host"};
+          "at lsn " + std::to_string(position.lsn()) + " it was found to differ from " + from +
+              log::kDivergenceAdvice};
 }
 
 Error at_its_position(const Core& core, Error refusal) {

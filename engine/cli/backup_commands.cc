@@ -6,7 +6,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/time_text.h"
-#include "daemon/point_in_time.h"
+#include "daemon/divergence.h"
 #include "journal/directory_storage.h"
 #include "past/archive.h"
 
@@ -43,6 +43,8 @@ constexpr CommandText kRestoreText{
     "For a group, restore the same backup on every host, and serve with [cluster].\n"
     "With --until, BACKUP is the directory of a journal, or a copy of it; the book is built in\n"
     "memory for that. The DIR that it makes is a backup for further hosts.\n"
+    "--before-divergence does the same with the records that casbook journal divergence does not\n"
+    "list.\n"
     "\n"
     "Examples:\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
@@ -116,7 +118,19 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
 struct RestoreArguments {
   std::string backup, directory, book, shm;
   std::optional<std::string> until;
+  bool is_before_divergence = false;
 };
+
+Result<journal::CheckpointInfo> restore_sound_part(const journal::Storage& from,
+                                                   journal::Storage& to,
+                                                   const journal::RestoreRequest& request,
+                                                   const std::string& shm) {
+  const auto divergent = daemon::find_divergent_record(from, shm);
+  if (!divergent) return divergent.error();
+  if (*divergent) return daemon::restore_before(from, to, request, **divergent);
+  return base::bad_argument("--before-divergence: expected a journal with a divergent record; " +
+                            from.describe() + " has none");
+}
 
 Result<int64_t> read_until(const std::string& text, const journal::Storage& from) {
   const auto time_ms = parse_time(text);
@@ -156,12 +170,16 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
     const auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
     return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
   };
+  const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;
+  if (arguments.is_before_divergence) {
+    const auto restored = restore_sound_part(**from, **to, request, shm);
+    return restored ? finish(*restored) : restored.error();
+  }
   if (!arguments.until) {
     const auto restored = journal::restore(**from, **to, request);
     return restored ? finish(*restored) : restored.error();
   }
-  const auto restored = daemon::restore_until(
-      **from, **to, request, *until_ms, arguments.shm.empty() ? common.directory : arguments.shm);
+  const auto restored = daemon::restore_until(**from, **to, request, *until_ms, shm);
   if (!restored) return restored.error();
   auto said = finish(restored->checkpoint);
   if (!said) return said;
@@ -195,7 +213,12 @@ void add_restore(Menu& menu) {
           "--until", [arguments](const std::string& text) { arguments->until = text; },
           "The book as it was then; UTC unless it has an offset")
       ->type_name("TIME");
-  command.add_option("--shm", arguments->shm, "Where --until builds the book")
+  command
+      .add_flag("--before-divergence", arguments->is_before_divergence,
+                "The book as it was before the first record that was made from faulty memory")
+      ->excludes("--until");
+  command
+      .add_option("--shm", arguments->shm, "Where --until and --before-divergence build the book")
       ->type_name("DIR")
       ->default_str("/dev/shm");
 }

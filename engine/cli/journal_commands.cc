@@ -1,9 +1,14 @@
-// journal verify, journal dump, journal cut-tail: a journal on disk, without its book.
+// journal verify, dump, cut-tail and divergence: a journal on disk, without its book.
 #include <filesystem>
+#include <map>
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/payment_export.h"
+#include "cli/payment_finder.h"
+#include "cli/record_json.h"
 #include "cli/time_text.h"
+#include "daemon/divergence.h"
 #include "daemon/lock_file.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -44,10 +49,20 @@ constexpr CommandText kCutText{
     "  casbook journal cut-tail /var/lib/casbook/demo\n"
     "  casbook journal cut-tail /var/lib/casbook/demo --yes"};
 
+constexpr CommandText kDivergenceText{
+    "divergence", "List the records that were made from a host's faulty memory",
+    "Replays the journal, and finds the first record that does not continue from those before it.\n"
+    "Prints that record and all later ones, which casbook restore --before-divergence gives up.\n"
+    "--csv prints the executed payments and holds as casbook apply reads them. It prints nothing\n"
+    "if the journal is sound. It changes nothing, and needs memory for the book.\n"
+    "\n"
+    "Example:\n"
+    "  casbook journal divergence /var/lib/casbook/demo --csv >resend.csv"};
+
 struct JournalArguments {
-  std::string directory;
+  std::string directory, shm;
   uint64_t from = 0;
-  bool is_sure = false;
+  bool is_sure = false, as_csv = false;
 };
 
 std::string position_value(Position position) { return std::to_string(position.value); }
@@ -221,6 +236,40 @@ ExitCode cut_tail(const JournalArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
+ExitCode list_lost_records(const JournalArguments& arguments, const Common& common) {
+  const auto storage = DirectoryStorage::observe(arguments.directory);
+  if (!storage) return refuse(common, storage.error());
+  const auto divergent = daemon::find_divergent_record(
+      **storage, arguments.shm.empty() ? common.directory : arguments.shm);
+  if (!divergent) return refuse(common, divergent.error());
+  if (!*divergent) {
+    print_error("each record of this journal continues from the records before it");
+    return ExitCode::done;
+  }
+  print_error((*divergent)->refusal.detail);
+  std::optional<Names> names;
+  std::optional<PaymentExport> csv;
+  std::map<std::string, uint64_t> counts;
+  Position last;
+  const auto show = [&](const LogRecord& record, const daemon::FindAccount& find_account) {
+    if (!names) names.emplace(find_account);
+    if (!csv && arguments.as_csv) csv.emplace(*names, PaymentExport::Rows::all);
+    ++counts[record_kind_name(record.kind)];
+    last = record.position;
+    if (!csv) {
+      print(common.json ? json_line(record_json(record, *names)) : record_text(record, *names));
+      return;
+    }
+    for (const PaymentInfo& payment : payments_of(record)) csv->add(payment);
+  };
+  if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
+    return refuse(common, read.error());
+  std::string summary = "the list ends at position " + position_text(last) + "; records by kind:";
+  for (const auto& [kind, count] : counts) summary += " " + kind + "=" + std::to_string(count);
+  print_error(summary);
+  return ExitCode::done;
+}
+
 template <class Run>
 CLI::App& add(Menu& menu, CLI::App& group, const CommandText& text,
               const std::shared_ptr<JournalArguments>& arguments, Run run) {
@@ -236,12 +285,17 @@ CLI::App& add(Menu& menu, CLI::App& group, const CommandText& text,
 
 void add_journal_commands(Menu& menu) {
   auto arguments = std::make_shared<JournalArguments>();
-  CLI::App& group = menu.group("journal", "A journal on disk: verify, dump, cut-tail");
+  CLI::App& group = menu.group("journal", "A journal on disk: verify, dump, cut-tail, divergence");
   add(menu, group, kVerifyText, arguments, verify);
   CLI::App& dumping = add(menu, group, kDumpText, arguments, dump);
   add_whole_number(dumping, "--from", arguments->from, "The first LSN to show");
   CLI::App& cutting = add(menu, group, kCutText, arguments, cut_tail);
   cutting.add_flag("--yes", arguments->is_sure, "Really cut");
+  CLI::App& listing = add(menu, group, kDivergenceText, arguments, list_lost_records);
+  add_csv(listing, arguments->as_csv);
+  listing.add_option("--shm", arguments->shm, "Directory in which the book is built")
+      ->type_name("DIR")
+      ->default_str("/dev/shm");
 }
 
 }  // namespace casbook::cli

@@ -10,7 +10,7 @@ std::string position_text(Position position) {
 const Names::Known& Names::of(Account account) {
   const auto [place, is_new] = known_.try_emplace(account.index);
   if (!is_new) return place->second;
-  if (auto info = book_.account_info(account))
+  if (auto info = find_account_(account))
     place->second = {info->id.value.text(), info->ledger, info->scale};
   else
     place->second = {"#" + std::to_string(account.index), "-", 0};

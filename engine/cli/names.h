@@ -1,6 +1,7 @@
 // From handles and minor units back to what people call them.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <unordered_map>
 
@@ -14,7 +15,11 @@ std::string position_text(Position position);
 // Remembers what it looked up: ids, ledgers and scales of accounts never change. One thread.
 class Names {
  public:
-  explicit Names(const Book& book) : book_(book) {}
+  using FindAccount = std::function<Result<AccountInfo>(Account)>;
+
+  explicit Names(FindAccount find_account) : find_account_(std::move(find_account)) {}
+  explicit Names(const Book& book)
+      : find_account_([&book](Account account) { return book.account_info(account); }) {}
 
   struct Known {
     std::string id, ledger;
@@ -26,7 +31,7 @@ class Names {
   std::string amount(Account account, Amount amount);
 
  private:
-  const Book& book_;
+  FindAccount find_account_;
   std::unordered_map<uint32_t, Known> known_;
 };
 

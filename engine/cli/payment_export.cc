@@ -7,9 +7,9 @@
 
 namespace casbook::cli {
 
-PaymentExport::PaymentExport(const Book& book, Rows rows)
+PaymentExport::PaymentExport(Names names, Rows rows)
     : rows_(rows),
-      names_(book),
+      names_(std::move(names)),
       table_({{"payment_id"},
               {"debit_account"},
               {"credit_account"},

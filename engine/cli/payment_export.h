@@ -11,7 +11,8 @@ class PaymentExport {
  public:
   enum class Rows { all, chosen };  // chosen ones may be a part of their list, so have no link id
   // Prints the header.
-  PaymentExport(const Book& book, Rows rows);
+  PaymentExport(Names names, Rows rows);
+  PaymentExport(const Book& book, Rows rows) : PaymentExport(Names(book), rows) {}
   // Prints one row, or one for each posting; none for a refusal. False: the reader has gone.
   bool add(const PaymentInfo& payment);
 

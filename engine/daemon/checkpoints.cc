@@ -166,6 +166,9 @@ Result<void> Checkpoints::write() {
   uint64_t index = 0;
   journal::CheckpointRequest request{.journal_id = journal_id_, .shape = shape_};
   request.must_stop = [this] { return must_stop(); };
+  request.approve = [&](Position position, uint64_t value_sum) {
+    return memory_check_.compare(position, value_sum, request.must_stop);
+  };
   request.records =
       [&](uint64_t from, uint64_t to,
           const std::function<void(std::span<const uint64_t>)>& sink) -> Result<void> {

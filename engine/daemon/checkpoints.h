@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "daemon/config.h"
+#include "daemon/memory_check.h"
 #include "journal/checkpoint.h"
 #include "journal/segment_holds.h"
 
@@ -82,6 +83,7 @@ class Checkpoints {
   int64_t last_ns_;
   bool has_last_failed_ = false;  // the thread's while it runs
   uint64_t archived_below_ = 0;   // an LSN; likewise
+  MemoryCheck memory_check_{store_, storage_, journal_id_};
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;

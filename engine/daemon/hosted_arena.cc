@@ -10,6 +10,7 @@
 #include "daemon/book_rights.h"
 #include "daemon/event_log.h"
 #include "daemon/group_resize.h"
+#include "daemon/memory_check.h"
 #include "daemon/new_incarnation.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -294,6 +295,9 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
 
 Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry& entry) {
   arena.end_checkpoints();
+  if (auto equal = MemoryCheck(arena.store(), storage_, state_.journal_id).compare_idle_book();
+      !equal)
+    return equal;
   const auto write = [&] {
     return checkpoint_resized_book(
         config_, arena.store(), entry, storage_,

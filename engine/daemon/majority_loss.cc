@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "daemon/divergence.h"
 #include "daemon/founding.h"
 #include "daemon/node_ground.h"
 #include "daemon/opening.h"
@@ -134,6 +135,8 @@ Result<Survey> recover_group(const Config& config) {
   auto survey = ask_members(config.cluster, *own);
   if (!survey) return survey;
   if (!survey->objection.empty()) return base::bad_argument(survey->objection);
+  if (auto sound = expect_no_divergent_record(storage, config.create.directory); !sound)
+    return sound.error();
   const auto end = sync_tail(config, storage, *own);
   if (!end) return end.error();
   Founding founding{.state = own->state, .end = *end, .shape = own->shape};

@@ -5,6 +5,7 @@
 #include "daemon/event_log.h"
 #include "daemon/member_commands.h"
 #include "daemon/service_manager.h"
+#include "log/divergence_advice.h"
 
 namespace casbook::daemon {
 
@@ -14,7 +15,8 @@ namespace {
 
 void log_quarantine(const replicate::Quarantine& quarantine, const HostedArena& arena) {
   if (quarantine.error)
-    return log_event(Severity::error, "book_quarantined", {{"error", quarantine.error->message()}});
+    return log_event(Severity::error, "book_quarantined",
+                     {{"error", quarantine.error->message()}, {"hint", log::kDivergenceAdvice}});
   if (!quarantine.divergence)
     return log_event(Severity::error, "book_quarantined", {{"by", "whoever asked for it"}});
   const replicate::Divergence& divergence = *quarantine.divergence;
@@ -22,7 +24,8 @@ void log_quarantine(const replicate::Quarantine& quarantine, const HostedArena& 
             {{"position", divergence.position.value},
              {"index", divergence.index},
              {"where", arena.where(divergence)},
-             {"majority", quarantine.is_of_majority ? "yes" : "no"}});
+             {"majority", quarantine.is_of_majority ? "yes" : "no"},
+             {"hint", log::kDivergenceAdvice}});
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "daemon/point_in_time.h"
 
 #include "base/error.h"
-#include "daemon/build_arena.h"
 #include "daemon/next_file.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
@@ -10,21 +9,6 @@
 namespace casbook::daemon {
 
 namespace {
-
-// Returns the headers of the checkpoints, newest first; and one of the empty book, at time 0, where
-// the segments begin with that.
-Result<std::vector<journal::CheckpointHeader>> list_starts(const journal::Storage& from) {
-  const auto names = journal::list_checkpoints(from);
-  if (!names) return names.error();
-  std::vector<journal::CheckpointHeader> starts;
-  for (const std::string& name : *names)
-    if (auto header = journal::read_checkpoint_header(from, name)) starts.push_back(*header);
-  if (const auto all = journal::list_segments(from, 0, commit::kFirstLsn); all && !all->empty())
-    starts.push_back(
-        {.journal_id = all->front().header.journal_id, .shape = all->front().header.shape});
-  if (!starts.empty()) return starts;
-  return base::error_of(Code::book_missing, from.describe() + ": it holds no checkpoint");
-}
 
 struct CutInTime {
   uint64_t lsn = 0, index = 0;  // of the last record that stays, and of its entry
@@ -54,30 +38,46 @@ Result<CutInTime> find_cut(const journal::Storage& from, const journal::Checkpoi
   return cut;
 }
 
-Result<void> checkpoint_at(const journal::Storage& from, const journal::CheckpointHeader& start,
-                           const CutInTime& cut, const std::string& shm_directory,
+Result<void> checkpoint_at(const journal::Storage& from, const HistoryCut& cut,
                            journal::Storage& to) {
-  auto wanted = journal::request_of(start.shape, shm_directory);
-  if (!wanted) return wanted.error();
-  wanted->owner = geteuid(), wanted->group = getegid(), wanted->mode = arena::kModeDefault;
-  const auto source = find_source(from, start.journal_id, *wanted, cut.lsn);
-  if (!source) return source.error();
-  return arena::create_unnamed(source->request, [&](arena::Mapping& mapping) -> Result<void> {
-    const auto loaded = load_arena(from, *source, mapping);
+  const ArenaSource& source = cut.source;
+  return arena::create_unnamed(source.request, [&](arena::Mapping& mapping) -> Result<void> {
+    const auto loaded = load_arena(from, source, mapping);
     if (!loaded) return loaded.error();
     if (loaded->has_met_resize)
       return base::bad_argument("--until: expected a time before the resize at lsn " +
                                 std::to_string(loaded->last.lsn() + 1) +
                                 ", which this disk has not carried out");
-    const journal::BookShape& shape =
-        source->checkpoint.empty() ? start.shape : source->header.shape;
     return checkpoint_next_file(commit::Store(mapping), to,
-                                {.journal_id = start.journal_id, .shape = shape}, loaded->last,
-                                cut.index);
+                                {.journal_id = source.journal_id, .shape = source.header.shape},
+                                loaded->last, cut.index);
   });
 }
 
 }  // namespace
+
+Result<std::vector<journal::CheckpointHeader>> list_starts(const journal::Storage& from) {
+  const auto names = journal::list_checkpoints(from);
+  if (!names) return names.error();
+  std::vector<journal::CheckpointHeader> starts;
+  for (const std::string& name : *names)
+    if (auto header = journal::read_checkpoint_header(from, name)) starts.push_back(*header);
+  if (const auto all = journal::list_segments(from, 0, commit::kFirstLsn); all && !all->empty())
+    starts.push_back(
+        {.journal_id = all->front().header.journal_id, .shape = all->front().header.shape});
+  if (!starts.empty()) return starts;
+  return base::error_of(Code::book_missing, from.describe() + ": it holds no checkpoint");
+}
+
+Result<arena::CreateRequest> plan_scratch_book(const journal::BookShape& shape,
+                                               const std::string& shm_directory) {
+  auto request = journal::request_of(shape, shm_directory);
+  if (!request) return request;
+  request->owner = geteuid();
+  request->group = getegid();
+  request->mode = arena::kModeDefault;
+  return request;
+}
 
 Result<RestoredUntil> restore_until(const journal::Storage& from, journal::Storage& to,
                                     const journal::RestoreRequest& request, int64_t time_ms,
@@ -93,19 +93,30 @@ Result<RestoredUntil> restore_until(const journal::Storage& from, journal::Stora
   if (!cut) return cut.error();
   if (cut->lsn == 0 || (start->position == 0 && cut->restored.last_time_ms == 0))
     return base::bad_argument("--until: expected a time after the book's first record");
-  if (auto discarded = journal::discard_copy(to); !discarded) return discarded.error();
-  journal::PrefixedStorage backup(to, journal::kReceivedPrefix);
-  if (auto written = checkpoint_at(from, *start, *cut, shm_directory, backup); !written)
-    return written.error();
-  // restore() skips the terms that the source has promised.
-  if (const auto state = journal::read_state(from))
-    if (auto written = journal::write_state(backup, *state); !written) return written.error();
-  const auto restored = journal::restore(
-      backup, to, {.book = request.book, .on_note_failure = request.on_note_failure});
-  (void)!journal::discard_copy(to);  // else the first start does
+  const auto wanted = plan_scratch_book(start->shape, shm_directory);
+  if (!wanted) return wanted.error();
+  auto source = find_source(from, start->journal_id, *wanted, cut->lsn);
+  if (!source) return source.error();
+  if (source->checkpoint.empty()) source->header.shape = start->shape;
+  const auto restored = restore_cut(from, to, request, {.source = *source, .index = cut->index});
   if (!restored) return restored.error();
   cut->restored.checkpoint = *restored;
   return cut->restored;
+}
+
+Result<journal::CheckpointInfo> restore_cut(const journal::Storage& from, journal::Storage& to,
+                                            const journal::RestoreRequest& request,
+                                            const HistoryCut& cut) {
+  if (auto discarded = journal::discard_copy(to); !discarded) return discarded.error();
+  journal::PrefixedStorage backup(to, journal::kReceivedPrefix);
+  if (auto written = checkpoint_at(from, cut, backup); !written) return written.error();
+  // restore() skips the terms that the source has promised.
+  if (const auto state = journal::read_state(from))
+    if (auto written = journal::write_state(backup, *state); !written) return written.error();
+  auto restored = journal::restore(
+      backup, to, {.book = request.book, .on_note_failure = request.on_note_failure});
+  (void)!journal::discard_copy(to);  // else the first start does
+  return restored;
 }
 
 Result<int64_t> find_earliest_time(const journal::Storage& from) {

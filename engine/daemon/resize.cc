@@ -6,6 +6,7 @@
 #include "commit/executor.h"
 #include "daemon/group_resize.h"
 #include "daemon/introduction.h"
+#include "daemon/memory_check.h"
 #include "daemon/next_file.h"
 #include "daemon/older_copy.h"
 #include "daemon/opening.h"
@@ -124,7 +125,7 @@ class Resize {
       return error_of(Code::damaged, old_.mapping().path() + " is an older copy" + way_out);
     if (const CheckReport report = BookAccess::wrap(core_).check(); !report.problems.empty())
       return error_of(Code::damaged, report.problems.front() + way_out);
-    return {};
+    return MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
   }
 
   Result<void> resize_journaled(journal::Storage& storage) {

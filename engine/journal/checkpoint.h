@@ -68,9 +68,11 @@ struct CheckpointRequest {
   std::function<uint64_t(uint64_t lsn)> index_of;  // of the entry that holds that LSN
   RecordSource records;
   std::function<bool()> must_stop;  // asked now and then; true: give up, leaving nothing
+  // If set, it judges the checkpoint by its sum (value_sum.h) before the file gets its name.
+  std::function<Result<void>(Position position, uint64_t value_sum)> approve{};
 };
-// The only one at a time in this storage. Errors: those of the storage, overrun, wait_cancelled.
-// Afterwards nothing but the last two checkpoints is there. Blocking.
+// The only one at a time in this storage. Errors: those of the storage, overrun, wait_cancelled,
+// those of `approve`. Afterwards nothing but the last two checkpoints is there. Blocking.
 Result<CheckpointInfo> write_checkpoint(const commit::Store& store, Storage& storage,
                                         const CheckpointRequest& request);
 
@@ -82,8 +84,11 @@ Result<CheckpointHeader> read_checkpoint_header(const Storage& storage, const st
 bool has_resized_checkpoint(const Storage& storage);
 // Reads and checks all of it, and stores nothing.
 Result<CheckpointInfo> verify_checkpoint(const Storage& storage, const std::string& name);
+// Checks it in the same way, and returns the sum of its values (value_sum.h).
+Result<uint64_t> sum_checkpoint(const Storage& storage, const std::string& name);
 // Puts its cells, and the records behind them, into a freshly formatted store of the same shape
-// that nobody else sees. In parallel. After an error the store is unusable.
+// that nobody else sees. Its records are compared as in replay(). After an error the store is
+// unusable.
 Result<CheckpointInfo> load_checkpoint(const Storage& storage, const std::string& name,
                                        const commit::Store& store);
 

@@ -1,5 +1,6 @@
 // One thread after the other reads chunks in order and checks how they follow each other; what is
-// in them is checked, and stored, by all threads at once.
+// in them is checked by all threads at once, which also store the cells. Records are then applied
+// in order.
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -8,6 +9,7 @@
 #include "journal/checkpoint_format.h"
 #include "journal/pipeline.h"
 #include "journal/record_replay.h"
+#include "journal/value_sum.h"
 
 namespace casbook::journal {
 
@@ -29,17 +31,35 @@ bool is_zero(std::span<const std::byte> bytes) {
 struct Chunk {
   ChunkHeader header{};
   uint64_t offset = 0;
+  bool is_damaged = false;
   std::vector<uint64_t> memory = std::vector<uint64_t>(kChunkBytesMax / sizeof(uint64_t));
 
   std::span<const uint64_t> words() const {
     return {memory.data() + sizeof(ChunkHeader) / sizeof(uint64_t),
             (header.bytes - sizeof(ChunkHeader)) / sizeof(uint64_t)};
   }
+  RecordRun records() const {
+    return {.words = words(), .first_lsn = header.first, .count = header.items};
+  }
 };
 
 // What there is of the zeros behind a chunk.
 uint64_t padding_of(const ChunkHeader& header, uint64_t bytes_there) {
   return std::min<uint64_t>(round_up_to_block(header.bytes), bytes_there) - header.bytes;
+}
+
+// Precondition: the chunk has been checked.
+void add_to_sum(const Chunk& chunk, ValueSum& sum) {
+  const auto kind = static_cast<ChunkKind>(chunk.header.kind);
+  std::span<const uint64_t> rest = chunk.words();
+  for (CellItem item; kind == ChunkKind::cells && parse_cell(rest, item);
+       rest = rest.subspan(item.words()))
+    sum.add_cell(item);
+  while (kind == ChunkKind::records && !rest.empty()) {
+    const uint32_t length = log::encoded_words(rest[1]);
+    sum.add_record(rest.first(length));
+    rest = rest.subspan(length);
+  }
 }
 
 class CheckpointReader {
@@ -56,19 +76,22 @@ class CheckpointReader {
         cells_(cells),
         next_lsn_(header.start_lsn) {}
 
-  Result<CheckpointInfo> read();
+  // Adds what it reads to `sum`, if that is given.
+  Result<CheckpointInfo> read(ValueSum* sum = nullptr);
 
  private:
-  void fail(const Chunk& chunk, uint64_t in_chunk, const std::string& what);
-  // The serial half. False: there are no more, or something is wrong.
+  void fail(Chunk& chunk, uint64_t in_chunk, const std::string& what);
+  // In order. False: there are no more, or something is wrong.
   bool read_next(Chunk& chunk);
   const char* fault_in_order(const ChunkHeader& header);
   const char* fault_of_end(const Chunk& chunk) const;
-  // The parallel half.
-  void take(const Chunk& chunk);
-  void take_cells(const Chunk& chunk);
-  void take_records(const Chunk& chunk);
+  // In parallel.
+  void take(Chunk& chunk);
+  void take_cells(Chunk& chunk);
+  void take_records(Chunk& chunk);
   const char* take_cell(const CellItem& item) const;
+  // In order again. False: the records differ from the cells.
+  bool apply_records(const Chunk& chunk);
 
   const Storage& storage_;
   const std::string& name_;
@@ -87,7 +110,8 @@ class CheckpointReader {
   Pipeline<Chunk> pipeline_;
 };
 
-void CheckpointReader::fail(const Chunk& chunk, uint64_t in_chunk, const std::string& what) {
+void CheckpointReader::fail(Chunk& chunk, uint64_t in_chunk, const std::string& what) {
+  chunk.is_damaged = true;
   pipeline_.fail(chunk.header.sequence,
                  error_in(storage_, name_, Code::damaged,
                           "chunk " + std::to_string(chunk.header.sequence) + " at offset " +
@@ -95,10 +119,17 @@ void CheckpointReader::fail(const Chunk& chunk, uint64_t in_chunk, const std::st
                               " of it: " + what));
 }
 
-Result<CheckpointInfo> CheckpointReader::read() {
+Result<CheckpointInfo> CheckpointReader::read(ValueSum* sum) {
+  const auto check = [this](Chunk& chunk) {
+    take(chunk);
+    return !chunk.is_damaged;
+  };
+  const auto finish = [this, sum](const Chunk& chunk) {
+    if (sum) add_to_sum(chunk, *sum);
+    return apply_records(chunk);
+  };
   const auto run = pipeline_.run(
-      kChunksUnderWay, [this](Chunk& chunk) { return read_next(chunk); },
-      [this](const Chunk& chunk) { take(chunk); });
+      kChunksUnderWay, [this](Chunk& chunk) { return read_next(chunk); }, check, finish);
   if (!run) return run.error();
   return CheckpointInfo{.name = name_,
                         .position = position_,
@@ -182,7 +213,7 @@ const char* CheckpointReader::fault_of_end(const Chunk& chunk) const {
   return nullptr;
 }
 
-void CheckpointReader::take(const Chunk& chunk) {
+void CheckpointReader::take(Chunk& chunk) {
   if (checksum_of(chunk.header, std::as_bytes(chunk.words()), header_.journal_id) !=
       chunk.header.checksum)
     return fail(chunk, 0, "its checksum does not fit");
@@ -206,7 +237,7 @@ const char* CheckpointReader::take_cell(const CellItem& item) const {
   return nullptr;
 }
 
-void CheckpointReader::take_cells(const Chunk& chunk) {
+void CheckpointReader::take_cells(Chunk& chunk) {
   const auto words = chunk.words();
   size_t at = 0;
   uint64_t last_unit = chunk.header.first;
@@ -222,16 +253,21 @@ void CheckpointReader::take_cells(const Chunk& chunk) {
   if (at != words.size()) fail(chunk, sizeof(ChunkHeader) + at * sizeof(uint64_t), "no cell");
 }
 
-void CheckpointReader::take_records(const Chunk& chunk) {
-  const RecordRun run{
-      .words = chunk.words(), .first_lsn = chunk.header.first, .count = chunk.header.items};
-  const RunResult result = replay_run(run, map_, cells_);
+void CheckpointReader::take_records(Chunk& chunk) {
+  const RunResult result = check_run(chunk.records(), map_);
   if (result.fault)
     return fail(chunk, 0, std::string(result.fault) + ", at lsn " + std::to_string(result.lsn));
   const bool is_last = result.lsn == position_.lsn() + 1;
   if (result.last_position > position_.value ||
       (is_last && result.last_position != position_.value))
     fail(chunk, 0, "its records end at another position than the checkpoint");
+}
+
+bool CheckpointReader::apply_records(const Chunk& chunk) {
+  if (!cells_ || static_cast<ChunkKind>(chunk.header.kind) != ChunkKind::records) return true;
+  const auto applied = apply_run(chunk.records(), *cells_, storage_.describe() + "/" + name_);
+  if (!applied) pipeline_.fail(chunk.header.sequence, applied.error());
+  return static_cast<bool>(applied);
 }
 
 struct OpenCheckpoint {
@@ -271,6 +307,15 @@ Result<CheckpointInfo> verify_checkpoint(const Storage& storage, const std::stri
   auto opened = open_checkpoint(storage, name);
   if (!opened) return opened.error();
   return CheckpointReader(storage, name, opened->header, std::move(opened->file), nullptr).read();
+}
+
+Result<uint64_t> sum_checkpoint(const Storage& storage, const std::string& name) {
+  auto opened = open_checkpoint(storage, name);
+  if (!opened) return opened.error();
+  ValueSum sum(opened->header.start_lsn);
+  CheckpointReader reader(storage, name, opened->header, std::move(opened->file), nullptr);
+  if (const auto read = reader.read(&sum); !read) return read.error();
+  return sum.value();
 }
 
 Result<CheckpointInfo> load_checkpoint(const Storage& storage, const std::string& name,

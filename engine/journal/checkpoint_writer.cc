@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "journal/cell_item.h"
 #include "journal/chunk_writer.h"
+#include "journal/value_sum.h"
 #include "log/log_reader.h"
 #include "log/record.h"
 
@@ -51,6 +52,7 @@ class CheckpointWriter {
   uint64_t start_ = 0;  // S0
   uint64_t cells_ = 0, records_ = 0;
   uint64_t newest_ = 0;          // version of the cells
+  ValueSum sum_{0};
   Position position_;            // of the last record, where there is one
   std::vector<Position> terms_;  // that began in the records
 };
@@ -65,6 +67,7 @@ uint64_t noted_log_end(const commit::Store& store) {
 Result<CheckpointInfo> CheckpointWriter::write() {
   if (chunks_.has_failed()) return chunks_.error();
   start_ = noted_log_end(store_);
+  sum_ = ValueSum(start_);
   if (auto copied = copy_cells(); !copied) return copied.error();
   const uint64_t end = log::log_end(store_);
   if (base::mutated(base::Mutant::checkpoint_skips_redo)) start_ = end;
@@ -76,6 +79,9 @@ Result<CheckpointInfo> CheckpointWriter::write() {
     return Error{.code = Code::damaged,
                  .detail = "a cell is of position " + std::to_string(newest_) +
                            ", the log ends at " + std::to_string(position_.value) + "; run fsck"};
+  if (request_.approve)
+    if (auto approved = request_.approve(position_, sum_.value()); !approved)
+      return approved.error();
   auto file_bytes = chunks_.finish(position_, cells_, records_);
   if (!file_bytes) return file_bytes.error();
   fault_point(FaultPoint::checkpoint_cells_written);
@@ -131,6 +137,7 @@ Result<void> CheckpointWriter::copy_table(CellTable table) {
                              ": its version is not that of its newest word; run fsck"};
     if (count == 0) continue;
     newest_ = std::max(newest_, item[2]);
+    if (CellItem cell; parse_cell({item, count}, cell)) sum_.add_cell(cell);
     chunks_.add(count);
     ++cells_;
   }
@@ -148,6 +155,7 @@ Result<void> CheckpointWriter::take_record(std::span<const uint64_t> words, uint
   const auto count = static_cast<uint32_t>(words.size());
   std::memcpy(chunks_.reserve(ChunkKind::records, lsn, count), words.data(), words.size_bytes());
   chunks_.add(count);
+  sum_.add_record(words);
   ++records_;
   position_ = position;
   return {};

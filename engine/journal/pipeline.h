@@ -1,5 +1,5 @@
-// Reads pieces of a file in order, and takes them in parallel: a checkpoint's chunks, a journal's
-// entries.
+// Reads pieces of a file in order, takes them in parallel, and finishes them in order: a
+// checkpoint's chunks, a journal's entries.
 //
 // Any thread may call fail(). Of several faults the first in the order of the file is the answer,
 // of those that were seen.
@@ -37,10 +37,12 @@ class Pipeline {
 
   // Blocks until all is taken, or something failed. `read` fills one piece after the other, never
   // two at once, and returns false where there is none; it gets pieces that were filled before.
-  // `take` is called by all threads. At most `pieces_max` are under way.
-  template <class Read, class Take>
-  Result<void> run(size_t pieces_max, const Read& read, const Take& take) {
+  // `take` is called by all threads. `finish` gets one piece after the other, until either of the
+  // two has returned false for a piece. At most `pieces_max` are under way.
+  template <class Read, class Take, class Finish>
+  Result<void> run(size_t pieces_max, const Read& read, const Take& take, const Finish& finish) {
     namespace tbb = oneapi::tbb;
+    using Taken = std::pair<Piece*, bool>;
     const auto read_in_order = tbb::make_filter<void, Piece*>(
         tbb::filter_mode::serial_in_order, [&](tbb::flow_control& control) -> Piece* {
           Piece* const piece = has_failed() ? nullptr : find_free();
@@ -48,14 +50,18 @@ class Pipeline {
           control.stop();
           return nullptr;
         });
-    const auto take_at_once =
-        tbb::make_filter<Piece*, void>(tbb::filter_mode::parallel, [&](Piece* piece) {
-          take(*piece);
+    const auto take_at_once = tbb::make_filter<Piece*, Taken>(
+        tbb::filter_mode::parallel, [&](Piece* piece) { return Taken(piece, take(*piece)); });
+    bool is_unbroken = true;
+    const auto finish_in_order =
+        tbb::make_filter<Taken, void>(tbb::filter_mode::serial_in_order, [&](Taken taken) {
+          is_unbroken = is_unbroken && taken.second && finish(*taken.first);
           const std::lock_guard lock(mutex_);
-          free_.push_back(piece);
+          free_.push_back(taken.first);
         });
-    run_with_helpers(pieces_max,
-                     [&] { tbb::parallel_pipeline(pieces_max, read_in_order & take_at_once); });
+    run_with_helpers(pieces_max, [&] {
+      tbb::parallel_pipeline(pieces_max, read_in_order & take_at_once & finish_in_order);
+    });
     if (has_failed()) return error_;
     return {};
   }

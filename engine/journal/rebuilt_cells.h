@@ -36,6 +36,7 @@ class RebuiltCells {
   explicit RebuiltCells(const commit::Store& store)
       : store_(store), map_(store.mapping().header()) {}
 
+  const commit::Store& store() const { return store_; }
   const CellMap& map() const { return map_; }
   // Any number will do.
   void prefetch(commit::Unit unit) const {
@@ -62,6 +63,15 @@ class RebuiltCells {
     // Progress: as in raise_word().
     for (uint64_t old = cell.state.load_relaxed(); old < version; old = cell.state.load_relaxed())
       if (cell.state.cas_acq_rel(old, version)) return;  // [release]
+  }
+  // Does both without a CAS. Precondition: no other thread writes any cell, so nothing is ordered.
+  void advance_word(commit::Unit unit, uint32_t word, uint64_t value, uint64_t version) const {
+    commit::Cell& cell = store_.cell(unit);
+    commit::Word& target = cell.word(word);
+    if (target.hi.load_relaxed() >= version) return;
+    target.lo.store_relaxed(value);
+    target.hi.store_relaxed(version);
+    if (cell.state.load_relaxed() < version) cell.state.store_relaxed(version);
   }
 
  private:

@@ -26,11 +26,23 @@ struct RunResult {
   std::vector<Position> terms;  // of OPEN marks; nearly always empty
 };
 
-// `cells` null: the records are checked against `map` and stored nowhere. After a fault some of
-// them are stored.
-RunResult replay_run(const RecordRun& run, const CellMap& map, const RebuiltCells* cells);
+// Checks the checksums and positions of the records, and that they name cells of `map`. It reads no
+// cell, so any number of runs can be checked at once.
+RunResult check_run(const RecordRun& run, const CellMap& map);
 
-// The changes of one record whose checksum fits. Null, or what is wrong with it.
-const char* replay_record(const uint64_t* words, const CellMap& map, const RebuiltCells* cells);
+// Compares each record from `from_lsn` to `to_lsn` with the cells, and applies it. A cell that
+// already has the record, as in a checkpoint, is left alone. Stops before the first record that
+// differs, with an error for which is_divergence() holds. `source` names the file in that error.
+// Preconditions: check_run() found no fault, and all earlier records have been applied.
+Result<void> apply_run(const RecordRun& run, const RebuiltCells& cells, std::string_view source);
+
+// Returns whether the error reports a record that differs. Error::position is that record's.
+inline bool is_divergence(const Error& error) {
+  return error.code == Code::damaged && error.position != 0;
+}
+
+// Checks and applies one record whose checksum fits, without a comparison and in any order. Returns
+// null, or what is wrong with the record.
+const char* replay_record(const uint64_t* words, const RebuiltCells& cells);
 
 }  // namespace casbook::journal

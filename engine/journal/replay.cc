@@ -54,10 +54,13 @@ class Replay {
 
  private:
   Error damage(uint64_t segment, uint64_t offset, const std::string& what) const;
-  // The serial half. The batch stays empty where there are no more entries, or something is wrong.
+  // In order. The batch stays empty where there are no more entries, or something is wrong.
   void fill(Batch& batch);
-  // The parallel half.
-  void apply(const Batch& batch);
+  RecordRun run_of(const Batch& batch, const Batch::Place& entry) const;
+  // In parallel. This and apply() return false after a failure.
+  bool check(const Batch& batch);
+  // In the order of the journal.
+  bool apply(const Batch& batch);
 
   const Storage& storage_;
   EntryReader reader_;
@@ -82,8 +85,9 @@ Result<Replayed> Replay::run() {
     if (!is_over_) fill(batch);
     return !batch.entries.empty();
   };
-  const auto run =
-      pipeline_.run(kBatchesUnderWay, read, [this](const Batch& batch) { apply(batch); });
+  const auto run = pipeline_.run(
+      kBatchesUnderWay, read, [this](const Batch& batch) { return check(batch); },
+      [this](const Batch& batch) { return apply(batch); });
   if (!run) return run.error();
   std::sort(replayed_.terms.begin(), replayed_.terms.end());
   replayed_.has_met_resize = has_met_resize_;
@@ -125,22 +129,24 @@ void Replay::fill(Batch& batch) {
   }
 }
 
-void Replay::apply(const Batch& batch) {
+RecordRun Replay::run_of(const Batch& batch, const Batch::Place& entry) const {
+  return {.words = {batch.words.data() + entry.first_word, entry.words},
+          .first_lsn = entry.header.first_lsn,
+          .count = entry.header.count,
+          .term = entry.header.term,
+          .from_lsn = from_lsn_,
+          .to_lsn = to_lsn_};
+}
+
+bool Replay::check(const Batch& batch) {
   Replayed part;
   for (const Batch::Place& entry : batch.entries) {
-    const EntryHeader& header = entry.header;
-    const RunResult result =
-        replay_run({.words = {batch.words.data() + entry.first_word, entry.words},
-                    .first_lsn = header.first_lsn,
-                    .count = header.count,
-                    .term = header.term,
-                    .from_lsn = from_lsn_,
-                    .to_lsn = to_lsn_},
-                   cells_.map(), &cells_);
-    if (result.fault)
-      return pipeline_.fail(header.index, damage(entry.segment, entry.offset,
-                                                 std::string(result.fault) + ", at lsn " +
-                                                     std::to_string(result.lsn)));
+    const RunResult result = check_run(run_of(batch, entry), cells_.map());
+    if (result.fault) {
+      const std::string what = std::string(result.fault) + ", at lsn " + std::to_string(result.lsn);
+      pipeline_.fail(entry.header.index, damage(entry.segment, entry.offset, what));
+      return false;
+    }
     ++part.entries;
     part.records += result.applied;
     if (result.applied != 0) part.last = std::max(part.last, Position{result.last_position});
@@ -151,6 +157,18 @@ void Replay::apply(const Batch& batch) {
   replayed_.records += part.records;
   replayed_.last = std::max(replayed_.last, part.last);
   replayed_.terms.insert(replayed_.terms.end(), part.terms.begin(), part.terms.end());
+  return true;
+}
+
+bool Replay::apply(const Batch& batch) {
+  const std::string source = storage_.describe();
+  for (const Batch::Place& entry : batch.entries) {
+    if (auto applied = apply_run(run_of(batch, entry), cells_, source); !applied) {
+      pipeline_.fail(entry.header.index, applied.error());
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -160,7 +178,7 @@ Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> 
   const char* fault = "no record, or its checksum does not fit";
   if (log::is_record(words)) {
     const RebuiltCells cells(store);
-    fault = replay_record(words.data(), cells.map(), &cells);
+    fault = replay_record(words.data(), cells);
   }
   if (!fault) return {};
   return Error{.code = Code::damaged,

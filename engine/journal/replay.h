@@ -1,6 +1,5 @@
-// Bringing the cells of a book forward by records. In parallel (oneTBB), in any order: a word is
-// written when the record is newer than what is in it, by one 16-byte CAS, so records that meet in
-// a word agree on the newest and all others do not meet.
+// Bringing the cells of a book forward by records. Entries are checked in parallel (oneTBB). Their
+// records are then applied in order, each after the comparison that a follower makes.
 #pragma once
 
 #include "commit/store.h"
@@ -9,7 +8,7 @@
 namespace casbook::journal {
 
 // `words`: one encoded record. Its changes into `store`, which nobody else sees. damaged: it is no
-// record, or names a cell that is not there.
+// record, or names a cell that is not there. It compares nothing, and takes records in any order.
 Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> words);
 
 struct Replayed {
@@ -22,7 +21,8 @@ struct Replayed {
   Position last;  // of the last record applied; {}: none was
 };
 // Applies the records from `from_lsn` to the end of the journal, or to `to_lsn`: then later entries
-// are not looked at, and `end` is not told.
+// are not looked at, and `end` is not told. `store` has all records before `from_lsn`. Errors:
+// damaged, also for a divergence (record_replay.h); those of the storage.
 Result<Replayed> replay(const commit::Store& store, const Storage& storage, uint64_t journal_id,
                         uint64_t from_lsn, uint64_t to_lsn = UINT64_MAX);
 

@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "journal/record_comparison.h"
 #include "log/record.h"
 
 namespace casbook::replicate {
@@ -23,15 +24,6 @@ Change change_at(const uint64_t* words, uint32_t index) {
   return {change[0], change[1], change[2], change[3]};
 }
 
-std::string at(const Change& change) {
-  return "cell " + std::to_string(change.unit()) +
-         (change.word() == commit::kNoWord ? "" : " word " + std::to_string(change.word())) + ": ";
-}
-std::string differs(const Change& change, const char* what, uint64_t found, uint64_t expected) {
-  return at(change) + what + " " + std::to_string(found) + ", the record says " +
-         std::to_string(expected);
-}
-
 // Of a form that a write set takes: sorted, a word once, a cell strict or not and at one version.
 const char* fault_of(const commit::Store& store, const Change* before, const Change& change) {
   if (change.mode() > Mode::deny) return "a mode that there is not";
@@ -46,25 +38,6 @@ const char* fault_of(const commit::Store& store, const Change* before, const Cha
     return "strict and not strict";
   if (commit::is_strict(change.mode()) && before->prior != change.prior) return "at two versions";
   return nullptr;
-}
-
-// What a free cell holds against what the record found there. A locked one is judged by the commit.
-std::string compare(const commit::Store& store, const Change& change) {
-  commit::Cell& cell = store.cell(change.unit());
-  const uint64_t state = cell.state.load_acquire();  // [release]
-  if (commit::is_reference(state)) return {};
-  if (commit::is_strict(change.mode()) && state != change.prior)
-    return differs(change, "version", state, change.prior);
-  if (change.mode() == Mode::guard) return {};
-  commit::Word& word = cell.word(change.word());
-  if (change.mode() == Mode::check) {
-    const uint64_t version = word.hi.load_relaxed();
-    return version == change.prior ? std::string()
-                                   : differs(change, "word version", version, change.prior);
-  }
-  const uint64_t value = word.lo.load_relaxed();
-  return value == change.old_value ? std::string()
-                                   : differs(change, "value", value, change.old_value);
 }
 
 void put_denial(const Change& change, commit::WriteSet& set) {
@@ -106,8 +79,9 @@ std::string plan_record(const commit::Store& store, std::span<const uint64_t> wo
   for (uint32_t i = 0; i < count; ++i) {
     const Change change = change_at(words.data(), i);
     if (const char* fault = fault_of(store, i ? &before : nullptr, change))
-      return at(change) + fault;
-    if (std::string different = compare(store, change); !different.empty()) return different;
+      return journal::name_place(change) + fault;
+    if (const auto difference = journal::compare_change(store, change))
+      return difference->describe(change);
     put(change, set);
     before = change;
   }

@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 from typing import Iterator
 
-from scene import BUILD, PATIENCE, ROOT, Group, Host, Process, Scene, main, open_accounts, payment, run, until
+from scene import (BUILD, LARGE_PAYMENT, PATIENCE, ROOT, Group, Host, Process, Scene, flip_bit, main, open_accounts,
+                   pay_from_flipped_balance, payment, run, until)
 
 from casbook import Book, Level, Payment, Refused
 
@@ -113,6 +114,28 @@ class Runbook(Scene):
         for host in lost:
             add(host, [])
         self.expect_paid(group, 3)
+
+    def test_a_diverged_book_and_a_diverged_journal(self) -> None:
+        def expect_balance(amount: str) -> None:
+            for host in group:
+                until(lambda: host.ask("balance till alice", None)[0].get("available") == amount, host.daemon.said)
+
+        group, backup, resend = self.served_group(), self.folder / "backup", self.folder / "resend.csv"
+        group.run(LARGE_PAYMENT)
+        flip_bit(odd := group.follower(), "balance till alice")
+        odd.daemon.await_words("A diverged book")
+        self.follow("A diverged book", {"that host": [odd]})
+        expect_balance("76543219.87")
+
+        leader = pay_from_flipped_balance(group)
+        nowhere = {"each host": [], "the chosen host": [], "the leader": []}
+        self.follow("A diverged journal", {**nowhere, "each host": sorted(group, key=lambda host: host is leader),
+                                           "the chosen host": [leader]}, BACKUP=backup, RESEND=resend)
+        self.assertEqual([row.split(",")[0] for row in resend.read_text().splitlines()], ["payment_id", "wrong"])
+        self.follow("Restore", {"each host": group, "the leader": group}, BACKUP=backup)
+        expect_balance("76543219.87")
+        self.follow("A diverged journal", {**nowhere, "the leader": group}, RESEND=resend)
+        expect_balance("76543220.87")
 
     def test_a_full_disk(self) -> None:
         if self.ran_in_namespaces():

@@ -121,10 +121,12 @@ TEST(HostRoom, APipelineWorksInParallelWhereItCan) {
   int left = 2;
   base::AtomicU64 taken{};
   const auto read = [&](int&) { return sleep_us(20'000), left-- > 0; };  // the helper falls asleep
-  must(journal::Pipeline<int>().run(4, read, [&](int&) {
+  const auto take = [&](int&) {
     taken.add_relaxed(1);
     EXPECT_TRUE(await([&] { return taken.load_relaxed() == 2; }));
-  }));
+    return true;
+  };
+  must(journal::Pipeline<int>().run(4, read, take, [](int&) { return true; }));
 }
 
 }  // namespace

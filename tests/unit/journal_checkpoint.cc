@@ -11,6 +11,7 @@
 #include "journal/checkpoint_format.h"
 #include "journal/directory_storage.h"
 #include "journal/replay.h"
+#include "journal/value_sum.h"
 #include "log/log_reader.h"
 #include "support/child_process.h"
 #include "support/faulty_storage.h"
@@ -172,6 +173,32 @@ bool holds_what_was_committed_during_the_scan(Mutant mutant) {
 TEST(CheckpointRedo, HoldsWhatWasCommittedDuringTheScan) {
   EXPECT_TRUE(holds_what_was_committed_during_the_scan(Mutant::none));
   EXPECT_FALSE(holds_what_was_committed_during_the_scan(Mutant::checkpoint_skips_redo));
+}
+
+// Payments change cells before and after each is copied.
+TEST_F(JournalCheckpoint, HasTheSumOfTheBookAtItsPosition) {
+  CheckpointRequest request = checkpoint_request(live_.store);
+  request.must_stop = [&] {
+    live_.pay(3);
+    return false;
+  };
+  uint64_t judged = 0;
+  request.approve = [&](Position, uint64_t sum) -> Result<void> {
+    judged = sum;
+    return {};
+  };
+  const CheckpointInfo info = must(write_checkpoint(live_.store, disk_, request));
+  ASSERT_GT(info.records, 0u);
+  EXPECT_EQ(judged, sum_values(live_.store));
+  EXPECT_EQ(must(sum_checkpoint(disk_, info.name)), judged);
+  ValueSum of_records(1);
+  for (const auto& words : records_of(live_.store, 1, info.position.lsn() + 1))
+    of_records.add_record(words);
+  EXPECT_EQ(of_records.value(), judged);
+
+  request.approve = [](Position, uint64_t) -> Result<void> { return Code::damaged; };
+  EXPECT_EQ(code_of(write_checkpoint(live_.store, disk_, request)), Code::damaged);
+  EXPECT_EQ(must(disk_.list()), std::vector{info.name});
 }
 
 // A term that begins during the scan is one of the checkpoint's.

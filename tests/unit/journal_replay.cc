@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "journal/record_replay.h"
 #include "journal/replay.h"
 #include "log/log_reader.h"
 #include "support/faulty_storage.h"
@@ -133,14 +134,46 @@ TEST_F(JournalReplay, LooksAtNothingBehindTheEntryThatItIsToEndWith) {
   EXPECT_EQ(code_of(replay(twin_.store(), disk_, kTestJournalId, 1, 8)), Code::damaged);
 }
 
-// What was before it does not come: of that the checkpoint knows more.
-TEST_F(JournalReplay, LeavesOutWhatIsBeforeItsBegin) {
+// It does not fetch the missing records from before its begin, although the entry holds them.
+TEST_F(JournalReplay, RefusesCellsThatLackWhatIsBeforeItsBegin) {
   write_segments(disk_, live_.arena.mapping(), all(), {.per_entry = 10, .per_segment = 1000});
-  const uint64_t from = 16;
-  ASSERT_TRUE(replay_all(from));
-  Twin expected(live_.arena.mapping());
-  apply_all(expected.store(), records_of(live_.store, from, end()));
-  EXPECT_EQ(first_difference(expected.store(), twin_.store()), "");
+  const auto replayed = replay_all(16);
+  ASSERT_FALSE(replayed);
+  EXPECT_TRUE(is_divergence(replayed.error())) << replayed.error().message();
+  const Twin empty(live_.arena.mapping());
+  EXPECT_EQ(first_difference(empty.store(), twin_.store()), "");
+}
+
+// One change of a record claims, in each mode, to have found something else than was there.
+TEST_F(JournalReplay, StopsBeforeARecordThatFoundOtherCells) {
+  using commit::Mode;
+  const EncodedRecords records = all();
+  for (const size_t at : {size_t{40}, records.size() - 1}) {
+    const Twin expected(live_.arena.mapping());
+    apply_all(expected.store(), records_of(live_.store, 1, at + 1));
+    for (const Mode mode : {Mode::set, Mode::guard, Mode::add, Mode::check, Mode::deny}) {
+      log::Record record;
+      log::unpack(records[at], record);
+      log::Change& change = record.changes[record.change_count - 1];
+      const uint32_t word = mode == Mode::guard ? commit::kNoWord : change.word();
+      change.where = commit::make_where(change.unit(), word, mode);
+      if (mode == Mode::guard || mode == Mode::check)
+        change.prior = record.position.value;
+      else
+        change.old_value ^= 256;
+      log::EncodedRecord encoded;
+      log::encode(log::image_of(record), encoded);
+      EncodedRecords spoiled = records;
+      spoiled[at].assign(encoded.words, encoded.words + encoded.count);
+      FaultyStorage disk(1);
+      write_segments(disk, live_.arena.mapping(), spoiled);
+      twin_.clear();
+      const auto replayed = replay(twin_.store(), disk, kTestJournalId, 1);
+      ASSERT_FALSE(replayed) << "record " << at << ", mode " << static_cast<int>(mode);
+      EXPECT_EQ(replayed.error().position, record.position.value);
+      EXPECT_EQ(first_difference(expected.store(), twin_.store()), "");
+    }
+  }
 }
 
 bool any_order_makes_the_same_cells(base::Mutant mutant) {

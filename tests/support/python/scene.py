@@ -169,6 +169,53 @@ def payment(id: object, level: str = "--durable --timeout 30s", to: str = "alice
     return f"pay till --id {id} --debit bank --credit {to} --amount 1 --ledger EUR {level}"
 
 
+LARGE_PAYMENT = "pay till --id large --debit bank --credit alice --amount 76543219.87 --ledger EUR --durable"
+
+
+def find_amount(host: Host, shown_by: str) -> int:
+    """Returns the offset in the book's file of the amount 76543219.87 that this command prints."""
+    until(lambda: "76543219.87" in host.run(shown_by, None).stdout)
+    # The search changes bytes, so it works on a copy that no daemon compares.
+    copy = host.scene.make_folder("/dev/shm") / "casbook.till"
+    image = (host.shm / copy.name).read_bytes()
+    copy.write_bytes(image)
+    at = -1
+    while (at := image.find((7654321987).to_bytes(8, "little"), at + 1)) >= 0:
+        flip_bit_at(copy, at)
+        if "76543219.87" not in host.run(f"{shown_by} --dir {copy.parent}").stdout:
+            return at
+        flip_bit_at(copy, at)
+    raise AssertionError("the amount was not found in the book's file")
+
+
+def flip_bit_at(path: Path, at: int) -> None:
+    with path.open("r+b", buffering=0) as file:
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at + 1)[0] ^ 1]), at + 1)
+
+
+def flip_bit(host: Host, shown_by: str) -> None:
+    flip_bit_at(host.shm / "casbook.till", find_amount(host, shown_by))
+
+
+def pay_from_flipped_balance(group: Group) -> Host:
+    """After LARGE_PAYMENT, has the leader commit the payment "wrong" from a flipped balance. Returns that host."""
+    from casbook import Book, Level, Payment
+
+    at = find_amount(group.leader(), "balance till alice")
+    leader = group.leader()
+    with Book.attach("till", leader.shm) as book:
+        wrong = Payment("wrong").debit("bank", 100).credit("alice", 100)
+        book.balance("alice")
+        leader.daemon.send_signal(signal.SIGSTOP)  # or a digest might find the bit first
+        os.waitpid(leader.daemon.pid, os.WUNTRACED)
+        flip_bit_at(leader.shm / "casbook.till", at)
+        book.pay(wrong, level=Level.MEMORY)
+        leader.daemon.send_signal(signal.SIGCONT)
+    for host in group:
+        until(lambda: "A diverged book" in host.daemon.said(), host.daemon.said)
+    return leader
+
+
 class Scene(unittest.TestCase):
     maxDiff = None
 

@@ -1,8 +1,6 @@
-// The command of `lease run`: a process group that ends with its runner, and by a deadline.
-//
-// PR_SET_PDEATHSIG ends the child of a killed runner, but not the child's children, and nothing of
-// a runner that is stopped. So a guard process stands in the group: it kills the group when the
-// runner is gone, or when a timer runs out that the runner keeps setting anew.
+// The command of `lease run`, as its runner sees it: all its processes end with the runner, and by
+// a deadline. A runner that is killed or stopped cannot see to that, so a guard does
+// (lease_guard.h).
 #pragma once
 
 #include <chrono>
@@ -31,25 +29,23 @@ class LeaseJob {
   Result<void> start(std::vector<std::string> command, std::chrono::nanoseconds deadline);
   // Returns false, and leaves it, if the former deadline has passed.
   bool move_deadline(std::chrono::nanoseconds deadline);
-  void send(int signal) const;
-  // Sleeps, and forwards a signal if one comes. Returns the child's exit code once it has ended, as
-  // a shell gives it.
+  // Send SIGTERM and SIGKILL to the command and all its descendants.
+  void terminate() const;
+  void kill();
+  // Sleeps, and forwards a signal if one comes. Returns the command's exit code, as a shell gives
+  // it, once the command and its descendants have ended.
   std::optional<int> wait(std::chrono::nanoseconds at_most);
-  // Gives what the command left behind, like the `tee` of its log, up to 100 ms to end.
-  void await_stragglers() const;
-  // Kills what is left of the group.
+  // Kills what is left, and waits for its end.
   void end();
 
  private:
-  [[noreturn]] void run_child(std::vector<std::string>& command, pid_t runner, int gate) const;
-  [[noreturn]] void run_guard(int runner_lives, int gate) const;
-  void handle_stop(int signal);
+  std::optional<int> reap_guard(int options);
 
-  // The child is reaped by end() only, so its pid, which names the group, is not reused before.
-  pid_t child_ = -1, guard_ = -1;
-  sigset_t awaited_{}, mask_before_{};
+  pid_t guard_ = -1;
+  std::vector<pid_t> inherited_;  // children that this process had before; not part of the job
+  sigset_t awaited_{};
   std::chrono::nanoseconds deadline_ = std::chrono::nanoseconds::max();
-  arena::OsFile timer_, runner_lives_, lent_terminal_;
+  arena::OsFile timer_, orders_;
 };
 
 }  // namespace casbook::cli

@@ -16,7 +16,8 @@ constexpr CommandText kLeaseRunText{
     "run", "Run a command under a lease",
     "Takes the lease, runs the command with CASBOOK_BOOK, CASBOOK_LEASE and CASBOOK_LEASE_TOKEN "
     "in\n"
-    "its environment, renews, forwards signals, and releases. The command's process group gets\n"
+    "its environment, renews, forwards signals, and releases. The command and all its descendants "
+    "get\n"
     "SIGTERM when the lease is being revoked or no renewal has succeeded for half the TTL, and\n"
     "SIGKILL before the lease ends, when this process is killed, and when the command has ended.\n"
     "\n"
@@ -71,10 +72,10 @@ ExitCode supervise(LeaseHandle& lease, LeaseJob& job, KillTime& kill_time) {
     if (!exit_code && (!is_lost || lease.state() == LeaseState::revoking)) pause = lease.tend();
     const LeaseState state = lease.state();
     const bool is_over = !job.move_deadline(kill_time.next()) || has_ended(state);
-    if (is_over) job.send(SIGKILL);
+    if (is_over) job.kill();
     if (!is_lost && (is_over || (!exit_code && state != LeaseState::held))) {
       is_lost = true;
-      job.send(SIGTERM);
+      job.terminate();
       const bool is_unrenewed = state == LeaseState::held || state == LeaseState::in_doubt;
       print_error(std::string("the lease is lost (") +
                   (is_unrenewed ? "not renewed in time" : lease_state_name(state)) +
@@ -106,7 +107,6 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   if (auto started = job.start(command, kill_time.next()); !started)
     return not_got(started.error());
   const ExitCode code = supervise(*lease, job, kill_time);
-  if (code != ExitCode::lease_lost) job.await_stragglers();
   job.end();
   if (const auto released = lease->release(); !released && code != ExitCode::lease_lost)
     print_error("the lease is not released, and ends with its TTL: " +

@@ -110,7 +110,6 @@ int casbook_destroy(const char* name, const char* directory);
 void casbook_detach(casbook_book*);
 int casbook_session_open(casbook_book*, casbook_session**);
 void casbook_session_close(casbook_session*);
-
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
 // Returns a handle for an account of another group, for retries: see <casbook/remote_account.h>.
 int casbook_remote_account(const char* id, casbook_account*);
@@ -121,18 +120,18 @@ int casbook_lookup(casbook_book*, const char* id, casbook_payment_info*);
 int casbook_lookup_hold(casbook_book*, const char* id, casbook_hold_info*);
 int casbook_history(casbook_book*, casbook_account, uint64_t from, uint32_t limit,
                     void (*each)(const casbook_payment_info*, void* context), void* context);
+int casbook_history_array(casbook_book*, casbook_account, uint64_t from, uint32_t limit,
+                          casbook_payment_info*, uint32_t capacity, uint64_t* total);
 int casbook_setting(casbook_book*, const char* key, char* value, uint32_t bytes);  // 232 suffice
 int casbook_audit(casbook_book*);  // CASBOOK_DAMAGED: the message lists the problems
 int casbook_position(casbook_book*, uint64_t* position);
 int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: look
-
 // These four answer at level MEMORY. A change takes what the flags CASBOOK_SET_* name.
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,
                          casbook_account*);
 int casbook_change_account(casbook_session*, casbook_account, const casbook_terms*);
 int casbook_close_account(casbook_session*, casbook_account);
-
 int casbook_pay(casbook_session*, const casbook_payment*, casbook_receipt*);
 int casbook_pay_linked(casbook_session*, const casbook_payment*, uint32_t count, casbook_receipt*);
 int casbook_hold(casbook_session*, int64_t ttl_ms, const casbook_payment*, casbook_receipt*);
@@ -140,7 +139,6 @@ int casbook_capture(casbook_session*, const char* hold, const casbook_payment*, 
 int casbook_void(casbook_session*, const char* hold, uint32_t level, uint32_t timeout_ms);
 int casbook_refund(casbook_session*, const char* of, const int64_t* amount,  // NULL: the rest
                    const casbook_payment_info* original, const casbook_payment*, casbook_receipt*);
-
 int casbook_lease_new(casbook_lease**);  // for one grant, which a thread of its own renews
 int casbook_acquire(casbook_session*, casbook_lease*, const char* name, const casbook_claim*);
 int casbook_lease_grant(casbook_lease*, casbook_grant*);  // ask anew for each payment

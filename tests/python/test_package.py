@@ -153,6 +153,40 @@ class Payments(Till):
         self.assertEqual(self.funds("bob"), (500, 0))
         self.book.audit()
 
+    def test_history_is_whole_or_raises_what_a_signal_handler_raised(self) -> None:
+        for n in range(100):
+            self.book.pay(transfer(str(n), 1, "bank"))
+
+        def ring(*_: object) -> None:
+            nonlocal rang
+            rang = True
+            raise TimeoutError
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, ring))
+        for delay_us in range(1, 600, 3):
+            rang = False
+            with contextlib.suppress(TimeoutError):
+                signal.setitimer(signal.ITIMER_REAL, delay_us / 1e6)
+                count = len(self.book.history("bob"))
+                signal.setitimer(signal.ITIMER_REAL, 0)
+                self.assertEqual((count, rang), (100, False))
+
+    def test_history_keeps_a_list_whole_beyond_its_limit(self) -> None:
+        ids = [str(n) for n in range(9)]
+        self.book.pay_linked([transfer(id, 1) for id in ids])
+        self.assertEqual([info.id for info in self.book.history("bob", limit=1)], ids)
+        self.assertEqual(self.book.history("bob", limit=0), [])
+
+    def test_the_position_is_refused_in_a_forked_child(self) -> None:
+        if (child := os.fork()) == 0:
+            try:
+                self.book.position
+            except casbook.Failure as error:
+                os._exit(error.number)
+            finally:
+                os._exit(0)
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 212)
+
     def test_a_book_that_is_observed_forked_destroyed_or_closed_says_so(self) -> None:
         with Book.observe("till", self.host.shm) as observer, self.refused("read_only"):
             observer.pay(transfer("1"))

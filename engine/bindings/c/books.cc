@@ -169,7 +169,14 @@ CASBOOK_EXPORT int casbook_audit(casbook_book* book) {
 }
 
 CASBOOK_EXPORT int casbook_position(casbook_book* book, uint64_t* position) {
-  return answer([&] { *given(position, "position") = book_of(book).position().value; });
+  return answer([&]() -> Result<void> {
+    *given(position, "position") = book_of(book).position().value;
+    // Book::position() cannot fail, so a call that can is asked whether this book is still there.
+    const auto read = book_of(book).balance(Account{});
+    if (!read && (read.error().code == Code::forked || read.error().code == Code::book_moved))
+      return read.error();
+    return {};
+  });
 }
 
 CASBOOK_EXPORT int casbook_wait(casbook_book* book, uint64_t position, uint32_t level,

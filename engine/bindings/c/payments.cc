@@ -195,6 +195,20 @@ CASBOOK_EXPORT int casbook_history(casbook_book* book, casbook_account account, 
   });
 }
 
+CASBOOK_EXPORT int casbook_history_array(casbook_book* book, casbook_account account, uint64_t from,
+                                         uint32_t limit, casbook_payment_info* payments,
+                                         uint32_t capacity, uint64_t* total) {
+  return answer([&] {
+    given(total, "total");
+    const Out out(capacity == 0 ? nullptr : given(payments, "payments"), "payments");
+    const std::vector<HistoryLine> lines =
+        *book_of(book).history(account_of(account), {from}, limit);
+    for (size_t i = 0; i < std::min<size_t>(lines.size(), capacity); ++i)
+      out.put(info_for_c(lines[i].payment), i);
+    *total = lines.size();
+  });
+}
+
 }  // extern "C"
 
 }  // namespace casbook::bindings

@@ -97,6 +97,8 @@ def _load() -> ctypes.CDLL:
         raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
     if not hasattr(library, "casbook_pay"):
         raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
+    if not hasattr(library, "casbook_history_array"):
+        raise ImportError(f"{name} is older than this package: install the same release of both")
     return library
 
 
@@ -137,7 +139,7 @@ def _call(name: str, *arguments: Any) -> Callable[..., None]:
     return function
 
 
-EachPayment = ctypes.CFUNCTYPE(None, POINTER(PaymentInfo), c_void_p)
+# Nothing here takes a callback: ctypes discards its exceptions, including those of signal handlers.
 _PAYING = POINTER(Payment), POINTER(Receipt)
 
 parse_amount = _call("parse_amount", c_char_p, c_uint32, POINTER(c_int64))
@@ -153,7 +155,8 @@ describe_account = _call("describe_account", c_void_p, Account, POINTER(AccountI
 balances = _call("balances", c_void_p, POINTER(Account), c_uint32, POINTER(Funds))
 lookup = _call("lookup", c_void_p, c_char_p, POINTER(PaymentInfo))
 lookup_hold = _call("lookup_hold", c_void_p, c_char_p, POINTER(HoldInfo))
-history = _call("history", c_void_p, Account, c_uint64, c_uint32, EachPayment, c_void_p)
+history_array = _call("history_array", c_void_p, Account, c_uint64, c_uint32, POINTER(PaymentInfo),
+                      c_uint32, POINTER(c_uint64))
 remote_account = _call("remote_account", c_char_p, POINTER(Account))
 route = _call("route", c_void_p, c_char_p, POINTER(c_uint32), POINTER(c_uint32), POINTER(c_uint32))
 setting = _call("setting", c_void_p, c_char_p, c_char_p, c_uint32)

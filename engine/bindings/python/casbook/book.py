@@ -20,6 +20,7 @@ _KINDS = dict(enumerate(["payment", "capture", "refund", "hold", "hold_void", "h
 _HOLD_STATES = dict(enumerate(["open", "captured", "voided", "expired"], 1))
 _LEVELS, _UINT128 = range(len(Level)), range(2**128)
 _SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
+_HISTORY_CAPACITY = 1000  # of the first attempt
 _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
 
 
@@ -197,11 +198,14 @@ class Book:
 
     def history(self, account: str, *, start: int = 0, limit: int = 1000) -> list[PaymentInfo]:
         """Returns the account's payments that the ring holds, oldest first, from a position on."""
-        found: list[_c.PaymentInfo] = []
-        each = _c.EachPayment(lambda info, _: found.append(_c.PaymentInfo.from_buffer_copy(info[0])))
-        _c.history(self._handle, self._find(account), _c.whole(start, "start", _c.UINT64),
-                   _c.whole(limit, "limit", _c.UINT32), each, None)
-        return [self._decode(info) for info in found]
+        query = self._find(account), _c.whole(start, "start", _c.UINT64), _c.whole(limit, "limit", _c.UINT32)
+        capacity, total = min(limit, _HISTORY_CAPACITY), ctypes.c_uint64()
+        while True:
+            found = (_c.PaymentInfo * (capacity + 1))(_c.PaymentInfo())  # the first one has the size
+            _c.history_array(self._handle, *query, found, len(found), total)
+            if total.value <= len(found):
+                return [self._decode(info) for info in found[:total.value]]
+            capacity = 2 * total.value  # more payments may arrive meanwhile
 
     def route(self, account_id: str) -> Route:
         """Returns which group of a cluster has the account, or would have it."""

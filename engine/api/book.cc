@@ -123,7 +123,7 @@ bool is_covered(const api::Core& core, const LedgerInfo& ledger) {
 std::vector<LedgerInfo> Book::ledgers() const {
   std::vector<LedgerInfo> list;
   const auto core = impl_->view();
-  if (core->is_forked()) return list;
+  if (core->is_forked() || core->is_lost()) return list;
   const uint64_t opened = core->accounts.ledgers_opened();
   for (uint32_t i = 0; i < opened; ++i) {
     auto ledger = core->accounts.ledger_at(i);
@@ -163,12 +163,9 @@ Result<Balance> Book::balance(Account account) const {
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
-  auto balance = book::read_balance(core.store, core.tables, account);
-  // [gate] A clock would cost a quarter of it: looked at only where the gate is shut, as it is soon
-  // after a book has lost its name.
-  if (core.store.control().gate.load_acquire() & 1) [[likely]]
-    return api::judged(core, std::move(balance));
-  return read_in(core, std::move(balance));
+  // An open gate proves nothing: no process can shut the gate of a file that has lost its name.
+  if (core.is_lost()) return Code::book_moved;
+  return api::judged(core, book::read_balance(core.store, core.tables, account));
 }
 
 Result<std::vector<Balance>> Book::balances(std::span<const Account> accounts, Position at) const {
@@ -251,13 +248,13 @@ Result<LeaseInfo> Book::lease(std::string_view name) const {
 
 std::vector<LeaseInfo> Book::leases() const {
   const auto core = impl_->view();
-  if (core->is_forked()) return {};
+  if (core->is_forked() || core->is_lost()) return {};
   return lease::Listing(core->store, core->lives).all();
 }
 
 std::vector<LeaseInfo> Book::lease_holders(std::string_view name) const {
   const auto core = impl_->view();
-  if (core->is_forked()) return {};
+  if (core->is_forked() || core->is_lost()) return {};
   return lease::Listing(core->store, core->lives).holders(name);
 }
 

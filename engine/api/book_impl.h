@@ -37,7 +37,9 @@ struct Book::Impl {
   View view() {
     // [moved] Acquire: the view is complete.
     auto* const core = reinterpret_cast<api::Core*>(fast_.load_acquire());
-    return core && (core->is_forked() || !core->has_retired()) ? View(core) : view_slow();
+    if (core && (core->is_forked() || !(core->has_retired() || core->store.is_replicated())))
+      return View(core);
+    return view_slow();
   }
   // The same, to be kept. Moves first if it has to and can.
   std::shared_ptr<api::Core> share();
@@ -60,11 +62,12 @@ struct Book::Impl {
   std::shared_ptr<api::Core> first_;  // that was handed out as a pointer
 };
 
-// Between a book and its view, for the daemon.
+// Between a book and its view, for the daemon and the command.
 struct BookAccess {
   static Book wrap(std::shared_ptr<api::Core> core) {
     return Book(std::make_shared<Book::Impl>(std::move(core)));
   }
+  static std::shared_ptr<api::Core> core_of(const Book& book) { return book.impl_->share(); }
 };
 
 }  // namespace casbook

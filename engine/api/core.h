@@ -27,7 +27,9 @@ struct Core {
   bool has_moved_by_now() const { return has_retired() || !mapping->name().holds(); }
   // Has moved, and who had it open is not taken along: only in a cluster is what has the name now
   // known to be the same book, with the same accounts under their handles.
-  bool is_lost() const { return !store.is_replicated() && has_moved(); }
+  bool is_lost() const {
+    return (!store.is_replicated() || is_stranded.load_relaxed() != 0) && has_moved();
+  }
   // This book was found to be another than the cluster's.
   bool has_diverged() const { return store.replication().diverged.load_relaxed() != 0; }
 
@@ -38,6 +40,9 @@ struct Core {
   book::Accounts accounts;
   book::PaymentIds ids;                           // for look-ups; sessions have their own
   mutable base::AtomicU64 daemon_seen_ns{};       // monotonic; when its daemon was seen alive
+  // Not 0: the file that has the name now belongs to another cluster, or cannot be attached.
+  // Relaxed: each call tries to follow the name itself before it reads this.
+  base::AtomicU64 is_stranded{};
   std::unique_ptr<arena::Attachment> attachment;  // null: read-only. Last: freed first.
 };
 

@@ -10,8 +10,8 @@ namespace casbook {
 
 Book::Impl::Impl(std::shared_ptr<api::Core> shared) { set(std::move(shared)); }
 
-// Handed out as a pointer only where no cluster keeps the book as of now. A cluster that takes it
-// over later is noticed by share(); those who have the pointer read on in the first file till then.
+// Handed out as a pointer only where no cluster keeps the book as of now. If a cluster takes it
+// over later, view() stops using the pointer; calls that have it finish in the first file.
 void Book::Impl::set(std::shared_ptr<api::Core> core) {
   const bool is_fast = !core->is_forked() && !core->store.is_replicated();
   current_ = std::move(core);
@@ -23,7 +23,7 @@ void Book::Impl::set(std::shared_ptr<api::Core> core) {
 Result<void> Book::Impl::follow_the_name() {
   const arena::Mapping& mapping = *current_->mapping;
   if (current_->is_forked() || !current_->has_moved()) return {};
-  if (current_->is_lost()) return Code::book_moved;
+  if (!current_->store.is_replicated()) return Code::book_moved;
   if (mapping.name().holds())
     return Error{Code::not_leader, false, 0, 0, "the book is on its way to another file"};
   const std::string& path = mapping.path();
@@ -47,7 +47,10 @@ Book::Impl::View Book::Impl::view_slow() { return View(share()); }
 
 std::shared_ptr<api::Core> Book::Impl::share() {
   const std::lock_guard lock(mutex_);
-  (void)!follow_the_name();  // then what is here is what there is to read
+  const Result<void> followed = follow_the_name();
+  // While the daemon builds the next file, the old one is still read.
+  if (!current_->is_forked())
+    current_->is_stranded.store_relaxed(!followed && followed.error().code != Code::not_leader);
   return current_;
 }
 

@@ -107,7 +107,10 @@ Result<Settings> Book::settings() const {
 
 Position Book::settings_position() const {
   const auto core = impl_->view();
-  return core->is_forked() ? Position{} : book::read_settings_position(core->store);
+  if (core->is_forked()) return {};
+  // No settings have this position, so the caller reloads its copy and gets book_moved.
+  if (core->is_lost()) return {UINT64_MAX};
+  return book::read_settings_position(core->store);
 }
 
 }  // namespace casbook

@@ -125,7 +125,8 @@ struct BookActivity {
 // After fork() the child's copy answers `forked`; attach anew there.
 //
 // A book lives in the file that has its name. When that was removed, renamed or replaced, each call
-// that can fail answers `book_moved`, at the latest 100 ms after; balance() once the gate is shut.
+// that can fail answers `book_moved`, at the latest 100 ms after. The lists of ledgers and leases
+// are then empty, settings_position() changes, and positions and status() stay those of the old file.
 // attach() then finds the book that has the name now, or answers book_missing. Handles of accounts
 // and ledgers are looked up anew there.
 //

@@ -71,6 +71,7 @@ TEST_F(LostFile, EachCallSaysSoFrom100MsOn) {
   const Lease lease = must(book_.session.try_acquire("till", {.ttl = 1h})).lease;
   Book observed = must(Book::observe("book", book_.directory.path()));
   LogReader reader = must(observed.read_log());
+  const Position settings_before = observed.settings_position();
   must(pay(1));
   ASSERT_TRUE(fs::remove(file()));
   pass();
@@ -93,7 +94,12 @@ TEST_F(LostFile, EachCallSaysSoFrom100MsOn) {
 
   for (Book* book : {&book_.book, &observed}) {
     EXPECT_EQ(code_of(book->find_account(account_id("a"))), Code::book_moved);
+    EXPECT_EQ(code_of(book->balance(a_)), Code::book_moved);
     EXPECT_EQ(code_of(book->balances(std::array{a_})), Code::book_moved);
+    EXPECT_TRUE(book->ledgers().empty());
+    EXPECT_TRUE(book->leases().empty());
+    EXPECT_TRUE(book->lease_holders("till").empty());
+    EXPECT_NE(book->settings_position(), settings_before);
     EXPECT_EQ(code_of(book->lookup(payment_id(1))), Code::book_moved);
     EXPECT_EQ(code_of(book->lease("till")), Code::book_moved);
     EXPECT_EQ(code_of(book->audit()), Code::book_moved);

@@ -10,6 +10,8 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "book/hold_table.h"
+#include "log/durable.h"
 
 namespace casbook::book {
 
@@ -22,6 +24,8 @@ constexpr uint32_t kMarkCount = kAgeWordsEnd - kMarks;
 constexpr int64_t kMarksPerWindow = kMarkCount - 2;
 constexpr int64_t kTickMsMax = 60'000;
 static_assert(kDateToleranceMs == 2 * kTickMsMax);
+// Two ways to count the same time differ by less than this.
+constexpr int64_t kClockNoiseMs = 50;
 constexpr int64_t kYearMs = 366ll * 24 * 3600 * 1000;
 
 int64_t age_of(const CellImage& book) { return static_cast<int64_t>(book.value[kAge]); }
@@ -34,16 +38,23 @@ bool is_near(int64_t offset_ms, uint64_t date) {
 }
 bool was_synchronised(const CellImage& book) { return book.value[kDate] & 1; }
 
+uint32_t newest_mark(const CellImage& book) {
+  const uint64_t* const versions = book.word_version;
+  return static_cast<uint32_t>(std::max_element(versions + kMarks, versions + kAgeWordsEnd) -
+                               versions);
+}
+
 // Tells the starts of hosts apart: a file on a disk may go on after a restart, or on another host,
 // whose clock says nothing of when the tick was seen.
 constexpr uint32_t kBootBits = 14;
+// Returns 0 if the kernel does not tell.
 uint64_t read_boot() {
   std::array<char, 64> id{};
   if (std::FILE* const file = std::fopen("/proc/sys/kernel/random/boot_id", "re")) {
     (void)!std::fread(id.data(), 1, id.size(), file);
     std::fclose(file);
   }
-  return base::hash_bytes(id.data(), id.size(), 0) & ((1u << kBootBits) - 1);
+  return id[0] == 0 ? 0 : base::hash_bytes(id.data(), id.size(), 0);
 }
 uint64_t this_boot() {
   static const uint64_t boot = read_boot();
@@ -52,7 +63,7 @@ uint64_t this_boot() {
 
 // us on CLOCK_BOOTTIME:50 | boot:14
 uint64_t make_seen(int64_t at_ns) {
-  return static_cast<uint64_t>(at_ns / 1000 + 1) << kBootBits | this_boot();
+  return static_cast<uint64_t>(at_ns / 1000 + 1) << kBootBits | this_boot() % (1u << kBootBits);
 }
 
 // The ms since this host first saw a tick, or nothing where it has not.
@@ -118,7 +129,13 @@ void Age::tick(log::LogWriter& writer, HostClock clock) {
   const bool is_news =
       clock.is_synchronised &&
       (!was_synchronised(book) || !is_near(clock.date_ms - age_ms, book.value[kDate]));
-  if (is_due || is_news) commit_tick(writer, book, age_ms, clock, false);
+  if (is_due || is_news) commit_tick(writer, book, age_ms, clock, Cause::tick);
+}
+
+void Age::tick_now(log::LogWriter& writer, HostClock clock) {
+  CellImage book;
+  commit::read_cell(store_, writer.executor(), tables_.book(), kAgeWordsEnd, book);
+  commit_tick(writer, book, age_of(book) + passed_ms(book.word_version[kAge]), clock, Cause::tick);
 }
 
 void Age::resume(log::LogWriter& writer, HostClock clock) {
@@ -128,7 +145,34 @@ void Age::resume(log::LogWriter& writer, HostClock clock) {
   int64_t age_ms = age_of(book) + passed_ms(book.word_version[kAge]);
   if (clock.is_synchronised && was_synchronised(book))
     age_ms = std::max(age_ms, clock.date_ms - offset_of(book.value[kDate]));
-  commit_tick(writer, book, age_ms, clock, true);
+  const std::optional<int64_t> by_origin = age_by_origin(book);
+  if (by_origin && *by_origin > age_ms + kClockNoiseMs)
+    commit_tick(writer, book, *by_origin, clock, Cause::resume_by_origin);
+  else
+    commit_tick(writer, book, age_ms, clock, Cause::resume);
+}
+
+std::optional<int64_t> Age::age_by_origin(const CellImage& book) const {
+  if (tables_.hold_cells() == 0 || this_boot() == 0) return std::nullopt;
+  CellImage rest;
+  commit::peek_cell(store_, tables_.hold(0), kTickOrigin + 1, rest);
+  if (rest.word_version[kTickOrigin] != book.word_version[kAge] ||
+      rest.value[kTickBoot] != this_boot())
+    return std::nullopt;
+  return base::boot_clock_ns() / base::kNsPerMs - static_cast<int64_t>(rest.value[kTickOrigin]);
+}
+
+void Age::add_origin(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const {
+  if (tables_.hold_cells() == 0) return;
+  const Unit unit = tables_.hold(0);
+  const auto rest = commit::read_cell<kDurableAge + 1>(store_, writer.executor(), unit);
+  const auto write = [&](HoldWord word, uint64_t value) {
+    set.set(unit, word, rest.version, value, rest.value[word]);
+  };
+  if (rest.value[kTickBoot] != this_boot()) write(kTickBoot, this_boot());
+  // Rounded up, so that age is rounded down.
+  write(kTickOrigin, static_cast<uint64_t>(base::boot_clock_ns() / base::kNsPerMs + 1 - age_ms));
+  if (log::is_journaled(store_)) write(kDurableAge, static_cast<uint64_t>(durable_ms()));
 }
 
 void Age::put(commit::WriteSet& set, const CellImage& book, uint32_t word, uint64_t value) const {
@@ -157,7 +201,8 @@ void Age::doubt_date(commit::WriteSet& set, const CellImage& book, int64_t offse
 }
 
 void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age_ms,
-                      HostClock clock, bool is_resumed) {
+                      HostClock clock, Cause cause) {
+  const bool is_resumed = cause != Cause::tick;
   const int64_t read_ns =
       base::mutated(base::Mutant::age_before_commit) ? base::boot_clock_ns() : 0;
   commit::WriteSet set;
@@ -173,7 +218,12 @@ void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age
     put(set, book, kDate, make_date(offset_of(date), false));
   else if (!is_near(offset_ms, date))
     doubt_date(set, book, offset_ms, age_ms);
-  put(set, book, place_of_mark(book, age_ms), static_cast<uint64_t>(age_ms));
+  // The origin was read before the commit of the last tick. If that session slept in between, the
+  // origin overstates the age of that tick's mark (G1), so the mark is replaced.
+  const uint32_t mark =
+      cause == Cause::resume_by_origin ? newest_mark(book) : place_of_mark(book, age_ms);
+  put(set, book, mark, static_cast<uint64_t>(age_ms));
+  add_origin(set, writer, age_ms);
   const commit::CommitResult result = writer.commit(set);
   // A conflict: another session ticked, or opened an account; the next look tries again.
   if (result.outcome != commit::Outcome::committed) return;
@@ -220,6 +270,19 @@ int64_t Age::now_ms() const {
 int64_t Age::peek_ms() const {
   CellImage book;
   return peek(book);
+}
+
+int64_t Age::ticked_ms() const {
+  return static_cast<int64_t>(commit::peek_word(store_, tables_.book(), kAge).value);
+}
+
+int64_t Age::durable_ms() const {
+  if (!log::is_journaled(store_)) return peek_ms();
+  const commit::WordImage tick = commit::peek_word(store_, tables_.book(), kAge);
+  if (Position{tick.version} <= log::durable_position(store_))
+    return static_cast<int64_t>(tick.value);
+  if (tables_.hold_cells() == 0) return 0;
+  return static_cast<int64_t>(commit::peek_word(store_, tables_.hold(0), kDurableAge).value);
 }
 
 int64_t Age::clock_ahead_ms(int64_t date_ms) const {

@@ -9,17 +9,28 @@
 //   kDateBefore  what an unsynchronised clock has told last that disagreed with kDate
 //   kMarks       8 ages of ticks, in ms; the version of each word is the position of its tick
 //
+// The book cell is full, so cell 0 of the table of holds has the rest. Ticks of release 0.2 leave
+// it unchanged, and format 7 does not have it.
+//
+//   kTickBoot    identifies the boot of the host that ticked
+//   kTickOrigin  its CLOCK_BOOTTIME less age, in ms; valid if the word has the version of kAge
+//   kDurableAge  the age of the newest tick that was durable when the last tick was made
+//
 // G1 Between ticks age goes on by CLOCK_BOOTTIME from when this host first saw the tick, which is
 //    after its commit. So age never runs ahead of the time that has passed, whichever host ticked
 //    before, however often one died, and though a session slept in its tick.
 // G2 Everything up to a mark's position is at least as old as the mark: it was committed before.
 //
-// Time in which no host ran counts only where the clock was synchronised before and after.
+// G3 After any restart, reboot or failover, age is at least that of the last durable tick.
+//
+// A rebuilt or restored book counts the time since its last tick if that tick was made in the same
+// boot of this host, or if the wall clock was synchronised both then and now.
 // Crash windows: none; a tick is one commit, and what this host has seen of it only makes age
 // exact.
 #pragma once
 
 #include <algorithm>
+#include <optional>
 
 #include "book/layout.h"
 #include "commit/read.h"
@@ -51,12 +62,19 @@ class Age {
   // Ticks when a tick is due, or when the clock is synchronised and the book does not know its
   // date.
   void tick(log::LogWriter& writer, HostClock clock);
-  // Begins a term: what passed since the last tick counts if both clocks were synchronised.
+  // Makes one attempt to tick, whether or not a tick is due.
+  void tick_now(log::LogWriter& writer, HostClock clock);
+  // Begins a term, and counts as much of the time since the last tick as can be proven.
   void resume(log::LogWriter& writer, HostClock clock);
 
   // Returns the age itself, as of now; the second writes nothing.
   int64_t now_ms() const;
   int64_t peek_ms() const;
+  // Returns the age that was written by the last tick.
+  int64_t ticked_ms() const;
+  // Returns an age that the book will never fall below (G3). Without a journal the book ends with
+  // its host, so that is peek_ms(). Writes nothing.
+  int64_t durable_ms() const;
   // Everything up to this position is older than the window, as of the last look.
   uint64_t horizon() const { return horizon_; }
   // The date that the book expects now, as of the last look: the wall clock may be off.
@@ -76,6 +94,8 @@ class Age {
   uint64_t peek_horizon() const;
 
  private:
+  enum class Cause { tick, resume, resume_by_origin };
+
   int64_t peek(commit::CellImage& book) const;
   uint64_t horizon_of(const commit::CellImage& book, int64_t age_ms) const;
   int64_t passed_ms(uint64_t tick) const;
@@ -87,7 +107,9 @@ class Age {
   void doubt_date(commit::WriteSet& set, const commit::CellImage& book, int64_t offset_ms,
                   int64_t age_ms) const;
   void commit_tick(log::LogWriter& writer, const commit::CellImage& book, int64_t age_ms,
-                   HostClock clock, bool is_resumed);
+                   HostClock clock, Cause cause);
+  void add_origin(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const;
+  std::optional<int64_t> age_by_origin(const commit::CellImage& book) const;
 
   const commit::Store& store_;
   const Tables& tables_;

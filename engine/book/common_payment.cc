@@ -144,12 +144,13 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   return true;
 }
 
-// Reads an account that another commit has locked, helping that one. Returns its traits.
-[[gnu::noinline, gnu::cold]] uint64_t CommonPayer::read_account_slow(Side side, uint32_t account) {
+// Reads an account that another commit has locked, helping that one.
+[[gnu::noinline, gnu::cold]] CommonPayer::AccountRest CommonPayer::read_account_slow(
+    Side side, uint32_t account) {
   const auto hot = commit::read_cell<3>(store_, writer_.executor(), tables_.account(account));
   run_.words.version[static_cast<size_t>(side)] = hot.version;
   run_.words.before[static_cast<size_t>(side)] = hot.value[kAvailable];
-  return hot.value[kTraits];
+  return {hot.value[kHeld], hot.value[kTraits]};
 }
 
 [[gnu::always_inline]] inline bool CommonPayer::plan_account(Side side, const Account& account) {
@@ -158,10 +159,12 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   run_.account[i] = &cell;
   const uint64_t version = run_.words.version[i] = cell.state.load_acquire();  // [release]
   run_.words.before[i] = cell.word(kAvailable).lo.load_relaxed();
-  uint64_t traits = cell.word(kTraits).lo.load_relaxed();
+  AccountRest rest{.held = side == Side::credit ? cell.word(kHeld).lo.load_relaxed() : 0,
+                   .traits = cell.word(kTraits).lo.load_relaxed()};
   base::acquire_fence();  // [lock]
   if (commit::is_reference(version) || cell.state.load_relaxed() != version)
-    traits = read_account_slow(side, account.index);
+    rest = read_account_slow(side, account.index);
+  const uint64_t traits = rest.traits;
   const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
   // Apart: the ledger of a handle may be any number.
   if ((traits & kLedgerMask) != account.ledger ||
@@ -174,8 +177,11 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
                            : __builtin_sub_overflow(before, amount, &after))
     return false;
   run_.after[i] = static_cast<uint64_t>(after);
-  if (side == Side::credit)
+  if (side == Side::credit) {
+    int64_t total = 0;
+    if (__builtin_add_overflow(after, static_cast<int64_t>(rest.held), &total)) return false;
     return !(traits & kHasMax) || keeps_limit(account.index, kMaxAvailable, after);
+  }
   if (traits & kMinIsZero) return after >= 0;
   return !(traits & kHasMin) || keeps_limit(account.index, kMinAvailable, after);
 }

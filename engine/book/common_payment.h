@@ -1,9 +1,9 @@
 // The short way of the payment that nearly all are: one debit, one credit of the same amount, an id
 // of up to 16 bytes, at most one lease. One per session.
 //
-// It judges what Payer judges, in any order, and only ever answers that the payment was made. Where
-// anything says no, or is not known yet, it has written nothing, and Payer finds the answer: so
-// refusals, their precedence and replays exist once.
+// It has an inlined copy of judge_move() (money_rules.h), and only ever answers that the payment
+// was made. Where anything says no, or is not known yet, it has written nothing, and Payer finds
+// the answer: so refusals, their precedence and replays exist once.
 #pragma once
 
 #include <span>
@@ -50,7 +50,10 @@ class CommonPayer {
   bool plan_lease(const Payment& payment, const Guard& guard);
   bool plan_account(Side side, const Account& account);
   bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
-  uint64_t read_account_slow(Side side, uint32_t account);
+  struct AccountRest {
+    uint64_t held, traits;
+  };
+  AccountRest read_account_slow(Side side, uint32_t account);
   bool keeps_limit(uint32_t account, ProfileWord which, int64_t after) const;
 
   log::LogWriter& writer_;

@@ -80,6 +80,32 @@ Result<void> check_postings(const Payment& payment) {
   return {};
 }
 
+Result<void> check_single(const Payment& payment) {
+  if (const char* defect = defect_beside_postings(payment)) return bad_argument(defect);
+  Result<void> sound = check_postings(payment);
+  const auto postings = postings_of(payment);
+  if (payment.posting_count() != postings.size() || has_remote_account(payment)) return sound;
+  // The first posting that is wrong is named, whatever is wrong with it.
+  for (uint32_t i = 0; i < postings.size() && postings[i].amount > 0; ++i)
+    for (const Posting& earlier : postings.first(i))
+      if (earlier.account.index == postings[i].account.index &&
+          earlier.account.ledger != postings[i].account.ledger)
+        return at_posting(bad_argument("account: one account named with two ledgers"), payment, i);
+  return sound;
+}
+
+Relation relation_of(const Compound& request) {
+  return {request.kind, request.related,
+          request.refund ? request.refund->amount.value_or(0) : request.ttl.count()};
+}
+
+uint64_t content_of(const Compound& request, size_t payment) {
+  PaymentContent content;
+  content.take(request.payments[payment]);
+  content.relate(request.kind, request.related, relation_of(request).term);
+  return content.hash();
+}
+
 Result<void> check_compound(const Compound& request) {
   const auto payments = request.payments;
   if (payments.empty() || payments.size() > kLinkedPaymentsMax)

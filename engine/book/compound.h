@@ -6,6 +6,8 @@
 
 #include <casbook/hold.h>
 
+#include "book/slot_check.h"
+
 namespace casbook::book {
 
 constexpr uint32_t kLinkedPaymentsMax = kLinkedPostingsMax / 2;
@@ -37,5 +39,11 @@ struct Compound {
 Result<void> check_compound(const Compound& request);
 // Of one payment whose postings have to balance.
 Result<void> check_postings(const Payment& payment);
+// Checks a payment that is sent by itself. Errors: bad_argument.
+Result<void> check_single(const Payment& payment);
+
+Relation relation_of(const Compound& request);
+// Returns the hash by which a retry of that payment of the request is recognised.
+uint64_t content_of(const Compound& request, size_t payment);
 
 }  // namespace casbook::book

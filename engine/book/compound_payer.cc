@@ -10,33 +10,14 @@ namespace casbook::book {
 using commit::Kind;
 using commit::Outcome;
 
-namespace {
-
-Relation relation_of(const Compound& request) {
-  return {request.kind, request.related,
-          request.refund ? request.refund->amount.value_or(0) : request.ttl.count()};
-}
-
-}  // namespace
-
 void CompoundPayer::Attempt::refuse(Error error) {
   if (!refusal || error.code < refusal->code) refusal = std::move(error);
-}
-
-uint8_t CompoundPayer::Attempt::answer_of(size_t payment) const {
-  const bool is_own = verdict.code == Code{} || verdict.payment == payment;
-  return static_cast<uint8_t>(is_own ? verdict.code : Code::linked_refused);
 }
 
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
-  for (size_t p = 0; p < request.payments.size(); ++p) {
-    PaymentContent content;
-    content.take(request.payments[p]);
-    content.relate(request.kind, request.related, relation_of(request).term);
-    contents_[p] = content.hash();
-  }
+  for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   // Progress: each further attempt follows another commit on a cell of this one.
   for (;;) {
@@ -97,49 +78,27 @@ void CompoundPayer::choose_contents(const Attempt& now) {
 // The table answers for a hold that it has, also when its id has long left the window.
 Result<CompoundPayer::Step> CompoundPayer::read_hold(Attempt& now) {
   const Payment& payment = now.payments[0];
-  now.held = {.account = payment.postings()[0].account.index, .held = payment.postings()[0].amount};
+  now.held = change_of_hold(payment);
   const HoldCell found = holds_.table().find(HoldKey::of_hold(payment.id()), now.home);
   if (found.index == 0) return Step::go_on;
-  const bool is_same = is_same_older_hold(found, payment);
-  return replay_one(now, 0,
-                    {.time_ms = static_cast<int64_t>(found.image.value[kHoldPlacedMs]),
-                     .position = found.image.word_version[kHoldAmount],
-                     .content = is_same ? contents_[0] : found.image.value[kHoldContent]});
-}
-
-// A hold that was placed before its book joined keeps a content made of that book's handles. After
-// a move that content cannot be compared, so the fields that the hold's cell has decide.
-bool CompoundPayer::is_same_older_hold(const HoldCell& hold, const Payment& payment) const {
-  const bool has_moved_here =
-      slots_.is_placed() && hold.image.word_version[kHoldAmount] > slots_.head().placed;
-  const bool is_older =
-      slot_in_content(hold.image.value[kHoldContent]) != slot_in_content(kept_contents_[0]);
-  const Posting& debit = payment.postings()[0];
-  return has_moved_here && is_older && hold.account() == debit.account.index &&
-         hold.amount() == debit.amount && hold.image.value[kHoldCode] == payment.code();
+  IdAnswer answer = answer_of_hold(found);
+  if (is_same_older_hold(slots_.head(), found, payment, kept_contents_[0]))
+    answer.content = contents_[0];
+  return replay_one(now, 0, answer);
 }
 
 Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
   const HoldCell& hold = now.cell = holds_.table().find(HoldKey::of_hold(now.request.related));
-  if (hold.index == 0 || !hold.is_open()) {
-    now.refuse(hold.index == 0 ? hold_missing(now.request.related) : hold_ended(hold));
-    return Step::go_on;
-  }
-  if (hold.payee_group() != 0) now.refuse(hold_is_crossing());
   // By a commit, so that the answer stays whatever another session's clock says.
-  if (holds_.is_due(hold)) {
+  if (hold.index != 0 && holds_.is_due(hold)) {
     const auto ended = holds_.try_end(hold, HoldState::expired);
     return ended ? Result<Step>(Step::again) : ended.error();
   }
-  const WideAmount captured = -net_of(postings_of(now.payments[0]), hold.account());
-  // With a credit, more than is held could pass through an account that is frozen.
-  if (captured <= 0 || is_frozen_for(now.payments[0], hold.account(), kCreditsFrozen))
-    now.refuse(
-        base::bad_argument("capture: expected a debit of the hold's account, and no credit"));
-  if (captured > hold.amount())
-    now.refuse(base::error_of(Code::hold_exceeded,
-                              std::to_string(hold.amount()) + " minor units are held"));
-  now.held = {.account = hold.account(), .released = hold.amount()};
+  const auto released = judge_capture(hold, now.request.related, now.payments[0]);
+  if (released)
+    now.held = *released;
+  else
+    now.refuse(released.error());
   return Step::go_on;
 }
 
@@ -158,7 +117,7 @@ Result<void> CompoundPayer::read_refunded(Attempt& now) {
   if (auto added = add_refund(*original, refund, refund_.payment, refund_.sums); !added)
     return added;
   now.payments = {&refund_.payment, 1};
-  return check_postings(refund_.payment);  // they may come from the caller's original
+  return {};
 }
 
 void CompoundPayer::judge(Attempt& now) {
@@ -300,25 +259,16 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
   std::optional<IdAnswer> room[kLinkedPaymentsMax];
   const std::span answers(room, now.payments.size());
   for (size_t p = 0; p < answers.size(); ++p) answers[p] = find_answer(now, p);
-  size_t known = 0;
-  while (known < answers.size() && !answers[known]) ++known;
-  if (known == answers.size()) return Step::again;  // evicted meanwhile
-  // Ids that have come from another group have its date, and positions of this one.
-  const auto is_linked = [&](const std::optional<IdAnswer>& answer) {
-    return answer && (slots_.is_placed() ? answer->time_ms == answers[known]->time_ms
-                                         : answer->position == answers[known]->position);
-  };
-  if (!std::all_of(answers.begin(), answers.end(), is_linked)) {
+  if (std::ranges::none_of(answers, &std::optional<IdAnswer>::has_value))
+    return Step::again;  // evicted meanwhile
+  if (auto together = check_answered_together(answers, slots_.is_placed()); !together) {
     // The other ids of the list may have moved to another group with their payers.
     if (now.refusal && is_slot_refusal(*now.refusal)) return *now.refusal;
+    const IdAnswer& known = *answers[*together.error().payment];
     for (size_t p = 0; p < answers.size(); ++p)
-      if (auto comparable = slots_.check_comparable(now.payments[p], *answers[known]); !comparable)
+      if (auto comparable = slots_.check_comparable(now.payments[p], known); !comparable)
         return now.request.at_payment(comparable.error(), p);
-    return now.request.at_payment({.code = Code::payment_conflict,
-                                   .position = answers[known]->position,
-                                   .time_ms = answers[known]->time_ms,
-                                   .detail = "differs in: the payments that it is linked with"},
-                                  known);
+    return together.error();
   }
   Result<Step> first = Step::answered;
   for (size_t p = 0; p < answers.size(); ++p) {

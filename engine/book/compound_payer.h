@@ -29,7 +29,6 @@ class CompoundPayer {
                    std::span<Receipt> receipts);
 
  private:
-  using Verdict = RunningBalances::Verdict;
   enum class Step { go_on, again, answered };
   // One attempt at a request.
   struct Attempt {
@@ -45,13 +44,14 @@ class CompoundPayer {
     std::optional<Error> refusal{};
 
     void refuse(Error error);
-    uint8_t answer_of(size_t payment) const;
+    uint8_t answer_of(size_t payment) const {
+      return static_cast<uint8_t>(verdict.answer_of(payment));
+    }
   };
 
   Result<Step> attempt(Attempt& now);
   void choose_contents(const Attempt& now);
   Result<Step> read_hold(Attempt& now);
-  bool is_same_older_hold(const HoldCell& hold, const Payment& payment) const;
   Result<Step> read_captured(Attempt& now);
   Result<void> read_refunded(Attempt& now);
   void judge(Attempt& now);

@@ -29,6 +29,28 @@ const char* look_at_hold(const commit::Store& store, const Tables& tables, uint3
   return is_linked || has_changed ? nullptr : "is not among the holds of its account";
 }
 
+// Describes holds for a reader. A hold is shown as due only when no restart can make it valid
+// again.
+class ShownHolds {
+ public:
+  ShownHolds(const commit::Store& store, const Tables& tables) : table_(store, tables) {
+    const Age age(store, tables);
+    age_ms_ = age.peek_ms();
+    durable_age_ms_ = age.durable_ms();
+  }
+
+  HoldInfo describe(const HoldCell& cell) const {
+    HoldInfo info = table_.describe(cell, age_ms_);
+    if (cell.is_due(age_ms_) && !cell.is_due(durable_age_ms_))
+      info.remaining = std::chrono::milliseconds(1);
+    return info;
+  }
+
+ private:
+  const HoldTable table_;
+  int64_t age_ms_ = 0, durable_age_ms_ = 0;
+};
+
 }  // namespace
 
 Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id) {
@@ -39,16 +61,16 @@ Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, con
   if (auto served = read_balance(store, tables, {cell.account(), 0});
       !served && served.error().code == Code::slot_moved)
     return served.error();
-  return table.describe(cell, Age(store, tables).peek_ms());
+  return ShownHolds(store, tables).describe(cell);
 }
 
 Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,
                                          std::optional<Account> account) {
   const HoldTable table(store, tables);
-  const int64_t age_ms = Age(store, tables).peek_ms();
+  const ShownHolds shown(store, tables);
   std::vector<HoldInfo> holds;
   const auto add = [&](const HoldCell& cell) {
-    if (cell.is_open()) holds.push_back(table.describe(cell, age_ms));
+    if (cell.is_open()) holds.push_back(shown.describe(cell));
     return true;
   };
   if (account) {
@@ -60,6 +82,22 @@ Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Table
   std::sort(holds.begin(), holds.end(),
             [](const HoldInfo& a, const HoldInfo& b) { return a.placed < b.placed; });
   return holds;
+}
+
+bool has_hold_due_since_tick(const commit::Store& store, const Tables& tables, uint32_t first,
+                             uint32_t count) {
+  const HoldTable table(store, tables);
+  const Age age(store, tables);
+  const int64_t ticked_ms = age.ticked_ms();
+  const int64_t age_ms = age.peek_ms();
+  const uint64_t end = std::min<uint64_t>(uint64_t{first} + count, table.count());
+  for (uint32_t index = std::max(first, 1u); index < end; ++index) {
+    // Relaxed: a hint, which saves reading the cell. A stale value is noticed by the next search.
+    const auto due_ms =
+        static_cast<int64_t>(store.cell(tables.hold(index)).word(kHoldDue).lo.load_relaxed());
+    if (due_ms > ticked_ms && due_ms <= age_ms && table.read(index).is_due(age_ms)) return true;
+  }
+  return false;
 }
 
 HoldCounts count_holds(const commit::Store& store, const Tables& tables) {

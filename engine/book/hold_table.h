@@ -33,8 +33,11 @@ enum HoldWord : uint32_t {
   kHoldWords = 15,
   // In state kRefundsState. Its key is the payment's position and a hash of its id.
   kRefunded = 1,  // 8 words, one for each posting
-  // In cell 0, which holds nothing else: payments before this position are not refunded.
-  kRefundFloor = 1,
+  // In cell 0, which never has a hold.
+  kRefundFloor = 1,  // payments before this position are not refunded
+  kTickBoot = 2,     // this one and the next two: see age.h
+  kTickOrigin = 3,
+  kDurableAge = 4,
 };
 // Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
 constexpr uint64_t kRefundsState = 5;

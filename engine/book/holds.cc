@@ -1,7 +1,6 @@
 #include "book/holds.h"
 
 #include "base/error.h"
-#include "base/quote.h"
 #include "book/accounts.h"
 #include "book/payment_record.h"
 #include "book/slot_check.h"
@@ -12,21 +11,6 @@ namespace casbook::book {
 using base::Mutant;
 using commit::Outcome;
 using commit::WriteSet;
-
-Error hold_missing(const PaymentId& id) {
-  return base::error_of(Code::hold_missing, "hold " + base::quoted(id.value.text()));
-}
-
-Error hold_ended(const HoldCell& hold) {
-  return {.code = Code::hold_ended,
-          .position = hold.image.word_version[kHoldInfo],
-          .time_ms = static_cast<int64_t>(hold.image.value[kHoldEndedMs]),
-          .detail = hold_state_name(static_cast<HoldState>(hold.state()))};
-}
-
-Error hold_is_crossing() {
-  return base::bad_argument("hold: expected none of a payment across groups, which ends by itself");
-}
 
 void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const {
   const uint64_t version = base::mutated(Mutant::hold_read_late)
@@ -69,6 +53,13 @@ uint32_t Holds::relink(WriteSet& set, uint32_t account, uint32_t index, Link lin
   return static_cast<uint32_t>(links >> shift);
 }
 
+uint64_t Holds::due_after(std::chrono::milliseconds ttl) const {
+  if (ttl == kHoldForever) return kNeverDue;
+  // The hold was due in the group that it comes from, so no restart may make it valid here.
+  if (ttl.count() <= 0) return static_cast<uint64_t>(std::min(age_.durable_ms(), age_.now_ms()));
+  return static_cast<uint64_t>(age_.now_ms() + ttl.count() + 1);  // one more: age is rounded down
+}
+
 void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) const {
   const ExternalId& id = hold.payment.id().value;
   const Posting& debit = hold.payment.postings()[0];
@@ -78,10 +69,7 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
   put(set, cell, kHoldInfo, hold_info(HoldState::open, id, account, hold.payee_group));
   put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount));
   put(set, cell, kHoldLinks, uint64_t{newest} << 32);
-  // One more, since age is rounded down.
-  put(set, cell, kHoldDue,
-      hold.ttl == kHoldForever ? kNeverDue
-                               : static_cast<uint64_t>(age_.now_ms() + hold.ttl.count() + 1));
+  put(set, cell, kHoldDue, due_after(hold.ttl));
   put(set, cell, kHoldContent, hold.content);
   if (hold.payment.code() != 0) put(set, cell, kHoldCode, hold.payment.code());
   put(set, cell, kHoldPlacedMs, static_cast<uint64_t>(hold.date_ms));
@@ -112,6 +100,15 @@ void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) con
   note_payment(set, back, content, 0, is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry);
 }
 
+Result<void> Holds::check_return(const HoldCell& hold) const {
+  const uint64_t available =
+      commit::peek_word(writer_.store(), tables_.account(hold.account()), kAvailable).value;
+  Result<void> fits = judge_return(hold, static_cast<Amount>(available));
+  // If another session has ended the hold meanwhile, its money was counted twice.
+  if (!fits && table_.read(hold.index).image.version != hold.image.version) return {};
+  return fits;
+}
+
 Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
   if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
   SlotCheck slots(writer_.store(), tables_);
@@ -123,7 +120,10 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
   base::fault_point(base::FaultPoint::payment_planned);
   const Outcome outcome = writer_.commit(set).outcome;
   if (outcome == Outcome::conflict) return false;
-  if (outcome == Outcome::refused) return Code::amount_overflow;
+  if (outcome == Outcome::refused) {
+    if (auto fits = check_return(hold); !fits) return fits.error();
+    return Code::amount_overflow;
+  }
   if (outcome != Outcome::committed) return failure_of(writer_.store(), outcome);
   base::fault_point(base::FaultPoint::payment_committed);
   return true;
@@ -133,14 +133,15 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
     const HoldCell hold = table_.find(HoldKey::of_hold(id));
-    if (hold.index == 0) return hold_missing(id);
-    if (hold.payee_group() != 0) return hold_is_crossing();
+    const Result<void> allowed = judge_void(hold, id);
+    // That it was captured is this group's to say only while it serves the account.
+    if (!allowed && allowed.error().code != Code::hold_ended) return allowed.error();
     SlotCheck slots(writer_.store(), tables_);
     slots.begin();
     const auto admitted = slots.admit_account(hold.account());
     if (!admitted && !has_ended_it) return admitted.error();
     if (table_.read(hold.index).image.version != hold.image.version) continue;
-    if (static_cast<HoldState>(hold.state()) == HoldState::captured) return hold_ended(hold);
+    if (!allowed) return allowed.error();
     if (!hold.is_open()) return table_.describe(hold, 0);
     const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
     if (!ended) return ended.error();
@@ -167,6 +168,7 @@ Result<uint64_t> Holds::expire_all_due() {
   const int64_t age_ms = age_.now_ms();
   uint64_t count = 0;
   Result<bool> ended = false;
+  std::optional<Error> stuck;
   table_.visit_all([&](HoldCell hold) {
     for (; hold.is_due(age_ms); hold = table_.read(hold.index)) {  // as in void_hold()
       ended = try_end(hold, HoldState::expired);
@@ -174,12 +176,19 @@ Result<uint64_t> Holds::expire_all_due() {
         ended = false;  // the group that serves the account expires it
         break;
       }
+      if (!ended && ended.error().code == Code::amount_overflow) {
+        stuck = ended.error();
+        ended = false;
+        break;
+      }
       if (!ended) return false;
       count += *ended;
     }
     return true;
   });
-  return ended ? Result<uint64_t>(count) : ended.error();
+  if (!ended) return ended.error();
+  if (stuck) return *stuck;
+  return count;
 }
 
 Result<void> Holds::forget_refunds(Position before) {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "book/age.h"
-#include "book/hold_table.h"
+#include "book/money_rules.h"
 
 namespace casbook::book {
 
@@ -48,15 +48,17 @@ class Holds {
   // As Session::void_hold().
   Result<HoldInfo> void_hold(const PaymentId& id);
   // Tries once to void or expire a hold that was read open; false: another commit came first.
-  // Errors: those of failure_of(); amount_overflow: the account has no room for the money;
-  // slot_moved, slot_moving.
+  // Errors: those of failure_of(); those of judge_return(); slot_moved, slot_moving.
   Result<bool> try_end(const HoldCell& hold, HoldState state);
   // Tries to expire the oldest hold of an account that is due; false: there is none.
   Result<bool> expire_first_due(uint32_t account);
+  // A hold that fails judge_return() is skipped. Its error is returned after all others have ended.
   Result<uint64_t> expire_all_due();
   Result<void> forget_refunds(Position before);
 
  private:
+  Result<void> check_return(const HoldCell& hold) const;
+  uint64_t due_after(std::chrono::milliseconds ttl) const;
   enum class Link { older, newer };
   // Sets one link of a member of an account's ring, and returns what it was.
   uint32_t relink(commit::WriteSet& set, uint32_t account, uint32_t index, Link link,
@@ -67,10 +69,5 @@ class Holds {
   const Age& age_;
   HoldTable table_;
 };
-
-Error hold_missing(const PaymentId& id);
-Error hold_ended(const HoldCell& hold);
-// Returns what a caller is told who would end the hold of a payment across groups.
-Error hold_is_crossing();
 
 }  // namespace casbook::book

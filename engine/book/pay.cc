@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "book/accounts.h"
+#include "book/compound.h"
 #include "book/reading.h"
 #include "book/remote_handle.h"
 #include "book/window_fill.h"
@@ -82,13 +83,12 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
     paid = common_.try_pay(payment, guards, key, *answer);
   }
   if (paid == CommonPayer::Paid::yes) return;
-  const char* defect = first_defect(payment);
-  uint32_t posting = UINT32_MAX;
-  if (!defect) defect = net(payment, posting);
-  if (defect) {
-    const Error refused{Code::bad_argument, false, 0, 0, defect};
-    answer = posting == UINT32_MAX ? refused : at_posting(refused, payment, posting);
-    return;
+  if (defect_beside_postings(payment) || !net_distinct(payment)) {
+    if (auto sound = check_single(payment); !sound) {
+      answer = sound.error();
+      return;
+    }
+    net(payment);
   }
   if (!payment.reference().empty() && !store_.has_later_room()) {
     answer = needs_upgrade("references");
@@ -105,18 +105,12 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
   }
 }
 
-const char* Payer::first_defect(const Payment& payment) {
-  if (const char* defect = defect_beside_postings(payment)) return defect;
-  if (payment.posting_count() < kPostingsMin || payment.posting_count() > kPostingsMax)
-    return "postings: expected 2 to 8";
-  return nullptr;
-}
-
 // Makes a leg of each posting where there is nothing to net: different accounts of one ledger,
 // which balance. False: not that shape.
 bool Payer::net_distinct(const Payment& payment) {
   const uint32_t count = payment.posting_count(), ledger = payment.postings()[0].account.ledger;
-  int64_t sum = 0;
+  if (count < kPostingsMin || count > kPostingsMax) return false;
+  WideAmount sum = 0;
   uint64_t seen = 0;  // a bit for each account, modulo 64
   for (uint32_t i = 0; i < count; ++i) {
     const Posting& posting = payment.postings()[i];
@@ -126,48 +120,26 @@ bool Payer::net_distinct(const Payment& payment) {
     if (seen >> account % 64 & 1 && std::any_of(legs_, legs_ + i, is_same)) return false;
     seen |= uint64_t{1} << account % 64;
     Leg& leg = legs_[i];
-    leg.account = account, leg.ledger = ledger;
-    leg.overflow = false, leg.traits = 0;
-    leg.delta = posting.side == Side::credit ? posting.amount : -posting.amount;
-    if (__builtin_add_overflow(sum, leg.delta, &sum)) return false;
+    leg.account = account;
+    leg.handle_ledger = ledger;
+    leg.traits = 0;
+    leg.delta = signed_amount(posting);
+    sum += leg.delta;
   }
   leg_count_ = count;
   return sum == 0;
 }
 
-// Nets the postings of each account, so that the write set names a word once. Refuses what cannot
-// be judged: amounts out of range, a ledger that does not balance. Null: nothing is wrong.
-const char* Payer::net(const Payment& payment, uint32_t& at_posting) {
-  if (net_distinct(payment)) return nullptr;
+// Nets the postings of each account, so that the write set names a word once.
+void Payer::net(const Payment& payment) {
   leg_count_ = 0;
-  const bool has_ledgers = !has_remote_account(payment);
-  __extension__ using Wide = __int128;
-  Wide net_of[kPostingsMax] = {};
   for (uint32_t i = 0; i < payment.posting_count(); ++i) {
-    const Posting& posting = payment.postings()[i];
-    at_posting = i;
-    if (posting.amount <= 0) return "amount: expected 1 to 2^63-1";
-    uint32_t at = 0;
-    while (at < leg_count_ && legs_[at].account != posting.account.index) ++at;
-    if (at == leg_count_) {
-      legs_[leg_count_++] = Leg{};
-      legs_[at].account = posting.account.index;
-      legs_[at].ledger = posting.account.ledger;
-    }
-    if (has_ledgers && legs_[at].ledger != posting.account.ledger)
-      return "account: one account named with two ledgers";
-    net_of[at] += posting.side == Side::credit ? Wide{posting.amount} : -Wide{posting.amount};
+    if (!is_first_of_account(payment, i)) continue;
+    Leg& leg = legs_[leg_count_++] = {};
+    leg.account = payment.postings()[i].account.index;
+    leg.handle_ledger = payment.postings()[i].account.ledger;
+    leg.delta = net_of(postings_of(payment), leg.account);
   }
-  at_posting = UINT32_MAX;
-  for (uint32_t i = 0; i < leg_count_; ++i) {
-    Wide sum = 0;
-    for (uint32_t j = 0; j < leg_count_; ++j)
-      if (legs_[j].ledger == legs_[i].ledger) sum += net_of[j];
-    if (has_ledgers && sum != 0) return "postings: expected debits equal to credits in each ledger";
-    legs_[i].overflow = net_of[i] > kAmountMax || net_of[i] < -Wide{kAmountMax};
-    legs_[i].delta = legs_[i].overflow ? 0 : static_cast<int64_t>(net_of[i]);
-  }
-  return nullptr;
 }
 
 Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards, const Key& key,
@@ -217,7 +189,7 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
                                                   : refusal(first);
     return Step::answered;
   }
-  if (judged.code == Code::insufficient_available && judged.cause->has_holds) {
+  if (judged.code == Code::insufficient_available && judged.cause->has_holds()) {
     const auto was_due = holds_.expire_first_due(judged.cause->account);
     if (!was_due) answer = was_due.error();
     if (!was_due || *was_due) return was_due ? Step::again : Step::answered;
@@ -262,7 +234,7 @@ void add_guards(commit::WriteSet& set, std::span<const Guard> guards) {
 void Payer::begin_slot_check(const Payment& payment) {
   kept_content_ = content_.hash();
   const auto is_named = [](const Leg& leg) {
-    return (leg.traits & kNamed) != 0 || is_remote({leg.account, leg.ledger});
+    return (leg.traits & kNamed) != 0 || is_remote({leg.account, leg.handle_ledger});
   };
   if (std::none_of(legs_, legs_ + leg_count_, is_named)) [[likely]]
     return slots_.skip();
@@ -289,7 +261,7 @@ void Payer::read_leg(Leg& leg) {
   leg.traits = hot.value[kTraits];
   leg.traits_version = hot.word_version[kTraits];
   leg.available = static_cast<int64_t>(hot.value[kAvailable]);
-  leg.has_holds = hot.value[kHeld] != 0;
+  leg.held = static_cast<Amount>(hot.value[kHeld]);
   leg.min = kAmountMin, leg.max = kAmountMax;
   const bool needs_min = leg.delta < 0 && (leg.traits & kHasMin) && !(leg.traits & kMinIsZero);
   const bool needs_max = leg.delta > 0 && (leg.traits & kHasMax);
@@ -307,25 +279,10 @@ void Payer::read_leg(Leg& leg) {
 
 Payer::Judgement Payer::judge(const Payment& payment) const {
   Judgement first;
-  const auto refuse = [&](Code code, const Leg& leg) {
-    if (!first.cause || code < first.code) first = {code, &leg};
-  };
-  for (uint32_t i = 0; i < leg_count_; ++i) {
-    const Leg& leg = legs_[i];
-    if (leg.account >= tables_.account_count() || !(leg.traits & kOpened)) {
-      refuse(Code::account_missing, leg);
-      continue;
-    }
-    if ((leg.traits & kLedgerMask) != leg.ledger) refuse(Code::ledger_mismatch, leg);
-    if (leg.traits & kClosed) refuse(Code::account_closed, leg);
-    if (is_frozen_for(payment, leg.account, leg.traits)) refuse(Code::account_frozen, leg);
-    int64_t after;
-    if (leg.overflow || __builtin_add_overflow(leg.available, leg.delta, &after)) {
-      refuse(Code::amount_overflow, leg);
-      continue;
-    }
-    if (after < leg.min) refuse(Code::insufficient_available, leg);
-    if (after > leg.max) refuse(Code::ceiling_exceeded, leg);
+  for (const Leg& leg : std::span(legs_, leg_count_)) {
+    const Code code =
+        judge_move(leg, payment, {.account = leg.account, .step = leg.delta, .moved = leg.delta});
+    if (code != Code{} && (!first.cause || code < first.code)) first = {code, &leg};
   }
   return first;
 }
@@ -360,7 +317,11 @@ void Payer::add_slow() {
     const Leg& leg = legs_[i];
     const Unit unit = tables_.account(leg.account);
     set_.check(unit, kTraits, leg.traits_version);
-    set_.add(unit, kAvailable, leg.delta, leg.min, leg.max);
+    const auto delta = static_cast<Amount>(leg.delta);
+    Amount max = leg.max;
+    if (delta > 0 && tables_.hold_cells() != 0)
+      max = std::min(max, add_held_bound(set_, unit, leg.available + delta, leg.held));
+    set_.add(unit, kAvailable, delta, leg.min, max);
     if (leg.has_profile_limit) set_.guard(tables_.profile(leg.account), leg.profile_version);
   }
 }
@@ -370,7 +331,7 @@ void Payer::add_denial(const Judgement& judged) {
   const Unit unit = tables_.account(cause.account);
   set_.check(unit, kTraits, cause.traits_version);
   if (judged.code <= Code::account_frozen) return;  // the flags are the reason
-  set_.deny(unit, kAvailable, cause.delta, cause.min, cause.max);
+  set_.deny(unit, kAvailable, static_cast<Amount>(cause.delta), cause.min, cause.max);
   if (cause.has_profile_limit) set_.guard(tables_.profile(cause.account), cause.profile_version);
 }
 
@@ -414,7 +375,7 @@ void Payer::correct_slow(const commit::CommitResult& result, int64_t* after) con
   for (uint32_t e = 0; e < entries.size(); ++e)
     for (uint32_t l = 0; entries[e].mode() == commit::Mode::add && l < leg_count_; ++l)
       if (entries[e].unit() == tables_.account(legs_[l].account))
-        after[l] = static_cast<int64_t>(writer_.agreed_value(result, e)) + legs_[l].delta;
+        after[l] = static_cast<Amount>(writer_.agreed_value(result, e) + legs_[l].delta);
 }
 
 // What is available after the payment, per posting: as written, or as agreed in the slow lane.
@@ -425,7 +386,8 @@ void Payer::fill_receipt(const Payment& payment, int64_t now_ms, const commit::C
   receipt.balances_known = true;
   receipt.balance_count = payment.posting_count();
   int64_t after[kPostingsMax];
-  for (uint32_t l = 0; l < leg_count_; ++l) after[l] = legs_[l].available + legs_[l].delta;
+  for (uint32_t l = 0; l < leg_count_; ++l)
+    after[l] = static_cast<Amount>(legs_[l].available + legs_[l].delta);
   if (set_.has_agreed_entries()) correct_slow(result, after);
   for (uint32_t i = 0; i < payment.posting_count(); ++i) {
     uint32_t l = i < leg_count_ ? i : 0;  // most often posting i is leg i

@@ -18,6 +18,7 @@
 
 #include "book/common_payment.h"
 #include "book/holds.h"
+#include "book/money_rules.h"
 #include "book/older_payments.h"
 #include "book/payment_ids.h"
 #include "book/payment_record.h"
@@ -68,15 +69,15 @@ class Payer {
 
  private:
   // One account of the payment, its postings netted.
-  struct Leg {
-    uint32_t account = 0, ledger = 0;
-    bool overflow = false;
-    int64_t delta = 0;
-    uint64_t version = 0, traits = 0, traits_version = 0;
-    int64_t available = 0;         // before
-    int64_t min = 0, max = 0;      // bounds of what is available after
+  // `min` and `max` are read only where they bind `delta`.
+  struct Leg : AccountState {
+    uint32_t account = 0, handle_ledger = 0;
+    WideAmount delta = 0;  // fits into an Amount once judge() has found no overflow
+    uint64_t version = 0, traits_version = 0;
     uint64_t profile_version = 0;  // where a limit stands in the profile
-    bool has_profile_limit = false, has_holds = false;
+    bool has_profile_limit = false;
+
+    bool has_holds() const { return held != 0; }
   };
   enum class Step { answered, again };
   // Code{}: nothing is refused. `cause`: the leg that it is refused for.
@@ -87,9 +88,7 @@ class Payer {
 
   void pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,
                 CommonPayer::Paid paid, Result<Receipt>& answer);
-  static const char* first_defect(const Payment& payment);
-  // `posting`: that of the defect; UINT32_MAX: it is of the payment as a whole.
-  const char* net(const Payment& payment, uint32_t& posting);
+  void net(const Payment& payment);
   Step attempt(const Payment& payment, std::span<const Guard> guards, const Key& key, bool slow,
                Result<Receipt>& answer);
   Result<Receipt> replay(const Payment& payment, const Key& key, const IdAnswer& found) const;

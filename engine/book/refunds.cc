@@ -1,6 +1,7 @@
 #include "book/refunds.h"
 
 #include "base/error.h"
+#include "book/compound.h"
 #include "book/payment_record.h"
 #include "book/reading.h"
 #include "book/slot_check.h"
@@ -47,7 +48,10 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   content.relate(given.kind, given.related, 0);
   const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
   const auto answer = ids.find(refund.of);
-  if (!answer) return expect_in_history(store, given);
+  // A copy that came after the window and was refused says nothing about the payment itself.
+  const bool is_late_duplicate = answer && answer->code != 0 && answer->code != kCrossing &&
+                                 answer->position > given.position.value;
+  if (!answer || is_late_duplicate) return expect_in_history(store, given);
   if (answer->position == given.position.value && answer->code == 0 &&
       (answer->content == content.hash() || answer->content == placed))
     return {};
@@ -102,12 +106,17 @@ Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tabl
     add_ledgers(store, tables, *found);
   }
   if (!found) return found;
-  if (!found->executed) return base::bad_argument("refund: that payment was refused");
-  if (!found->record_held) return base::error_of(Code::overrun, "of the payment to be refunded");
-  if (found->kind != PaymentKind::payment && found->kind != PaymentKind::capture)
-    return base::bad_argument(std::string("refund: expected a payment or a capture, not a ") +
-                              payment_kind_name(found->kind));
+  if (auto refundable = check_refundable(*found); !refundable) return refundable.error();
   return found;
+}
+
+Result<void> check_refundable(const PaymentInfo& original) {
+  if (!original.executed) return base::bad_argument("refund: that payment was refused");
+  if (!original.record_held) return base::error_of(Code::overrun, "of the payment to be refunded");
+  if (original.kind != PaymentKind::payment && original.kind != PaymentKind::capture)
+    return base::bad_argument(std::string("refund: expected a payment or a capture, not a ") +
+                              payment_kind_name(original.kind));
+  return {};
 }
 
 Refunded refunded_in(const HoldCell& cell) {
@@ -139,7 +148,7 @@ Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payme
     if (back.amount > left) return at_posting(exceeded(left), payment, i);
     refunded[at] += back.amount;
   }
-  return {};
+  return check_postings(payment);  // they may come from the caller's original
 }
 
 }  // namespace casbook::book

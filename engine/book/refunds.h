@@ -15,6 +15,9 @@ using Refunded = std::array<Amount, kPaymentPostingsMax>;
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund);
 
+// Checks that a payment of this kind and outcome can be refunded. Errors: bad_argument, overrun.
+Result<void> check_refundable(const PaymentInfo& original);
+
 // Returns zeros for no cell.
 Refunded refunded_in(const HoldCell& cell);
 Error refunds_forgotten();

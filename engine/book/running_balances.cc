@@ -4,25 +4,13 @@
 
 namespace casbook::book {
 
-namespace {
-
-bool fits(WideAmount amount) { return amount >= INT64_MIN && amount <= INT64_MAX; }
-
-bool is_first_of_account(const Payment& payment, uint32_t posting) {
-  const auto postings = postings_of(payment);
-  return std::none_of(postings.begin(), postings.begin() + posting, [&](const Posting& other) {
-    return other.account.index == postings[posting].account.index;
-  });
-}
-
-}  // namespace
-
 RunningBalances::Leg& RunningBalances::leg_of(uint32_t account) {
   for (Leg& leg : std::span(legs_, count_))
     if (leg.account == account) return leg;
   const Leg before = legs_[count_];
   const bool is_known = count_ < known_ && before.account == account;
-  Leg& leg = legs_[count_++] = {.account = account, .least = INT64_MIN, .most = INT64_MAX};
+  Leg& leg = legs_[count_++] = {};
+  leg.account = account;
   known_ = std::max(known_, count_);
   if (account < tables_.account_count()) read(leg);
   leg.is_busy = (is_known && (before.is_busy || before.version != leg.version)) ||
@@ -46,52 +34,28 @@ void RunningBalances::read(Leg& leg) const {
   leg.max = leg.traits & kHasMax ? limit(kMaxAvailable) : INT64_MAX;
 }
 
-WideAmount RunningBalances::step_of(const Payment& payment, uint32_t account) const {
-  return net_of(postings_of(payment), account) + (account == hold_.account ? hold_.released : 0);
+Verdict RunningBalances::judge(std::span<const Payment> payments, const HeldChange& hold) {
+  hold_ = hold;
+  count_ = 0;
+  const Verdict verdict =
+      judge_in_turn(payments, hold, [this](uint32_t account) -> Leg& { return leg_of(account); });
+  if (verdict.code != Code{})
+    refused_ = &leg_of(payments[verdict.payment].postings()[verdict.posting].account.index);
+  return verdict;
 }
 
-Code RunningBalances::move(Leg& leg, const Payment& payment) const {
-  if (!(leg.traits & kOpened)) return Code::account_missing;
-  for (const Posting& posting : postings_of(payment))
-    if (posting.account.index == leg.account &&
-        posting.account.ledger != (leg.traits & kLedgerMask))
-      return Code::ledger_mismatch;
-  if (leg.traits & kClosed) return Code::account_closed;
-  // What a capture takes was judged when it was held, and the rest is the account's own.
-  const bool is_of_hold = leg.account == hold_.account;
-  const bool is_bound = !(is_of_hold && hold_.released != 0);
-  if (is_bound && is_frozen_for(payment, leg.account, leg.traits)) return Code::account_frozen;
-  const WideAmount step = step_of(payment, leg.account);
-  leg.moved += step;
-  const WideAmount after = leg.available + leg.moved;
-  if (!fits(step) || !fits(-step) || !fits(leg.moved) || !fits(after) ||
-      (is_of_hold && !fits(WideAmount{leg.held} + hold_.held)))
-    return Code::amount_overflow;
-  const Amount min = is_bound && step < 0 ? leg.min : INT64_MIN;
-  const Amount max = is_bound && step > 0 ? leg.max : INT64_MAX;
-  if (after < min) return Code::insufficient_available;
-  if (after > max) return Code::ceiling_exceeded;
-  if (base::mutated(base::Mutant::list_bounds_of_last)) leg.least = INT64_MIN;
-  leg.least = std::max(leg.least, min - leg.moved);
-  leg.most = std::min(leg.most, max - leg.moved);
-  return {};
-}
-
-RunningBalances::Verdict RunningBalances::judge(std::span<const Payment> payments,
-                                                const HeldChange& hold) {
-  hold_ = hold, count_ = 0;
-  Verdict first;
-  for (uint32_t p = 0; p < payments.size() && first.code == Code{}; ++p) {
-    for (uint32_t i = 0; i < payments[p].posting_count(); ++i) {
-      if (!is_first_of_account(payments[p], i)) continue;
-      Leg& leg = leg_of(payments[p].postings()[i].account.index);
-      const Code code = move(leg, payments[p]);
-      if (code == Code{} || (first.code != Code{} && first.code <= code)) continue;
-      first = {code, p, i};
-      refused_ = &leg;
-    }
+void RunningBalances::add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const {
+  const Unit unit = tables_.account(leg.account);
+  WideAmount most = leg.most;
+  if (leg.moved_peak) {
+    CASBOOK_ASSERT(held == 0);  // neither a hold nor a capture credits the held account
+    const auto peak = static_cast<Amount>(leg.available + *leg.moved_peak);
+    most = std::min(most, add_held_bound(set, unit, peak, leg.held) - *leg.moved_peak);
   }
-  return first;
+  set.add(unit, kAvailable, static_cast<Amount>(leg.moved),
+          static_cast<Amount>(leg.least + leg.moved), static_cast<Amount>(most + leg.moved));
+  if (held != 0) set.add(unit, kHeld, held, 0, INT64_MAX);
+  set.check(unit, kTraits, leg.traits_version);
 }
 
 void RunningBalances::add_changes(commit::WriteSet& set) const {
@@ -103,12 +67,8 @@ void RunningBalances::add_changes(commit::WriteSet& set) const {
       set.set(unit, word, leg.version, static_cast<uint64_t>(before + change),
               static_cast<uint64_t>(before));
     };
-    if (leg.is_busy && set.has_room(left + 1, 0)) {
-      set.add(unit, kAvailable, static_cast<Amount>(leg.moved),
-              static_cast<Amount>(leg.least + leg.moved),
-              static_cast<Amount>(leg.most + leg.moved));
-      if (held != 0) set.add(unit, kHeld, held, 0, INT64_MAX);
-      set.check(unit, kTraits, leg.traits_version);
+    if (leg.is_busy && set.has_room(left + (leg.moved_peak ? 2 : 1), 0)) {
+      add_busy(set, leg, held);
     } else {
       put(kAvailable, leg.available, leg.moved);
       if (held != 0) put(kHeld, leg.held, held);
@@ -142,7 +102,7 @@ void RunningBalances::fill(std::span<const Payment> payments, const commit::Writ
     for (uint32_t i = 0; i < receipt.balance_count; ++i) {
       Leg& leg = leg_of(payments[p].postings()[i].account.index);
       if (is_first_of_account(payments[p], i))
-        leg.available += static_cast<Amount>(step_of(payments[p], leg.account));
+        leg.available += static_cast<Amount>(step_of(payments[p], leg.account, hold_));
       receipt.available[i] = leg.available;
     }
   }

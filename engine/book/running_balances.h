@@ -5,27 +5,17 @@
 // inside its limits. So payments of others do not starve a long list.
 #pragma once
 
+#include "book/money_rules.h"
 #include "book/payment_record.h"
 #include "log/log_writer.h"
 
 namespace casbook::book {
-
-// What a hold or its capture does to one account beside the postings.
-struct HeldChange {
-  uint32_t account = UINT32_MAX;
-  Amount held = 0, released = 0;  // one of them; what is released becomes available
-};
 
 class RunningBalances {
  public:
   RunningBalances(log::LogWriter& writer, const Tables& tables)
       : writer_(writer), tables_(tables) {}
 
-  // Why a payment cannot be made, and for which of its postings. Code{}: it can.
-  struct Verdict {
-    Code code{};
-    uint32_t payment = 0, posting = 0;
-  };
   // Forgets which accounts were busy.
   void clear() { known_ = 0; }
   // Reads the accounts, and judges the payments up to the first that is refused.
@@ -40,19 +30,14 @@ class RunningBalances {
             const commit::CommitResult& result, std::span<Receipt> receipts);
 
  private:
-  struct Leg {
+  struct Leg : RunningAccount {
     uint32_t account = 0;
     bool is_busy = false;
-    uint64_t version = 0, traits = 0, traits_version = 0;
-    Amount available = 0, held = 0;  // before the commit
-    Amount min = 0, max = 0;         // its limits
-    WideAmount moved = 0;            // by the payments so far
-    WideAmount least = 0, most = 0;  // that may be available before, for all of them to pass
+    uint64_t version = 0, traits_version = 0;
   };
   Leg& leg_of(uint32_t account);
   void read(Leg& leg) const;
-  WideAmount step_of(const Payment& payment, uint32_t account) const;
-  Code move(Leg& leg, const Payment& payment) const;
+  void add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const;
 
   log::LogWriter& writer_;
   const Tables& tables_;

@@ -11,7 +11,7 @@ file(GLOB_RECURSE command_sources CONFIGURE_DEPENDS *.cc)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once; one
 # that begins to see them fails there, by what probe.h says.
 set(probed_sources apply.cc apply_crew.cc apply_summary.cc apply_worker.cc backup_commands.cc config_commands.cc founding_commands.cc journal_commands.cc
-  known_ids.cc levels.cc serve_command.cc)
+  known_ids.cc levels.cc serve_command.cc apply_check.cc dry_book.cc dry_payments.cc)
 list(TRANSFORM probed_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 list(REMOVE_ITEM command_sources ${probed_sources})
 

@@ -202,7 +202,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
                  {"would_refuse", summary.refused},
                  {"rejected", summary.rejected},
                  {"duplicates", would->duplicates},
-                 {"not_compared", would->not_compared},
+                 {"not_compared", 0},  // kept for scripts: every known id is compared
                  {"cut", plan.cut_line != 0},
                  {"reasons", summary.reasons},
                  {"new_accounts", plan.new_accounts.size()},

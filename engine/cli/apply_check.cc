@@ -1,29 +1,26 @@
 #include "cli/apply_check.h"
 
+#include "api/book_impl.h"
 #include "base/error.h"
-#include "base/hash.h"
+#include "book/accounts.h"
+#include "book/pay.h"
 #include "cli/dry_book.h"
 
 namespace casbook::cli {
 
 namespace {
 
-uint64_t hash_content(const Request& request) {
-  const Payment& payment = request.payment;
-  std::vector<uint64_t> words{payment.code(), payment.user_data()[0], payment.user_data()[1],
-                              static_cast<uint64_t>(request.kind),
-                              HashOfId()(request.related.value)};
-  for (const Posting& posting : std::span(payment.postings()).first(payment.posting_count()))
-    words.insert(words.end(), {posting.account.index, static_cast<uint64_t>(posting.side),
-                               static_cast<uint64_t>(posting.amount)});
-  return base::hash_bytes(words.data(), words.size() * sizeof(uint64_t),
-                          base::hash_bytes(payment.reference().data(), payment.reference().size()));
-}
-
+// Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
 class Forecaster {
  public:
   Forecaster(const Plan& plan, const Book& book, DryBook& dry)
-      : plan_(plan), book_(book), dry_(dry), ids_(plan.rows) {
+      : plan_(plan),
+        book_(book),
+        core_(BookAccess::core_of(book)),
+        slots_(core_->store, core_->tables),
+        dry_(dry),
+        ids_(plan.rows) {
+    slots_.begin();
     forecast_.to_pay.resize(plan.ledgers.size());
   }
 
@@ -45,14 +42,15 @@ class Forecaster {
     const auto find = [this](const AccountId& id) { return dry_.find_account(id); };
     if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
       return made;
-    is_duplicate_ = is_not_compared_ = false;
+    is_duplicate_ = false;
     const auto is_new = answer();
     const size_t rows = step_.rows.size();
     forecast_.duplicates += is_duplicate_ ? rows : 0;
-    forecast_.not_compared += is_not_compared_ ? rows : 0;
     if (!is_new) {
       const Error& error = is_new.error();
-      if (exit_code_of(error.code) == ExitCode::environment) return error;
+      // format_older is about the row: it asks for what the book's format lacks.
+      if (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older)
+        return error;
       forecast_.summary.add_unpaid(
           plan_, step_, base::error_of(error.code, describe_refusal(error, requests_)), rejects);
       return {};
@@ -66,69 +64,138 @@ class Forecaster {
     return {};
   }
 
-  // Returns whether the id was executed, by the book or further up; or the refusal that it keeps.
-  Result<bool> was_executed(const Request& request) {
-    if (request.kind > PaymentKind::hold) return false;
-    const auto above = ids_.find(key_of(request.payment.id()));
+  // Returns whether the step is executed now, and not replayed.
+  Result<bool> answer() {
+    const Request& first = requests_[0];
+    if (first.kind > PaymentKind::hold) return dry_.void_hold(first.payment.id());
+    std::vector<Payment> payments;
+    payments.reserve(requests_.size());
+    for (const Request& each : requests_)
+      payments.push_back(with_remote_accounts(book_, each).payment);
+    const Refund refund{.of = first.related, .amount = first.amount};
+    const book::Compound request{.kind = first.kind,
+                                 .payments = payments,
+                                 .related = first.related,
+                                 .ttl = first.ttl,
+                                 .refund = first.kind == PaymentKind::refund ? &refund : nullptr};
+    std::vector<std::optional<book::IdAnswer>> answers;
+    for (size_t p = 0; p < payments.size(); ++p) {
+      const auto known = find_answer(request, p);
+      if (!known) return known.error();
+      answers.push_back(*known);
+    }
+    if (auto sound = check_request(request); !sound) return sound.error();
+    if (std::ranges::any_of(answers, &std::optional<book::IdAnswer>::has_value)) {
+      if (auto replayed = replay(request, answers); !replayed) return replayed.error();
+      return false;
+    }
+    const Result<void> executed = dry_.execute(request);
+    if (auto kept = keep_answers(request, executed); !kept) return kept.error();
+    if (!executed) return executed.error();
+    return true;
+  }
+
+  Result<void> check_request(const book::Compound& request) const {
+    const bool is_single = request.is_list() && request.payments.size() == 1;
+    auto sound =
+        is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
+    if (!sound || core_->store.has_later_room()) return sound;
+    if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
+    if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");
+    return {};
+  }
+
+  // Returns what the id was answered with, by the book or further up in the file.
+  Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t payment) {
+    const PaymentId& id = request.payments[payment].id();
+    const auto above = ids_.find(key_of(id));
     if (!above) return above.error();
     is_duplicate_ |= above->has_value();
     if (*above && (**above)[1] != kNotKept) {
-      const auto [content, refusal, line] = **above;
-      if (content != hash_content(request))
-        return base::error_of(Code::payment_conflict, "differs from line " + std::to_string(line));
-      return refusal == 0 ? Result<bool>(true) : static_cast<Code>(refusal);
+      const auto [content, code, line] = **above;
+      return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
+                                          .time_ms = -static_cast<int64_t>(line),
+                                          .position = kLinePosition + line,
+                                          .content = content});
     }
-    const auto known = book_.lookup(request.payment.id());
-    if (!known)
-      return known.error().code == Code::payment_missing ? Result<bool>(false) : known.error();
-    if (auto kept = keep(request, kNotKept); !kept) return kept.error();
-    is_not_compared_ |= !known->record_held;
-    if (known->record_held) {
-      const bool is_same_kind = known->kind == request.kind && known->related == request.related;
-      const std::string field = is_same_kind ? find_difference(request.payment, *known) : "kind";
-      if (!field.empty()) return base::error_of(Code::payment_conflict, "differs in: " + field);
-    }
-    return known->executed ? Result<bool>(true) : known->refusal;
+    if (!*above)
+      if (auto kept = ids_.put(key_of(id), {0, kNotKept, 0}); !kept) return kept.error();
+    return find_in_book(request, payment);
   }
 
-  Result<void> keep(const Request& request, uint64_t refusal) {
-    if (request.kind > PaymentKind::hold) return {};
-    return ids_.put(key_of(request.payment.id()),
-                    {hash_content(request), refusal, step_.rows[0].line});
+  Result<std::optional<book::IdAnswer>> find_in_book(const book::Compound& request, size_t index) {
+    const Payment& payment = request.payments[index];
+    const auto hold =
+        request.kind == PaymentKind::hold ? dry_.find_hold(payment.id()) : Result(book::HoldCell{});
+    if (!hold) return hold.error();
+    auto answer = core_->ids.find(payment.id());
+    if (hold->index != 0) answer = book::answer_of_hold(*hold);
+    if (!answer || !slots_.is_placed()) return answer;
+    const uint64_t content = book::content_of(request, index);
+    const uint64_t placed =
+        book::placed_content(core_->store, core_->tables, payment, book::relation_of(request));
+    if (hold->index != 0 && book::is_same_older_hold(slots_.head(), *hold, payment, placed))
+      answer->content = content;
+    book::PaymentIds::Key key;
+    core_->ids.make_key(payment.id(), key);
+    return std::optional(slots_.recognise(core_->ids, key, *answer, content, placed));
   }
 
-  // Returns whether the step is executed now, and not replayed.
-  Result<bool> answer() {
-    size_t known = 0;
-    for (const Request& request : requests_) {
-      auto executed = was_executed(request);
-      // The payment that its list was refused for says why.
-      if (!executed &&
-          (executed.error().code != Code::linked_refused || &request == &requests_.back()))
-        return executed;
-      known += !executed || *executed;
+  // Returns the first refusal in order of precedence that the ids keep.
+  Result<void> replay(const book::Compound& request,
+                      std::span<const std::optional<book::IdAnswer>> answers) const {
+    Result<void> first = book::check_answered_together(answers, slots_.is_placed());
+    if (!first) return first;
+    for (size_t p = 0; p < answers.size(); ++p) {
+      const auto replayed = replay_one(request, p, *answers[p]);
+      if (!replayed && (first || replayed.error().code < first.error().code))
+        first = request.at_payment(replayed.error(), p);
     }
-    if (known != 0) return known == requests_.size() ? Result<bool>(false) : Code::payment_conflict;
-    auto executed = dry_.execute(requests_);
-    const uint64_t refusal = executed ? 0
-                             : executed.error().recorded
-                                 ? static_cast<uint64_t>(executed.error().code)
-                                 : kNotKept;
-    for (const Request& request : requests_)
-      if (auto kept = keep(request, refusal); !kept) return kept.error();
-    return executed;
+    return first;
   }
 
+  Result<Receipt> replay_one(const book::Compound& request, size_t payment,
+                             const book::IdAnswer& answer) const {
+    const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
+                                 request.kind, request.related};
+    if (answer.position < kLinePosition) {
+      if (auto comparable = slots_.check_comparable(sent.payment, answer); !comparable)
+        return comparable.error();
+      return book::answer_again(core_->store, core_->tables, sent, answer);
+    }
+    if (answer.content != sent.content)
+      return base::error_of(Code::payment_conflict,
+                            "differs from line " + std::to_string(answer.position - kLinePosition));
+    if (answer.code != 0) return static_cast<Code>(answer.code);
+    return Receipt{};
+  }
+
+  Result<void> keep_answers(const book::Compound& request, const Result<void>& executed) {
+    if (!executed && !executed.error().recorded) return {};
+    book::Verdict verdict;
+    if (!executed) verdict = {executed.error().code, executed.error().payment.value_or(0)};
+    for (size_t p = 0; p < request.payments.size(); ++p) {
+      const SpoolMap::Value answer{book::content_of(request, p),
+                                   static_cast<uint64_t>(verdict.answer_of(p)), step_.rows[0].line};
+      if (auto kept = ids_.put(key_of(request.payments[p].id()), answer); !kept) return kept;
+    }
+    return {};
+  }
+
+  // A step of the file is answered at this position plus its line, above all positions of a book.
+  static constexpr uint64_t kLinePosition = uint64_t{1} << 63;
   static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
 
   const Plan& plan_;
   const Book& book_;
+  const std::shared_ptr<const api::Core> core_;
+  book::SlotCheck slots_;
   DryBook& dry_;
-  SpoolMap ids_;
+  SpoolMap ids_;  // {content, code or kNotKept, line}
   Forecast forecast_;
   Step step_;
   std::vector<Request> requests_;
-  bool is_duplicate_ = false, is_not_compared_ = false;
+  bool is_duplicate_ = false;
 };
 
 }  // namespace

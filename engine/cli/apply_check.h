@@ -10,7 +10,6 @@ namespace casbook::cli {
 struct Forecast {
   ApplySummary summary;
   uint64_t duplicates = 0;    // rows whose id stands further up in the file
-  uint64_t not_compared = 0;  // counted as replayed: the book has the id, the ring not its record
   std::vector<Sum> to_pay;    // by place in Plan::ledgers
 };
 

@@ -1,31 +1,46 @@
 #include "cli/dry_book.h"
 
-#include "cli/payment_json.h"
+#include <map>
+
+#include "api/book_impl.h"
+#include "book/pay.h"
 
 namespace casbook::cli {
 
 namespace {
 
 constexpr uint32_t kLastNewIndex = UINT32_MAX - 1;  // new accounts count down from here
+constexpr uint32_t kDryCell = 1;                    // any index but 0, which means no cell
 
-std::span<const Posting> sent_postings(const Payment& payment) {
-  return std::span(payment.postings()).first(payment.posting_count());
+void set_limits(book::AccountState& state, const AccountLimits& limits) {
+  state.min = limits.min_available.value_or(INT64_MIN);
+  state.max = limits.max_available.value_or(INT64_MAX);
 }
 
-std::map<uint32_t, Sum> net_postings(std::span<const Posting> postings) {
-  std::map<uint32_t, Sum> net;
-  for (const Posting& posting : postings)
-    net[posting.account.index] += posting.side == Side::debit ? -posting.amount : posting.amount;
-  return net;
+book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words) {
+  book::HoldCell hold{.index = kDryCell, .image = {}};
+  hold.image.value[book::kHoldInfo] = words[0];
+  hold.image.value[book::kHoldAmount] = words[1];
+  hold.image.value[book::kHoldContent] = words[2];
+  hold.image.value[book::kHoldDue] = book::kNeverDue;
+  std::ranges::copy(id.value.words(), hold.image.value + book::kHoldKey);
+  return hold;
 }
-
-std::string refund_key(const PaymentId& id, uint32_t account) {
-  return key_of(id) + '\n' + std::to_string(account);
-}
-
-bool is_due(const HoldInfo& hold) { return hold.remaining && hold.remaining->count() <= 0; }
 
 }  // namespace
+
+DryBook::DryBook(const Plan& plan, const Book& book, PaymentFinder& finder,
+                 std::span<const AccountOptions> opening)
+    : plan_(plan),
+      book_(book),
+      finder_(finder),
+      opening_(opening),
+      core_(BookAccess::core_of(book)),
+      hold_table_(core_->store, core_->tables),
+      slots_(core_->store, core_->tables),
+      age_ms_(book::Age(core_->store, core_->tables).peek_ms()) {
+  slots_.begin();
+}
 
 Result<Account> DryBook::find_account(const AccountId& id) const {
   const auto place = plan_.new_account_places.find(id.value);
@@ -33,158 +48,190 @@ Result<Account> DryBook::find_account(const AccountId& id) const {
   return Account{kLastNewIndex - place->second, 0};
 }
 
-DryBook::DryAccount* DryBook::find_state(uint32_t index) {
-  if (const auto known = accounts_.find(index); known != accounts_.end()) return &known->second;
+book::AccountState& DryBook::find_state(uint32_t index) {
+  const auto [entry, is_new] = accounts_.try_emplace(index);
+  book::AccountState& state = entry->second;
+  if (!is_new) return state;
   if (kLastNewIndex - index < plan_.new_accounts.size()) {
     const uint32_t ledger = plan_.new_accounts[kLastNewIndex - index].ledger;
-    return &(accounts_[index] = {plan_.ledgers[ledger].index, opening_[ledger].limits});
+    state.traits = book::kOpened | plan_.ledgers[ledger].index;
+    set_limits(state, opening_[ledger].limits);
+  } else if (const auto info = core_->accounts.info({index, 0})) {
+    commit::CellImage hot;
+    commit::peek_cell(core_->store, core_->tables.account(index), book::kTraits + 1, hot);
+    state.traits = hot.value[book::kTraits];
+    state.available = static_cast<Amount>(hot.value[book::kAvailable]);
+    state.held = static_cast<Amount>(hot.value[book::kHeld]);
+    set_limits(state, info->limits);
   }
-  const auto info = book_.account_info({index, 0});
-  const auto balance = info ? book_.balance(info->account) : info.error();
-  if (!balance) return nullptr;
-  if (balance->held != 0 && !due_) {
-    due_.emplace();
-    if (const auto holds = book_.holds())
-      for (const HoldInfo& hold : *holds)
-        (*due_)[hold.account.index] += is_due(hold) ? hold.amount : 0;
-  }
-  const Sum available = balance->available + (balance->held != 0 ? (*due_)[index] : 0);
-  return &(accounts_[index] = {info->account.ledger, info->limits, available, info->frozen,
-                               info->closed});
+  return state;
 }
 
-Result<HoldInfo> DryBook::find_hold(const PaymentId& id) {
+Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
   const auto own = holds_.find(key_of(id));
   if (!own) return own.error();
-  if (!*own) return book_.hold(id);
-  const auto [account, state, amount] = **own;
-  return HoldInfo{id,
-                  {static_cast<uint32_t>(account), 0},
-                  static_cast<HoldState>(state),
-                  static_cast<Amount>(amount)};
+  if (*own) return make_hold_cell(id, **own);
+  if (hold_table_.count() == 0) return book::HoldCell{};
+  return hold_table_.find(book::HoldKey::of_hold(id));
 }
 
-Result<void> DryBook::put_hold(const HoldInfo& hold) {
-  return holds_.put(key_of(hold.id), {hold.account.index, static_cast<uint64_t>(hold.state),
-                                      static_cast<uint64_t>(hold.amount)});
+Result<void> DryBook::put_hold(const book::HoldCell& hold, HoldState state) {
+  return holds_.put(key_of(hold.id()),
+                    {book::hold_info(state, hold.id().value, hold.account()),
+                     hold.image.value[book::kHoldAmount], hold.image.value[book::kHoldContent]});
 }
 
-// Returns what the payment did to the account, less its refunds.
-Result<Sum> DryBook::find_refundable(const PaymentId& id, uint32_t account) {
-  for (const std::string& key : {refund_key(id, account), key_of(id)}) {
-    const auto own = refundable_.find(key);
-    if (!own) return own.error();
-    if (*own) return Sum{static_cast<Amount>((**own)[0])};
-  }
-  const auto found = finder_.find(id);
-  if (!found) return found.error();
-  const PaymentInfo& payment = found->payment;
-  if (!payment.executed) return Code::payment_missing;
-  const auto refunded = payment.record_held ? book_.refunded(payment) : Code::overrun;
-  if (!refunded) return refunded.error();
-  Sum left = net_postings(postings_of(payment))[account];
-  for (uint32_t i = 0; i < payment.posting_count; ++i)
-    if (payment.postings[i].account.index == account)
-      left += left < 0 ? (*refunded)[i] : -(*refunded)[i];
-  return left;
+Result<void> DryBook::return_hold(const book::HoldCell& hold, HoldState state) {
+  book::AccountState& account = find_state(hold.account());
+  if (auto fits = book::judge_return(hold, account.available); !fits) return fits;
+  account.available += hold.amount();
+  account.held -= hold.amount();
+  return put_hold(hold, state);
 }
 
-// The codes stand in their order of precedence.
-Result<void> DryBook::judge(const Payment& payment, const HoldInfo* captured, Changes& changes) {
-  Changes net = net_postings(sent_postings(payment));
-  for (const auto& [account, change] : net) changes[account] += change;
-  const auto refusal_of = [&](const Posting& posting) -> std::optional<Code> {
-    const uint32_t index = posting.account.index;
-    const DryAccount* const state = find_state(index);
-    if (!state) return Code::account_missing;
-    if (state->ledger != posting.account.ledger) return Code::ledger_mismatch;
-    if (state->is_closed) return Code::account_closed;
-    if (captured && captured->account.index == index) return {};
-    const Frozen side = posting.side == Side::debit ? Frozen::debits : Frozen::credits;
-    if (state->frozen == side || state->frozen == Frozen::both) return Code::account_frozen;
-    const Sum after = state->available + changes[index];
-    if (after != static_cast<Amount>(after)) return Code::amount_overflow;
-    if (net[index] < 0 && after < state->limits.min_available.value_or(INT64_MIN))
-      return Code::insufficient_available;
-    if (net[index] > 0 && after > state->limits.max_available.value_or(INT64_MAX))
-      return Code::ceiling_exceeded;
-    return {};
-  };
-  Result<void> verdict;
-  for (uint32_t i = 0; i < payment.posting_count(); ++i)
-    if (const auto code = refusal_of(payment.postings()[i]);
-        code && (verdict || *code < verdict.error().code))
-      verdict = Error{.code = *code, .recorded = code_is_final(*code), .posting = i};
-  return verdict;
-}
-
-Result<bool> DryBook::end_hold(const Request& request, Changes& changes) {
-  const bool is_capture = request.kind == PaymentKind::capture;
-  auto hold = find_hold(is_capture ? request.related : request.payment.id());
+Result<bool> DryBook::void_hold(const PaymentId& id) {
+  const auto hold = find_hold(id);
   if (!hold) return hold.error();
-  if (hold->state != HoldState::open || is_due(*hold))
-    return is_capture || hold->state == HoldState::captured ? Result<bool>(Code::hold_ended)
-                                                            : false;
-  if (is_capture) {
-    const Sum taken = -net_postings(sent_postings(request.payment))[hold->account.index];
-    if (taken <= 0)
-      return Error{.code = Code::bad_argument, .detail = "expected a debit of the hold's account"};
-    if (taken > hold->amount) return Code::hold_exceeded;
-    if (auto judged = judge(request.payment, &*hold, changes); !judged) return judged.error();
-  }
-  changes[hold->account.index] += hold->amount;
-  hold->state = is_capture ? HoldState::captured : HoldState::voided;
-  if (auto put = put_hold(*hold); !put) return put.error();
+  if (auto allowed = book::judge_void(*hold, id); !allowed) return allowed.error();
+  if (auto admitted = slots_.admit_account(hold->account()); !admitted) return admitted.error();
+  if (!hold->is_open()) return false;
+  const HoldState state = hold->is_due(age_ms_) ? HoldState::expired : HoldState::voided;
+  if (auto returned = return_hold(*hold, state); !returned) return returned.error();
   return true;
 }
 
-Result<void> DryBook::check_refund(const Request& request) {
-  for (const auto& [account, change] : net_postings(sent_postings(request.payment))) {
-    const auto left = find_refundable(request.related, account);
-    if (!left) return left.error();
-    if (change < 0 ? -change > *left : change > -*left) return Code::refund_exceeded;
+// Like the book, ends a due hold only when a payment needs its money: until then it does not count
+// towards the account's ceiling.
+Result<bool> DryBook::expire_first_due(uint32_t account) {
+  const auto [entry, is_new] = due_holds_.try_emplace(account);
+  std::deque<PaymentId>& due = entry->second;
+  if (is_new && hold_table_.count() != 0 && account < core_->tables.account_count()) {
+    const bool is_sound = hold_table_.visit_open(account, [&](const book::HoldCell& hold) {
+      if (hold.is_due(age_ms_)) due.push_back(hold.id());
+      return true;
+    });
+    if (!is_sound) return Code::damaged;
   }
+  for (; !due.empty(); due.pop_front()) {
+    const auto hold = find_hold(due.front());
+    if (!hold) return hold.error();
+    if (!hold->is_due(age_ms_)) continue;  // it has ended since
+    if (auto returned = return_hold(*hold, HoldState::expired); !returned) return returned.error();
+    return true;
+  }
+  return false;
+}
+
+Result<void> DryBook::plan_capture(const book::Compound& request, Effects& effects) {
+  auto hold = find_hold(request.related);
+  if (hold && hold->is_due(age_ms_)) {
+    if (auto returned = return_hold(*hold, HoldState::expired); !returned) return returned;
+    hold = find_hold(request.related);
+  }
+  if (!hold) return hold.error();
+  const auto released = book::judge_capture(*hold, request.related, request.payments[0]);
+  if (!released) return released.error();
+  effects.held = *released;
+  effects.captured = *hold;
   return {};
 }
 
-Result<void> DryBook::remember(const Request& request) {
-  const Payment& payment = request.payment;
-  if (request.kind == PaymentKind::hold)
-    return put_hold({payment.id(), payment.postings()[0].account, HoldState::open,
-                     payment.postings()[0].amount});
-  if (request.kind > PaymentKind::hold || !plan_.form.header.has(&OrderText::related_id)) return {};
-  const bool is_refund = request.kind == PaymentKind::refund;
-  const PaymentId& original = is_refund ? request.related : payment.id();
-  for (const auto& [account, change] : net_postings(sent_postings(payment))) {
-    const auto before = is_refund ? find_refundable(original, account) : Sum{0};
-    if (!before) return before.error();
-    if (auto put = refundable_.put(refund_key(original, account),
-                                   {static_cast<uint64_t>(*before + change)});
-        !put)
-      return put;
+Result<PaymentInfo> DryBook::find_original(const Refund& refund) {
+  const auto own = payments_.find(refund.of);
+  if (!own) return own.error();
+  if (*own && (*own)->executed) {
+    if (auto refundable = book::check_refundable(**own); !refundable) return refundable.error();
+    return **own;
   }
-  return is_refund ? Result<void>() : refundable_.put(key_of(original), {});
+  auto original = with_original(finder_, book_, refund, [&](const Refund& asked) {
+    return book::find_original(core_->store, core_->tables, core_->ids, asked);
+  });
+  if (*own && !original && original.error().code == Code::payment_missing)
+    return book::check_refundable(**own).error();
+  return original;
 }
 
-Result<bool> DryBook::execute(std::span<const Request> requests) {
-  Changes changes;
-  for (uint32_t i = 0; i < requests.size(); ++i) {
-    const Request& request = requests[i];
-    if (request.kind == PaymentKind::refund)
-      if (auto allowed = check_refund(request); !allowed) return allowed.error();
-    if (request.kind == PaymentKind::capture || request.kind > PaymentKind::hold) {
-      if (auto ended = end_hold(request, changes); !ended || !*ended) return ended;
-    } else if (auto judged = judge(request.payment, nullptr, changes); !judged) {
-      Error error = judged.error();
-      error.payment = i;
-      return error;
+Result<book::Refunded> DryBook::find_refunded(const PaymentInfo& original) {
+  const auto own = payments_.find_refunded(original);
+  if (!own) return own.error();
+  if (*own) return **own;
+  if (original.position == Position{}) return book::Refunded{};  // it is a row of the file
+  return book_.refunded(original);
+}
+
+Result<void> DryBook::plan_refund(const book::Compound& request, Effects& effects) {
+  const auto original = find_original(*request.refund);
+  if (!original) return original.error();
+  const auto refunded = find_refunded(*original);
+  if (!refunded) return refunded.error();
+  effects.original = *original;
+  effects.refunded = *refunded;
+  return book::add_refund(*original, *request.refund, effects.payments[0], effects.refunded);
+}
+
+Result<void> DryBook::move_money(const book::Compound& request, const Effects& effects) {
+  // Progress: each further round has ended a hold.
+  for (;;) {
+    std::map<uint32_t, book::RunningAccount> running;
+    const book::Verdict verdict = book::judge_in_turn(
+        effects.payments, effects.held, [&](uint32_t index) -> book::RunningAccount& {
+          return running.try_emplace(index, book::RunningAccount{find_state(index)}).first->second;
+        });
+    if (verdict.code == Code{}) {
+      for (const auto& [index, account] : running) {
+        book::AccountState& state = find_state(index);
+        state.available = static_cast<Amount>(state.available + account.moved);
+        if (index == effects.held.account) state.held += effects.held.held - effects.held.released;
+      }
+      return {};
     }
+    const Payment& refused = effects.payments[verdict.payment];
+    if (verdict.code == Code::insufficient_available) {
+      const Result<bool> expiry =
+          expire_first_due(refused.postings()[verdict.posting].account.index);
+      if (!expiry) return expiry.error();
+      const bool found_due_hold = *expiry;
+      if (found_due_hold) continue;
+    }
+    const Error refusal{.code = verdict.code, .recorded = book::is_recorded(verdict.code)};
+    return request.at_payment(book::at_posting(refusal, refused, verdict.posting), verdict.payment);
   }
-  for (const auto& [account, change] : changes)
-    if (DryAccount* const state = find_state(account)) state->available += change;
-  for (const Request& request : requests)
-    if (auto kept = remember(request); !kept) return kept.error();
-  return true;
+}
+
+Result<void> DryBook::remember(const book::Compound& request, const Effects& effects) {
+  Result<void> kept;
+  if (request.kind == PaymentKind::hold) {
+    const PaymentId& id = request.payments[0].id();
+    kept = holds_.put(key_of(id),
+                      {book::hold_info(HoldState::open, id.value, effects.held.account),
+                       static_cast<uint64_t>(effects.held.held), book::content_of(request, 0)});
+  } else if (request.kind == PaymentKind::capture) {
+    kept = put_hold(effects.captured, HoldState::captured);
+  } else if (request.kind == PaymentKind::refund) {
+    kept = payments_.put_refunded(effects.original, effects.refunded);
+  }
+  for (const Payment& payment : effects.payments)
+    if (kept && may_have_refunds()) kept = payments_.put(payment, request.kind);
+  return kept;
+}
+
+Result<void> DryBook::execute(const book::Compound& request) {
+  Effects effects{.payments = {request.payments.begin(), request.payments.end()}};
+  Result<void> done;
+  if (request.kind == PaymentKind::hold) effects.held = book::change_of_hold(request.payments[0]);
+  if (request.kind == PaymentKind::capture) done = plan_capture(request, effects);
+  if (request.kind == PaymentKind::refund) done = plan_refund(request, effects);
+  for (size_t p = 0; p < effects.payments.size(); ++p) {
+    const auto admitted = slots_.admit(effects.payments[p]);
+    if (!admitted && (done || admitted.error().code < done.error().code))
+      done = request.at_payment(admitted.error(), p);
+  }
+  if (done) done = move_money(request, effects);
+  if (done) return remember(request, effects);
+  if (done.error().recorded && may_have_refunds())
+    for (const Payment& payment : request.payments)
+      if (auto kept = payments_.put_refusal(payment.id()); !kept) return kept;
+  return done;
 }
 
 }  // namespace casbook::cli

@@ -1,55 +1,67 @@
-// The accounts and holds of a book as they would be after payments that are not made. Follows the
-// rules of Session::pay() and its kin; a test holds the two against each other.
+// A book as it would be after requests that are not sent. It reads the real book, keeps the changes
+// to itself, and leaves every judgement to book/money_rules.h, refunds.h and compound.h.
 #pragma once
 
-#include <map>
+#include <deque>
 
+#include "api/core.h"
+#include "book/compound.h"
+#include "book/money_rules.h"
+#include "book/refunds.h"
 #include "cli/apply_plan.h"
-#include "cli/sums.h"
+#include "cli/dry_payments.h"
 
 namespace casbook::cli {
 
 class DryBook {
  public:
   DryBook(const Plan& plan, const Book& book, PaymentFinder& finder,
-          std::span<const AccountOptions> opening)
-      : plan_(plan), book_(book), finder_(finder), opening_(opening) {}
+          std::span<const AccountOptions> opening);
 
   // Also those that would be opened.
   Result<Account> find_account(const AccountId& id) const;
-  // Executes all or none. Returns false where that changes nothing: a hold was voided before.
+  // Executes all or none. Precondition: the request is sound, and its ids are new.
   // Errors: the refusal, with Error::payment, posting and recorded; io_error.
-  Result<bool> execute(std::span<const Request> requests);
+  Result<void> execute(const book::Compound& request);
+  // Returns false if the hold had ended before.
+  Result<bool> void_hold(const PaymentId& id);
+  // Returns the hold with that id, or no cell.
+  Result<book::HoldCell> find_hold(const PaymentId& id);
 
  private:
-  struct DryAccount {
-    uint32_t ledger = 0;
-    AccountLimits limits;
-    Sum available = 0;
-    Frozen frozen = Frozen::no;
-    bool is_closed = false;
+  // What a request does beside its postings.
+  struct Effects {
+    std::vector<Payment> payments;  // as they are made: a refund has its postings
+    book::HeldChange held{};
+    book::HoldCell captured{};
+    PaymentInfo original{};
+    book::Refunded refunded{};  // including this refund
   };
-  using Changes = std::map<uint32_t, Sum>;  // of what is available, by account
 
-  DryAccount* find_state(uint32_t index);
-  Result<HoldInfo> find_hold(const PaymentId& id);
-  Result<void> put_hold(const HoldInfo& hold);
-  Result<Sum> find_refundable(const PaymentId& id, uint32_t account);
-  Result<void> judge(const Payment& payment, const HoldInfo* captured, Changes& changes);
-  Result<bool> end_hold(const Request& request, Changes& changes);
-  Result<void> check_refund(const Request& request);
-  Result<void> remember(const Request& request);
+  bool may_have_refunds() const { return plan_.form.header.has(&OrderText::related_id); }
+  book::AccountState& find_state(uint32_t index);
+  Result<void> plan_capture(const book::Compound& request, Effects& effects);
+  Result<void> plan_refund(const book::Compound& request, Effects& effects);
+  Result<PaymentInfo> find_original(const Refund& refund);
+  Result<book::Refunded> find_refunded(const PaymentInfo& original);
+  Result<void> move_money(const book::Compound& request, const Effects& effects);
+  Result<bool> expire_first_due(uint32_t account);
+  Result<void> return_hold(const book::HoldCell& hold, HoldState state);
+  Result<void> put_hold(const book::HoldCell& hold, HoldState state);
+  Result<void> remember(const book::Compound& request, const Effects& effects);
 
   const Plan& plan_;
   const Book& book_;
   PaymentFinder& finder_;
   const std::span<const AccountOptions> opening_;
-  std::unordered_map<uint32_t, DryAccount> accounts_;
-  std::optional<Changes> due_;  // what holds that are due give back
-  SpoolMap holds_, refundable_;
+  const std::shared_ptr<const api::Core> core_;
+  const book::HoldTable hold_table_;
+  book::SlotCheck slots_;
+  const int64_t age_ms_;  // stands still, so no hold of the file falls due
+  std::unordered_map<uint32_t, book::AccountState> accounts_;
+  std::unordered_map<uint32_t, std::deque<PaymentId>> due_holds_;  // by account, oldest first
+  SpoolMap holds_;
+  DryPayments payments_;
 };
-
-// Returns the key of an id, the same for all its forms.
-inline std::string key_of(const PaymentId& id) { return id.value.canonical().text(); }
 
 }  // namespace casbook::cli

@@ -57,7 +57,8 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
     return ledgers[0].scale;
   const PaymentId& own = draft.request.payment.id();
   const bool is_retry = static_cast<bool>(draft.book.lookup(own));
-  const auto found = draft.finder.find(is_retry ? own : draft.request.related);
+  const auto found =
+      is_retry ? draft.finder.find_in_window(own) : draft.finder.find(draft.request.related);
   if (!found) return found.error();
   if (found->payment.record_held)
     return Names(draft.book).of(found->payment.postings[0].account).scale;

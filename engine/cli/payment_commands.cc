@@ -17,8 +17,9 @@ namespace {
 constexpr CommandText kShowPaymentText{
     "show", "What became of a payment id",
     "With accounts, amounts, reference, leases and what was refunded. What has left the ring is\n"
-    "read from the journal and its archive. Of an id that was used again after the window this\n"
-    "is the last use; casbook payment search --id lists all.\n"
+    "read from the journal and its archive. If an id was used again after the window, this\n"
+    "shows its last use, but prefers an executed payment to a later refusal. That search reads\n"
+    "all history; --recent skips it. casbook payment search --id lists all executed uses.\n"
     "\n"
     "Examples:\n"
     "  casbook payment show demo 4711\n"
@@ -61,11 +62,9 @@ void add_refunded(const Book& book, const PaymentInfo& payment, Names& names, Js
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  if (arguments.is_recent)
-    if (const auto known = book->lookup(payment_id(arguments.id)); !known)
-      return refuse(common, known.error());
   PaymentFinder finder(*book, arguments.book, common.directory);
-  const auto found = finder.find(payment_id(arguments.id));
+  const PaymentId id = payment_id(arguments.id);
+  const auto found = arguments.is_recent ? finder.find_in_window(id) : finder.find(id);
   if (!found) return refuse(common, found.error());
   Names names(*book);
   Json object = payment_json(found->payment, names);
@@ -73,6 +72,10 @@ ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
     add_refunded(*book, found->payment, names, object);
   else
     object["record_missing"] = found->why_no_record;
+  if (const auto& copy = found->refused_later)
+    object["refused_later"] = {{"outcome", code_name(copy->refusal)},
+                               {"position", std::to_string(copy->position.value)},
+                               {"time", format_time(copy->time_ms)}};
   for (const Lease& guard : found->guards) {
     const auto name = finder.find_lease_name(guard);
     object["leases"].push_back(

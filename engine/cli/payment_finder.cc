@@ -2,20 +2,9 @@
 
 #include "base/error.h"
 #include "cli/asked_past.h"
+#include "past/payment_uses.h"
 
 namespace casbook::cli {
-
-namespace {
-
-// The end of a hold has the hold's id, and is no use of it.
-const PaymentInfo* find_use(const LogRecord& record, const PaymentId& id) {
-  const PaymentInfo* found = nullptr;
-  for (const PaymentInfo& payment : payments_of(record))
-    if (payment.id == id && payment.kind <= PaymentKind::hold) found = &payment;
-  return found;
-}
-
-}  // namespace
 
 std::span<const PaymentInfo> payments_of(const LogRecord& record) {
   if (!record.linked.empty() || !record.payment.record_held) return record.linked;
@@ -39,27 +28,42 @@ Result<LogRecord> PaymentFinder::fetch(Position position) {
   return record;
 }
 
-Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
+Result<FoundPayment> PaymentFinder::find_in_window(const PaymentId& id) {
   const auto known = book_.lookup(id);
-  if (known) {
-    const auto record = fetch(known->position);
-    if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
-    const PaymentInfo* const use = find_use(*record, id);
-    return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
-  }
-  if (known.error().code != Code::payment_missing) return known.error();
+  if (!known) return known.error();
+  const auto record = fetch(known->position);
+  if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
+  const auto use = past::find_use(*record, id);
+  return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
+}
+
+Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
+  auto known = find_in_window(id);
+  if (known || known.error().code != Code::payment_missing) return known;
   Error missing = known.error();
   if (auto opened = open_past(); !opened) {
     missing.detail = "the journal was not searched: " + opened.error().message();
     return missing;
   }
-  const auto found =
-      past_->find_last([&](const LogRecord& record) { return find_use(record, id); });
-  if (found && *found) return FoundPayment{*find_use(**found, id), (*found)->guards};
+  const auto found = past_->find_last(
+      [&](const LogRecord& record) { return past::find_use(record, id).has_value(); });
+  if (found && *found) return FoundPayment{*past::find_use(**found, id), (*found)->guards};
   if (!found && found.error().code != Code::past_missing) return found.error();
   if (const std::string gaps = describe_gaps(*past_); !gaps.empty())
     missing.detail = "an older one may lie in a gap: " + gaps;
   return missing;
+}
+
+Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
+  auto last = find_last_use(id);
+  if (!last || !past::may_be_late_duplicate(last->payment) || !open_past()) return last;
+  const auto paid =
+      past_->find_last([&](const LogRecord& record) { return past::has_paid(record, id); });
+  if (!paid && paid.error().code != Code::past_missing) return paid.error();
+  if (!paid || !*paid) return last;
+  return FoundPayment{.payment = *past::find_use(**paid, id),
+                      .guards = (*paid)->guards,
+                      .refused_later = last->payment};
 }
 
 std::optional<std::string> PaymentFinder::find_lease_name(const Lease& guard) {

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "cli/order.h"
+#include "past/payment_uses.h"
 
 namespace casbook::cli {
 
@@ -39,7 +40,7 @@ Error Sender::explain(Error error, const Payment& payment) {
   if (error.detail.empty() ? searches_left_ == 0 : !error.detail.ends_with("user data"))
     return error;
   searches_left_ -= error.detail.empty();
-  const auto first = finder_.find(payment.id());
+  const auto first = finder_.find_in_window(payment.id());
   if (first && first->payment.record_held) {
     if (const std::string field = find_difference(payment, first->payment); !field.empty())
       error.detail = "differs in: " + field;
@@ -49,17 +50,17 @@ Error Sender::explain(Error error, const Payment& payment) {
   return error;
 }
 
+bool needs_original(const Book& book, const PaymentId& id, const Error& refusal) {
+  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun) return true;
+  if (refusal.code != Code::bad_argument) return false;
+  const auto known = book.lookup(id);
+  return known && past::may_be_late_duplicate(*known);
+}
+
 Result<Receipt> Sender::refund(const Request& request) {
-  Refund refund{.of = request.related, .amount = request.amount};
-  auto receipt = session_.refund(refund, request.payment, until_);
-  if (receipt ||
-      (receipt.error().code != Code::payment_missing && receipt.error().code != Code::overrun))
-    return receipt;
-  const auto found = finder_.find(request.related);
-  if (!found) return found.error();
-  if (!found->payment.record_held) return base::error_of(Code::overrun, found->why_no_record);
-  refund.original = found->payment;
-  return session_.refund(refund, request.payment, until_);
+  return with_original(
+      finder_, book_, {.of = request.related, .amount = request.amount},
+      [&](const Refund& refund) { return session_.refund(refund, request.payment, until_); });
 }
 
 Result<Receipt> Sender::void_hold(const PaymentId& id) {
@@ -88,11 +89,10 @@ Result<Receipt> Sender::dispatch(const Request& request) {
   return void_hold(request.payment.id());
 }
 
-// In a sharded deployment the book can then recognise the retry of a payment whose payer has moved.
-Request Sender::with_remote_accounts(Request request) const {
+Request with_remote_accounts(const Book& book, Request request) {
   const Payment& sent = request.payment;
   if (request.absent.empty() || sent.posting_count() > kPaymentPostingsMax) return request;
-  if (const auto route = book_.route(request.absent[0].id); !route || route->group == 0)
+  if (const auto route = book.route(request.absent[0].id); !route || route->group == 0)
     return request;
   auto postings = sent.postings();
   for (const AbsentAccount& account : request.absent)
@@ -108,14 +108,15 @@ Request Sender::with_remote_accounts(Request request) const {
 
 Result<Receipt> Sender::send(const Request& request) {
   auto receipt =
-      request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(request));
+      request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(book_, request));
   if (!receipt) return explain(receipt.error(), request.payment);
   return receipt;
 }
 
 Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> requests) {
   std::vector<Payment> payments;
-  for (const Request& request : requests) payments.push_back(with_remote_accounts(request).payment);
+  for (const Request& request : requests)
+    payments.push_back(with_remote_accounts(book_, request).payment);
   auto receipts = session_.pay_linked(payments, until_);
   if (!receipts) return explain(receipts.error(), payments[receipts.error().payment.value_or(0)]);
   return receipts;

@@ -3,6 +3,7 @@
 
 #include <casbook/session.h>
 
+#include "base/error.h"
 #include "cli/payment_finder.h"
 
 namespace casbook::cli {
@@ -27,6 +28,28 @@ struct Request {
             Amount units);
 };
 
+// In a sharded deployment, replaces the handles of absent accounts by remote_account(). The book
+// can then recognise the retry of a payment whose payer has moved.
+Request with_remote_accounts(const Book& book, Request request);
+
+// Returns whether a refund of `id` may have got this refusal only for want of its original.
+bool needs_original(const Book& book, const PaymentId& id, const Error& refusal);
+
+// Calls `attempt` with the refund. If the book alone cannot tell which payment is meant, calls it
+// again with the original from the journal.
+template <class Attempt>
+auto with_original(PaymentFinder& finder, const Book& book, Refund refund, Attempt attempt)
+    -> decltype(attempt(refund)) {
+  auto answer = attempt(refund);
+  if (answer || !needs_original(book, refund.of, answer.error())) return answer;
+  const auto found = finder.find(refund.of);
+  if (!found) return found.error();
+  if (!found->payment.executed && answer.error().code == Code::bad_argument) return answer;
+  if (!found->payment.record_held) return base::error_of(Code::overrun, found->why_no_record);
+  refund.original = found->payment;
+  return attempt(refund);
+}
+
 class Sender {
  public:
   Sender(const Book& book, Session& session, PaymentFinder& finder, Until until = {})
@@ -38,7 +61,6 @@ class Sender {
   Result<std::vector<Receipt>> send_linked(std::span<const Request> requests);
 
  private:
-  Request with_remote_accounts(Request request) const;
   Result<Receipt> dispatch(const Request& request);
   Result<Receipt> refund(const Request& request);
   Result<Receipt> void_hold(const PaymentId& id);

@@ -5,9 +5,23 @@
 #include <sys/timex.h>
 
 #include "base/clock.h"
+#include "book/hold_reading.h"
 #include "daemon/troubles.h"
 
 namespace casbook::daemon {
+
+namespace {
+
+template <class Tick>
+void tick_in_session(const api::Core& core, Tick tick) {
+  const auto session = core.attachment->open_session();
+  if (!session) return;  // all are taken: they tick
+  log::LogWriter writer(core.store, *session);
+  tick(writer);
+  core.attachment->close_session(*session);
+}
+
+}  // namespace
 
 book::HostClock read_host_clock() {
   timex state{};
@@ -17,6 +31,10 @@ book::HostClock read_host_clock() {
 
 void ClockWatch::look(const api::Core& core, bool may_commit) {
   const int64_t now_ns = base::monotonic_ns();
+  if (now_ns >= next_search_ns_) {
+    next_search_ns_ = now_ns + kHoldSearchNs;
+    watch_holds(core, may_commit);
+  }
   if (now_ns < next_look_ns_) return;
   next_look_ns_ = now_ns + kLookNs;
   const book::HostClock clock = read_host_clock();
@@ -24,11 +42,18 @@ void ClockWatch::look(const api::Core& core, bool may_commit) {
   tell(age.clock_ahead_ms(clock.date_ms), clock.is_synchronised);
   if (!may_commit || now_ns < next_tick_ns_) return;
   next_tick_ns_ = now_ns + kTickNs;
-  const auto session = core.attachment->open_session();
-  if (!session) return;  // all are taken: they tick
-  log::LogWriter writer(core.store, *session);
-  age.tick(writer, clock);
-  core.attachment->close_session(*session);
+  tick_in_session(core, [&](log::LogWriter& writer) { age.tick(writer, clock); });
+}
+
+void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
+  book::Age age(core.store, core.tables);
+  // Notes when this host first saw the last tick. A follower counts from then when it is elected.
+  (void)age.now_ms();
+  if (!may_commit) return;
+  if (next_hold_ >= core.tables.hold_cells()) next_hold_ = 0;
+  if (book::has_hold_due_since_tick(core.store, core.tables, next_hold_, kHoldsPerSearch))
+    tick_in_session(core, [&](log::LogWriter& writer) { age.tick_now(writer, read_host_clock()); });
+  next_hold_ += kHoldsPerSearch;
 }
 
 void ClockWatch::tell(int64_t ahead_ms, bool is_synchronised) {

@@ -16,7 +16,8 @@ enum class Reach { window, journal };
 
 // Returns the last use of a payment id, within the window or as far back as this host's journal and
 // archive go. A record that has left the ring is read from there, while the request is postponed;
-// `record_held` is false where they lack it. Errors: payment_missing.
+// `record_held` is false where they lack it. Reach::journal prefers an executed payment to a later
+// refusal. Errors: payment_missing.
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
 
 }  // namespace casbook::gateway

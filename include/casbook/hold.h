@@ -25,6 +25,7 @@ struct HoldInfo {
   int64_t placed_ms = 0, ended_ms = 0;  // dates; ended: 0 while it is open
   Position placed, ended;               // ended: {} while it is open
   // Of an open hold that expires. Zero or less: it is due, and can no longer be captured.
+  // A served book reports 1 ms until it is durable that the hold is due.
   std::optional<std::chrono::milliseconds> remaining{};
 };
 

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "api/book_impl.h"
+#include "book/hold_table.h"
 #include "support/aging.h"
 #include "support/id_table.h"
 #include "support/older_payer.h"
@@ -325,6 +326,40 @@ TEST_F(BookAgeResumed, AnotherHostsBootClockIsNoAge) {
   seen.store_relaxed(seen.load_relaxed() ^ 1);
   step_boot_clock(30 * 24 * kHour);
   step_wall_clock(61 * kSecond);
+  EXPECT_FALSE(is_evicted_by_others(id));
+}
+
+// A book that is rebuilt has lost when its last tick was seen, but the host's boot clock went on.
+TEST_F(BookAgeResumed, WithinOneBootCountsTheTimeSinceTheLastTickWithAnyWallClock) {
+  const IdTable below(small_);
+  const book::Age age(below.store, below.tables);
+  ASSERT_EQ(pay(1).size(), 1u);
+  const auto counted_by_restart = [&](int64_t wall_ms) {
+    const int64_t before = age.now_ms();
+    step_boot_clock(25 * kHour);
+    step_wall_clock(wall_ms);
+    below.store.control().tick_seen.lo.store_relaxed(0);
+    resume(false);
+    step_wall_clock(-wall_ms);
+    return (age.now_ms() - before + kHour / 2) / kHour;
+  };
+  for (const int64_t wall_ms : {int64_t{0}, kTo1970, kTo2099})
+    EXPECT_EQ(counted_by_restart(wall_ms), 25);
+  base::AtomicU64& boot = below.store.cell(below.tables.hold(0)).word(book::kTickBoot).lo;
+  boot.store_relaxed(boot.load_relaxed() ^ 1);
+  EXPECT_EQ(counted_by_restart(0), 0) << "the tick is of another boot";
+}
+
+// The session of the last tick may have slept before its commit, while this id was paid.
+TEST_F(BookAgeResumed, TheBootClockDoesNotAgeTheNewestMark) {
+  const PaymentId id = small_.fresh_id();
+  must(small_.session.pay(payment(id)));
+  step_time(61 * kSecond);
+  tick(false);
+  step_time(25 * kHour);
+  IdTable(small_).store.control().tick_seen.lo.store_relaxed(0);
+  resume(false);
+  step_time(61 * kSecond);
   EXPECT_FALSE(is_evicted_by_others(id));
 }
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "book/hold_table.h"
+#include "log/durable.h"
 #include "support/aging.h"
 #include "support/id_table.h"
 #include "support/interruption.h"
@@ -153,6 +154,92 @@ TEST_F(Holds, ThatAreDueAreNotCaptured) {
   EXPECT_EQ(must(session.void_hold(payment_id("b"))).state, HoldState::expired);
   EXPECT_EQ(must(session.expire_holds()), 2u);
   EXPECT_THAT(on_card(), Pair(90, 10));
+}
+
+// A daemon is played by hand: nothing is durable until the test says so.
+TEST_F(Holds, AreShownAsDueOnlyAfterADurableTick) {
+  must(place("a", 10));
+  const IdTable below(*this);
+  log::set_journal(below.store, {1, 1});
+  const auto remaining = [&] { return must(book.hold(payment_id("a"))).remaining.value(); };
+  pass_time(book, session, 0);
+  log::publish_durable(below.store, book.position());
+  step_time(2 * kHourMs);
+  EXPECT_EQ(remaining(), 1ms);
+  pass_time(book, session, 0);
+  EXPECT_EQ(must(book.holds()).at(0).remaining, 1ms) << "the tick is only in memory";
+  log::publish_durable(below.store, book.position());
+  EXPECT_LT(remaining(), 0ms);
+  pass_time(book, session, 0);
+  EXPECT_LT(remaining(), 0ms) << "a newer tick that is not durable yet takes nothing back";
+  log::set_journal(below.store, {});
+}
+
+class HoldsNear63Bits : public Holds {
+ protected:
+  static constexpr Amount kRoom = INT64_MAX - 100;  // beside what the card has
+
+  const Account source_ = open("source", {});
+};
+
+TEST_F(HoldsNear63Bits, KeepRoomForTheirMoneyOnEveryPath) {
+  must(session.pay(transfer("sale", card_, source_, 1)));
+  must(session.pay(transfer("fill", source_, card_, kRoom)));
+  fund(card_, 1);
+  must(place("h", 60));
+  must(session.hold(hold_on("other", world, 5), 1h));
+  for (const uint32_t slow : {0, 2}) {
+    begin_slow({});
+    if (slow != 0) begin_slow({slow});
+    const Payment one = transfer("one", world, card_, 1);
+    const Payment list[] = {one, transfer("two", card_, world, 1)};
+    EXPECT_EQ(code_of(session.pay(one)), Code::amount_overflow);
+    EXPECT_EQ(code_of(session.pay(Payment(one).reference("r"))), Code::amount_overflow);
+    EXPECT_EQ(code_of(session.pay_linked(list)), Code::amount_overflow);
+    EXPECT_EQ(code_of(session.capture(payment_id("other"), one)), Code::amount_overflow);
+    EXPECT_EQ(code_of(session.refund({payment_id("sale")}, Payment(one.id()))),
+              Code::amount_overflow);
+  }
+  must(session.void_hold(payment_id("h")));
+  EXPECT_THAT(on_card(), Pair(INT64_MAX, 0));
+}
+
+// The credit is planned for any version of the account. Before it commits, another session fills
+// the account and holds that money, so that `available` looks as it did.
+TEST_F(HoldsNear63Bits, ThatArePlacedMeanwhileStopACredit) {
+  Session other = must(book.open_session());
+  begin_slow({2});
+  for (const bool is_list : {false, true}) {
+    const std::string n = is_list ? "2" : "1";
+    Interruption rival(base::FaultPoint::payment_planned, [&] {
+      must(other.pay(transfer("fill" + n, source_, card_, kRoom)));
+      must(other.hold(hold_on("h" + n, card_, kRoom), 1h));
+    });
+    const Payment credit[] = {transfer("credit", world, card_, 1)};
+    EXPECT_EQ(is_list ? code_of(session.pay_linked(credit)) : code_of(session.pay(credit[0])),
+              Code::amount_overflow);
+    must(session.void_hold(payment_id("h" + n)));
+    must(session.pay(transfer("back" + n, card_, source_, kRoom)));
+  }
+}
+
+TEST(HoldsOfRelease02, ThatDoNotFitSayWhatToPayOutAndBlockNoOthers) {
+  SmallBook small;
+  const Account card = small.open_with("card", 100), shop = small.open_with("shop", 100);
+  must(small.session.hold(hold_on("stuck", card, 60), 1h));
+  for (const char* id : {"a", "b", "c", "d", "e"})
+    must(small.session.hold(hold_on(id, shop, 1), 1h));
+  const IdTable below(small);
+  below.store.cell(below.tables.account(card.index))
+      .word(book::kAvailable)
+      .lo.store_relaxed(INT64_MAX - 10);
+  step_time(2 * kHourMs);
+  EXPECT_THAT(small.session.expire_holds().error().detail, HasSubstr("at least 50 minor units"));
+  EXPECT_EQ(small.available(shop), 100);
+  EXPECT_EQ(code_of(small.session.void_hold(payment_id("stuck"))), Code::amount_overflow);
+  must(small.session.pay(transfer("out", card, shop, 50)));
+  must(small.session.void_hold(payment_id("stuck")));
+  EXPECT_EQ(small.available(card), INT64_MAX);
 }
 
 TEST_F(Holds, AreListedOldestFirstAndStandInHistory) {

@@ -133,13 +133,25 @@ LogEntry with_record(const LogEntry& entry, uint32_t at,
 
 class ReplicaDivergence : public ReplicaApply {
  protected:
-  // All but the last entries, which have to be more than one record of a payment.
+  // Applies the entries before the last one that has several records and a payment of the slow
+  // lane.
   ReplicaDivergence() {
     leader_.pay(10);
     auto entries = leader_.entries(3000);
-    last_ = entries.back();
-    entries.pop_back();
+    do {
+      last_ = entries.at(entries.size() - 1);
+      entries.pop_back();
+    } while (last_.count < 2 || !has_added_value(last_));
     apply_all(follower_, entries);
+  }
+  static bool has_added_value(const LogEntry& entry) {
+    bool is_found = false;
+    for (uint32_t r = 0; r < entry.count; ++r)
+      (void)with_record(entry, r, [&](log::Record& record) {
+        for (uint32_t i = 0; i < record.change_count; ++i)
+          is_found |= record.changes[i].mode() == commit::Mode::add;
+      });
+    return is_found;
   }
   // Of the first change in this mode in the entry.
   std::string with_change(commit::Mode mode, const std::function<void(log::Change&)>& change) {

@@ -1,0 +1,36 @@
+// The uses of a payment id in the log. An id can have several, because the book judges it anew once
+// it has left the window.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include <casbook/log.h>
+
+namespace casbook::past {
+
+// Returns the record's payment, hold or refusal with that id. The end of a hold has the hold's id,
+// but is not a use of it.
+inline std::optional<PaymentInfo> find_use(const LogRecord& record, const PaymentId& id) {
+  const auto payments =
+      record.linked.empty() ? std::span(&record.payment, 1) : std::span(record.linked);
+  for (const PaymentInfo& payment : payments)
+    if (payment.record_held && payment.id == id && payment.kind <= PaymentKind::hold)
+      return payment;
+  return std::nullopt;
+}
+
+// Returns whether the record moved money under that id. A hold does not count, because a payment
+// that another group refuses begins as one.
+inline bool has_paid(const LogRecord& record, const PaymentId& id) {
+  const auto use = find_use(record, id);
+  return use && use->executed && use->kind < PaymentKind::hold;
+}
+
+// Returns whether this use may be the refused duplicate of an earlier payment. An id that carries
+// its time is never judged twice.
+inline bool may_be_late_duplicate(const PaymentInfo& use) {
+  return !use.executed && use.refusal != Code::outcome_unknown && use.id.value.own_time_ms() < 0;
+}
+
+}  // namespace casbook::past

@@ -1,0 +1,139 @@
+"""`apply --check` predicts what `apply` does with each row of a random file."""
+import csv
+import random
+
+from scene import Host, Scene, main, until
+
+from casbook import Book, Payment
+
+HEADER = "payment_id,debit_account,credit_account,amount,ledger,payment_kind,related_id,hold_ttl,link_id,postings"
+USUAL = ["bank", "alice", "bob", "capped"]
+UNUSUAL = ["no-debits", "no-credits", "closed", "dollars", "unknown", "vault", "mint"]
+HUGE = 2**62 + 5
+
+
+class Rows:
+    """Makes rows of every kind. They reuse ids, and name holds and payments of any kind and outcome."""
+
+    def __init__(self, seed, kinds):
+        self.random, self.kinds = random.Random(seed), kinds
+        self.steps, self.holds, self.payments = [], [("none", "alice")], [("none", "bank", "alice")]
+
+    def account(self):
+        return self.random.choice(USUAL if self.random.random() < 0.8 else UNUSUAL)
+
+    def pair(self):
+        payer, payee = self.account(), self.account()
+        return self.pair() if payer == payee else (payer, payee)
+
+    def amount(self):
+        return self.random.choice([1, 1, 5, 5, 20, 20, 70, HUGE])
+
+    def postings(self, id, payer, payee, kind="", related=""):
+        amount = self.amount()
+        if self.random.random() < 0.8:
+            return [f"{id},{payer},{payee},{amount},PTS,{kind},{related},,,"]
+        parts = [(payer, "", amount + 1), ("", payee, amount), ("", self.account(), 1)]
+        return [f"{id},{debit},{credit},{part},PTS,{kind},{related},,,3" for debit, credit, part in parts]
+
+    def step(self):
+        id, kind = f"p{len(self.steps)}", self.random.choice(self.kinds)
+        if kind == "repeat" and self.steps:
+            rows = self.random.choice(self.steps)
+            return [row.replace(",L", f",L{id}-") for row in self.random.choice([rows, rows, rows[:2], rows[-1:]])]
+        if self.random.random() < 0.08:
+            id = self.random.choice(self.payments)[0]
+        payer, payee = self.pair()
+        hold, holder = self.random.choice(self.holds[-6:])
+        if kind == "void":
+            return [f"{hold},,,,PTS,hold_void,,,,"]
+        if kind == "refund":
+            original, payee, payer = self.random.choice(self.payments[-12:])
+            payee = payee if self.random.random() < 0.9 else self.account()
+        if kind == "capture" and self.random.random() < 0.9:
+            payer = holder
+        self.payments.append((id, payer, payee))
+        if kind == "hold":
+            self.holds.append((id, payer))
+            return [f"{id},{payer},,{self.amount()},PTS,hold,,{self.random.choice(['1h', '2h', 'forever'])},,"]
+        if kind == "list":
+            return [f"{id}{suffix},{','.join(self.pair())},{self.amount()},PTS,,,,L{len(self.steps)},"
+                    for suffix in ("", "b", "c")]
+        if kind in ("capture", "refund"):
+            return self.postings(id, payer, payee, kind, hold if kind == "capture" else original)
+        return self.postings(id, payer, payee)
+
+    def take(self, count):
+        for _ in range(count):
+            self.steps.append(self.step())
+        return [row for step in self.steps[-count:] for row in step]
+
+
+class Check(Scene):
+    def open_book(self):
+        self.host = Host(self)
+        self.book = Book.create("till", self.host.shm, accounts=16, payments=20000, sessions=8, holds=2000,
+                                records=8192)
+        self.addCleanup(self.book.close)
+        self.book.open_ledger("PTS", 0)
+        self.book.open_ledger("USD", 0)
+        self.book.open_account("dollars", "USD")
+        for name in "bank", "no-debits", "no-credits", "closed", "vault", "mint":
+            self.book.open_account(name, "PTS")
+        for name, most in ("alice", None), ("bob", None), ("capped", 100):
+            self.book.open_account(name, "PTS", min_available=0, max_available=most)
+            self.book.pay(Payment("for " + name).debit("bank", 100).credit(name, 100))
+        self.book.pay(Payment("for vault").debit("mint", HUGE).credit("vault", HUGE))
+        self.book.hold(Payment("in vault").debit("vault", HUGE), 3600)
+        self.book.freeze("no-debits", credits=False)
+        self.book.freeze("no-credits", debits=False)
+        self.book.close_account("closed")
+
+    def outcome(self, option, counts):
+        rejects = self.folder / "rejects.csv"
+        rejects.unlink(missing_ok=True)
+        summary = self.host.ask(f"apply till {self.folder}/rows.csv --rejects {rejects} {option}", None)[0]
+        lines = rejects.read_text(encoding="utf-8-sig").splitlines() if rejects.exists() else []
+        return {row["line"]: row["reason"] for row in csv.DictReader(lines)}, [summary[key] for key in counts]
+
+    def compare(self, rows):
+        """Returns the reason of each line that was not paid."""
+        (self.folder / "rows.csv").write_text("\n".join([HEADER, *rows]) + "\n")
+        position = self.book.position
+        said, said_counts = self.outcome("--check", ["would_execute", "would_replay", "would_refuse", "rejected"])
+        self.assertEqual(self.book.position, position)
+        did, did_counts = self.outcome("", ["executed", "replayed", "refused", "rejected"])
+        for line, row in enumerate(rows, 2):
+            self.assertEqual(said.get(str(line)), did.get(str(line)), f"line {line}: {row}")
+        self.assertEqual(said_counts, did_counts)
+        return did
+
+    def test_each_row_of_random_files(self):
+        reasons = set()
+        for seed in range(8):
+            with self.subTest(seed=seed):
+                self.open_book()
+                rows = Rows(seed, ["pay", "pay", "hold", "capture", "void", "refund", "refund", "list", "repeat"])
+                for _ in range(4):  # the later files meet what the earlier ones left in the book
+                    reasons.update(self.compare(rows.take(150)).values())
+        self.assertLessEqual({"bad_argument", "payment_conflict", "account_missing", "account_closed",
+                              "account_frozen", "hold_missing", "hold_ended", "hold_exceeded", "refund_exceeded",
+                              "amount_overflow", "insufficient_available", "ceiling_exceeded", "linked_refused"},
+                             reasons)
+
+    def test_holds_that_are_due(self):
+        # These files place no holds: a new one may end a due hold that has the cell it wants.
+        for seed in range(6):
+            with self.subTest(seed=seed):
+                self.open_book()
+                rows = Rows(seed, ["pay"] * 8 + ["list", "capture", "void"])
+                for name in "alice", "capped":
+                    for n in range(3):
+                        rows.holds.append((f"{name}{n}", name))
+                        self.book.hold(Payment(f"{name}{n}").debit(name, 30), 0.05)
+                until(lambda: all(hold["remaining_seconds"] <= 0 for hold in self.host.ask("hold list till")
+                                  if hold["hold"] != "in vault"))
+                self.compare(rows.take(80))
+
+
+main()

@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <cstring>
 
+#include "api/admission.h"
 #include "api/core.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "book/hold_reading.h"
+#include "book/slot_table.h"
 #include "book/window_fill.h"
 #include "lease/listing.h"
 #include "log/follower.h"
@@ -145,6 +147,12 @@ BookStatus read_status(const Core& core) {
   status.followers = list_followers(core);
   status.clock_ahead = clock_ahead(core);
   return status;
+}
+
+Result<void> check_admitted(const std::string& directory, const std::string& name) {
+  const auto core = open_core(directory, name, arena::Access::read_only);
+  if (!core) return core.error();
+  return book::check_admitted((*core)->store);
 }
 
 }  // namespace casbook::api

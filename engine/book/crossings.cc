@@ -104,12 +104,21 @@ std::optional<Credit> Crossings::read_credit(uint32_t cell, uint32_t group) cons
   return order ? std::optional(std::move(order->credit)) : std::nullopt;
 }
 
-Result<void> Crossings::finish(const Credit& credit, const Decision& decision) {
+Result<void> Crossings::begin_attempt(const Speaker& speaker) {
+  set_.clear();
+  slots_.begin();
+  slots_.add_to(set_);
+  return SlotTable(store_).check_current(speaker);
+}
+
+Result<void> Crossings::finish(const Speaker& target, const Credit& credit,
+                               const Decision& decision) {
   // Progress: another round follows a commit on the account's holds, or on the id's bucket.
   for (;;) {
     ids_.keep_age(writer_, base::wall_clock_ms());
     const HoldCell hold = holds_.table().find(HoldKey::of_hold({credit.id}));
     if (hold.index == 0 || hold.image.word_version[kHoldInfo] != credit.attempt) return {};
+    if (auto begun = begin_attempt(target); !begun) return begun;
     const auto done = try_finish(hold, decision);
     if (!done) return done.error();
     if (*done) return {};
@@ -118,7 +127,6 @@ Result<void> Crossings::finish(const Credit& credit, const Decision& decision) {
 
 // No slot is checked: one does not move while it has a crossing.
 Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decision) {
-  set_.clear();
   if (decision.code == Code::slot_moved) {
     if (decision.group == 0 || decision.group > kGroupsMax) return Code::damaged;
     const uint64_t info = hold.image.value[kHoldInfo] & ~(uint64_t{0xff} << 24);
@@ -165,12 +173,12 @@ Result<void> Crossings::add_capture(const HoldCell& hold, const Credit& credit) 
   return {};
 }
 
-Result<Decision> Crossings::decide(uint32_t source, const Credit& credit) {
+Result<Decision> Crossings::decide(const Speaker& speaker, const Credit& credit) {
+  const uint32_t source = speaker.group;
   const SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {
-    set_.clear();
-    slots_.begin();
+    if (auto begun = begin_attempt(speaker); !begun) return begun.error();
     // Before the decision, whose cell another key may take as soon as this has passed it.
     const auto settled = commit::read_cell<1>(store_, writer_.executor(), table.unit(source));
     if (credit.attempt < settled.value[kSettled] &&
@@ -184,7 +192,6 @@ Result<Decision> Crossings::decide(uint32_t source, const Credit& credit) {
     if (!decision) return decision;
     if (auto added = add_decision(source, credit, *decision, home); !added) return added.error();
     set_.guard(table.unit(source), settled.version);
-    slots_.add_to(set_);
     const auto done = try_commit(writer_, set_);
     if (!done) return done.error();
     if (*done) return decision;
@@ -233,13 +240,13 @@ Result<void> Crossings::add_decision(uint32_t source, const Credit& credit,
   return add_keyed(holds_, set_, {{source, credit.attempt}, kDecisionState}, home, words);
 }
 
-Result<void> Crossings::settle(uint32_t source, uint64_t below) {
-  const Unit unit = SlotTable(store_).unit(source);
+Result<void> Crossings::settle(const Speaker& source, uint64_t below) {
+  const Unit unit = SlotTable(store_).unit(source.group);
   // Progress: a conflict means that another call changed the cell.
   for (;;) {
     const auto cell = commit::read_cell<1>(store_, writer_.executor(), unit);
+    if (auto begun = begin_attempt(source); !begun) return begun;
     if (cell.value[kSettled] >= below) return {};
-    set_.clear();
     set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
     set_.set(unit, kSettled, cell.version, below, cell.value[kSettled]);
     const auto done = try_commit(writer_, set_);

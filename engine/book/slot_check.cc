@@ -61,6 +61,7 @@ std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t vers
 
 Result<void> SlotCheck::admit_slot(uint32_t slot) const {
   if (!is_member()) return {};
+  if (head_.is_replaced) return replaced_refusal();
   const SlotState state = table_.state(slot);
   if (standing_of(head_, state) == SlotStanding::served) return {};
   return slot_refusal(head_, slot, state);

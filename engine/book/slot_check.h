@@ -61,7 +61,8 @@ class SlotCheck {
   bool is_placed() const { return head_.is_placed(); }
   const SlotHead& head() const { return head_; }
 
-  // Errors: slot_moved, slot_moving; bad_argument for a transit account.
+  // Errors: slot_moved, slot_moving; not_admitted in a replaced book; bad_argument for a transit
+  // account.
   Result<void> admit_slot(uint32_t slot) const;
   Result<void> admit_account(uint32_t account) const;
   Result<void> admit(const Payment& payment) const;

@@ -1,9 +1,11 @@
 #include "book/slot_table.h"
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "book/accounts.h"
 #include "commit/fresh_cells.h"
+#include "log/incarnations.h"
 
 namespace casbook::book {
 
@@ -12,6 +14,8 @@ namespace {
 constexpr uint32_t cell_of_slot(uint32_t slot) { return 1 + kGroupsMax + slot / kSlotsPerCell; }
 constexpr uint32_t word_of_slot(uint32_t slot) { return slot % kSlotsPerCell / 2; }
 constexpr uint32_t shift_of_slot(uint32_t slot) { return slot % 2 * 32; }
+constexpr uint32_t word_of_admission(uint32_t group) { return kAdmissions + (group - 1) / 2; }
+constexpr uint32_t shift_of_admission(uint32_t group) { return (group - 1) % 2 * 32; }
 
 SlotState unpack_slot(uint64_t word, uint32_t slot) {
   const auto bits = static_cast<uint32_t>(word >> shift_of_slot(slot));
@@ -31,7 +35,9 @@ SlotHead unpack_slot_head(const commit::CellImage& cell) {
                    .epoch = static_cast<uint32_t>(move >> 16) & kEpochMax,
                    .attempt = cell.value[kMoveAttempt],
                    .page = static_cast<uint32_t>(move >> 40)},
-          .date_floor_ms = static_cast<int64_t>(cell.value[kDateFloor])};
+          .date_floor_ms = static_cast<int64_t>(cell.value[kDateFloor]),
+          .admission = static_cast<uint32_t>(cell.value[kAdmission]),
+          .is_replaced = cell.value[kAdmission] >> 32 != 0};
 }
 
 }  // namespace
@@ -102,6 +108,39 @@ GroupHosts SlotTable::hosts(uint32_t group) const {
           static_cast<uint32_t>(info >> 8)};
 }
 
+uint64_t SlotTable::admitted_incarnation() const {
+  return exists() ? commit::peek_word(store_, unit(0), kAdmittedIncarnation).value : 0;
+}
+
+uint32_t SlotTable::admission_of(uint32_t group) const {
+  if (!exists() || group == 0 || group > kGroupsMax) return 0;
+  const uint64_t word = commit::peek_word(store_, unit(0), word_of_admission(group)).value;
+  return static_cast<uint32_t>(word >> shift_of_admission(group));
+}
+
+Result<void> SlotTable::check_current(const Speaker& speaker) const {
+  if (speaker.admission >= admission_of(speaker.group)) return {};
+  return base::error_of(Code::not_admitted, "another incarnation has been admitted as group " +
+                                                std::to_string(speaker.group));
+}
+
+Error replaced_refusal() {
+  return base::error_of(Code::not_admitted,
+                        "a restored book has been admitted in place of this one");
+}
+
+Result<void> check_admitted(const commit::Store& store) {
+  const SlotTable table(store);
+  const SlotHead head = table.head();
+  if (!head.is_member()) return {};
+  if (head.is_replaced) return replaced_refusal();
+  const log::Ancestry ancestry(store);
+  if (!ancestry.was_restored() || ancestry.current() == table.admitted_incarnation()) return {};
+  return base::error_of(Code::not_admitted, "to put it into service as group " +
+                                                std::to_string(head.group) +
+                                                ", run casbook groups admit");
+}
+
 SlotEdit::SlotEdit(log::LogWriter& writer)
     : writer_(writer), table_(writer.store()), head_(unpack_slot_head(image_of(0))) {}
 
@@ -138,6 +177,17 @@ void SlotEdit::put_hosts(uint32_t group, const GroupHosts& hosts) {
   for (uint32_t i = 0; i < std::size(words); ++i) put_word(group, kHosts + i, words[i]);
 }
 
+void SlotEdit::put_admitted_incarnation(uint64_t incarnation) {
+  put_word(0, kAdmittedIncarnation, incarnation);
+}
+
+void SlotEdit::put_admission(uint32_t group, uint32_t admission) {
+  CASBOOK_ASSERT(group != 0 && group <= kGroupsMax);
+  const uint32_t word = word_of_admission(group), shift = shift_of_admission(group);
+  const uint64_t other = image_of(0).value[word] & ~(uint64_t{UINT32_MAX} << shift);
+  put_word(0, word, other | uint64_t{admission} << shift);
+}
+
 Result<bool> SlotEdit::commit() {
   // An account that is being opened has read the book cell, and then that this is no member.
   if (image_of(0).value[kMembership] == 0) {
@@ -154,6 +204,7 @@ Result<bool> SlotEdit::commit() {
                uint64_t{move.page} << 40);
   put_word(0, kMoveAttempt, move.attempt);
   put_word(0, kDateFloor, static_cast<uint64_t>(head_.date_floor_ms));
+  put_word(0, kAdmission, head_.admission | uint64_t{head_.is_replaced} << 32);
   set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
   return try_commit(writer_, set_);
 }

@@ -24,8 +24,12 @@ enum SlotWord : uint32_t {
   kMove,        // MovePhase | peer << 8 | epoch << 16 | page << 40
   kMoveAttempt,
   kDateFloor,  // dated payment ids up to this may have been evicted by a former owner of a slot
-  kSlotWords,
+  kAdmission,  // SlotHead::admission | is_replaced << 32
+  kSlotWords,  // what a payment reads of the head
+  kAdmittedIncarnation = kSlotWords,  // that joined, or was admitted last
+  kAdmissions,                        // 16 words: the newest admission of each group, two in a word
 };
+static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
 enum GroupWord : uint32_t {
   kSettled,      // its payments to this group with an attempt below this are finished
   kLastAttempt,  // of its moves to this group
@@ -56,6 +60,8 @@ struct SlotHead {
   uint64_t placed = 0;  // payment ids up to this position do not say their slot
   Move move{};
   int64_t date_floor_ms = 0;
+  uint32_t admission = 0;    // the layout's revision by which this book was admitted; 0: it joined
+  bool is_replaced = false;  // another incarnation has been admitted as this group since
 
   bool is_member() const { return membership != Membership::none; }
   bool is_placed() const { return membership == Membership::placed; }
@@ -87,6 +93,12 @@ struct GroupHosts {
   bool operator==(const GroupHosts&) const = default;
 };
 
+// Another group as the sender of a request or of an answer. Its admission is a fencing token: once
+// a restored book has been admitted as that group, the lower token of the former one is refused.
+struct Speaker {
+  uint32_t group = 0, admission = 0;
+};
+
 // Reads; writes nothing. What is read after head() is of the same moment if version() is unchanged
 // afterwards, or if a commit guards it.
 class SlotTable {
@@ -107,6 +119,10 @@ class SlotTable {
   std::vector<SlotState> states() const;
   uint64_t group_word(uint32_t group, GroupWord word) const;
   GroupHosts hosts(uint32_t group) const;
+  uint64_t admitted_incarnation() const;
+  uint32_t admission_of(uint32_t group) const;
+  // Fails with not_admitted if a later incarnation of the speaker's group has been admitted.
+  Result<void> check_current(const Speaker& speaker) const;
 
  private:
   const commit::Store& store_;
@@ -124,6 +140,8 @@ class SlotEdit {
   void put(uint32_t slot, const SlotState& state);
   void put_group_word(uint32_t group, uint32_t word, uint64_t value);
   void put_hosts(uint32_t group, const GroupHosts& hosts);
+  void put_admitted_incarnation(uint64_t incarnation);
+  void put_admission(uint32_t group, uint32_t admission);
   // False: the table was changed since this was made. Errors: those of failure_of().
   Result<bool> commit();
 
@@ -137,6 +155,11 @@ class SlotEdit {
   SlotHead head_;
   commit::WriteSet set_;
 };
+
+// Fails with not_admitted if the book belongs to a sharded deployment but may not act as its group:
+// it was restored and has not been admitted since, or it has been replaced.
+Result<void> check_admitted(const commit::Store& store);
+Error replaced_refusal();
 
 // Commits `set`. False: a conflict, or a check that failed. Errors: those of failure_of().
 Result<bool> try_commit(log::LogWriter& writer, const commit::WriteSet& set);

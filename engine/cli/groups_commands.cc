@@ -14,6 +14,15 @@ constexpr CommandText kGroupsAddText{
     "\n"
     "Examples:\n"
     "  casbook groups add 1 10.0.1.1:7379 10.0.1.2:7379 10.0.1.3:7379 --etcd http://10.0.0.9:2379"};
+constexpr CommandText kGroupsAdmitText{
+    "admit", "Put a restored or recovered book into service as its group",
+    "Until then it does not talk to other groups, and its gateways only answer reads. This audits\n"
+    "the book together with all other groups, and ends with 1 if it does not fit. Afterwards the\n"
+    "other groups refuse the book that it replaces. Name all restored groups in one command.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups admit 2 10.0.4.1:7379 --check --config /etc/casbook/demo.toml\n"
+    "  casbook groups admit 1 10.0.3.1:7379 2 10.0.4.1:7379 --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsShowText{"show", "Show the groups, their slots and their load",
                                       "Examples:\n"
                                       "  casbook groups show --config /etc/casbook/demo.toml"};
@@ -47,6 +56,7 @@ struct GroupsArguments {
   std::vector<std::string> keys_and_values, operands;
 };
 
+// One of `own_keys` without a type is a flag.
 void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
                         std::initializer_list<gateway::ConfigKey> own_keys,
                         const char* operands = nullptr, const char* operands_purpose = nullptr) {
@@ -61,7 +71,13 @@ void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
   if (operands)
     command.add_option(operands, arguments->operands, operands_purpose)->required()->type_name("");
   std::vector<std::string>& words = arguments->keys_and_values;
-  for (const gateway::ConfigKey& key : own_keys) add_key_option(command, key, words);
+  for (const gateway::ConfigKey& key : own_keys) {
+    const auto set = [&words, key] { words.insert(words.end(), {key.name, "yes"}); };
+    if (key.type)
+      add_key_option(command, key, words);
+    else
+      command.add_flag_callback(std::string("--") + key.name, set, key.purpose);
+  }
   add_key_option(command, {"config", "FILE", "A gateway's configuration, for the options below"},
                  words);
   for (const gateway::ConfigKey& key : gateway::kConfigKeys)
@@ -76,6 +92,12 @@ void add_groups_commands(Menu& menu) {
   CLI::App& group = menu.group("groups", "Spread accounts over several groups");
   add_groups_command(menu, group, kGroupsAddText, {}, "GROUP_AND_GATEWAYS",
                      "Its number, 1 to 32; then HOST:PORT of each gateway, as clients reach it");
+  add_groups_command(
+      menu, group, kGroupsAdmitText,
+      {{"check", nullptr, "Report what does not fit, and change nothing"},
+       {"accept-differences", nullptr, "Admit it although payments across groups were lost"},
+       {"timeout", "TIME", "How long to wait for moves of slots to end; default 30s"}},
+      "GROUP_AND_GATEWAYS", "For each restored group: its number, then HOST:PORT of each gateway");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});

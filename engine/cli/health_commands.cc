@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <set>
 
+#include "api/admission.h"
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
@@ -75,9 +76,16 @@ bool is_journal_stalled(const Book& book, const BookStatus& status) {
          book.durable_position() == status.journal.durable;
 }
 
+void judge_admission(const BookStatus& status, const Common& common, Health& health) {
+  const auto admitted = api::check_admitted(common.directory, status.name);
+  if (!admitted && admitted.error().code == Code::not_admitted)
+    health.problems.push_back(admitted.error().message());
+}
+
 Health judge_health(const BookStatus& status, const Common& common) {
   Health health;
   judge_service(status, health);
+  judge_admission(status, common, health);
   judge_room(status, health);
   for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))
     (trouble.severity == daemon::Severity::error ? health.problems : health.warnings)

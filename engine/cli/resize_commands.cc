@@ -69,6 +69,15 @@ ExitCode upgrade(const ResizeArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
+void warn_of_other_groups(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  const auto route = book ? book->route(*AccountId::parse("any")) : book.error();
+  if (!route || route->group == 0) return;
+  print_error(
+      "warning: give all groups the same window. Until then no slot moves to or from this one. "
+      "The new window also applies to the payment ids that it has received from other groups");
+}
+
 ExitCode resize(ResizeArguments arguments, const Common& common) {
   if (arguments.window.count() != 0) arguments.limits.window = arguments.window;
   if (arguments.limits == daemon::NewLimits{})
@@ -77,6 +86,7 @@ ExitCode resize(ResizeArguments arguments, const Common& common) {
       daemon::resize(common.directory, arguments.book, arguments.limits, arguments.history);
   if (!done) return refuse(common, done.error());
   print_book(arguments.book, *done, common);
+  if (arguments.limits.window) warn_of_other_groups(arguments.book, common);
   return ExitCode::done;
 }
 

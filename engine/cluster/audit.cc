@@ -1,6 +1,5 @@
 #include "cluster/audit.h"
 
-#include <set>
 #include <thread>
 
 #include "base/error.h"
@@ -46,6 +45,26 @@ class Auditor {
   std::string hindrance_;
 };
 
+void add_difference(const std::string& text, ClusterAudit& audit) {
+  audit.problems.push_back(text);
+  audit.differences.insert(text);
+}
+
+// Only a restore brings back an attempt that its source has called finished.
+void find_stranded_payments(const Transits& groups, ClusterAudit& audit) {
+  for (const auto& [group, report] : groups)
+    for (const CrossingLine& open : report.open) {
+      const auto target = groups.find(open.peer);
+      if (target == groups.end()) continue;
+      const auto settled = target->second.settled.find(group);
+      if (settled == target->second.settled.end() || open.attempt >= settled->second) continue;
+      add_difference("payment " + open.id + " stays held in group " + std::to_string(group) +
+                         ": group " + std::to_string(open.peer) +
+                         " has settled it, and no longer knows whether it credited the payee",
+                     audit);
+    }
+}
+
 void check_owners(const Descriptions& groups, ClusterAudit& audit) {
   for (const SlotRun& run : runs_of(find_owners(groups)))
     if (run.group == 0)
@@ -74,9 +93,9 @@ void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit
     book::WideAmount rest = sum.under_way;
     for (const auto& [group, balance] : sum.transit) rest += balance;
     if (rest != 0)
-      audit.problems.push_back(
-          "ledger " + ledger + " does not sum to zero over the groups, but to " +
-          format_amount(static_cast<Amount>(-rest), std::min(sum.scale, kScaleMax)));
+      add_difference("ledger " + ledger + " does not sum to zero over the groups, but to " +
+                         format_amount(static_cast<Amount>(-rest), std::min(sum.scale, kScaleMax)),
+                     audit);
   }
 }
 
@@ -85,13 +104,16 @@ Result<std::optional<Transits>> Auditor::read_one_moment() {
   for (int tries = 0; tries < kTriesMax; ++tries) {
     if (auto paused = ask(Pause{kMovesPauseMs, kCrossingsPauseMs}); !paused) return paused.error();
     const auto before = ask(ReadTransit{});
-    const auto lists = before ? ask(ReadTransit{true}) : before;
+    auto lists = before ? ask(ReadTransit{true}) : before;
     const auto after = lists ? ask(ReadTransit{}) : lists;
     if (!after) return after.error();
     const auto is_same = [](const auto& one, const auto& other) {
       return one.second.transit == other.second.transit;
     };
-    if (std::ranges::equal(*before, *after, is_same)) return std::optional(*lists);
+    if (!std::ranges::equal(*before, *after, is_same)) continue;
+    // The earlier marks: a later one may have passed a listed payment that has ended since.
+    for (auto& [group, report] : *lists) report.settled = before->at(group).settled;
+    return std::optional(*lists);
   }
   return std::optional<Transits>();
 }
@@ -101,7 +123,8 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
   const auto before = ask(Describe{});
   if (!before) return before.error();
   for (const auto& [group, of] : *before)
-    if (of.move.phase != book::MovePhase::none)
+    // A withdrawn move has left its source as it was, and may wait there for a group that is away.
+    if (of.move.phase != book::MovePhase::none && of.move.phase != book::MovePhase::withdrawn)
       return give_up("group " + std::to_string(group) + " is in a move of slots");
   const auto books = ask(AuditBook{});
   if (!books && books.error().code == Code::overrun) return give_up(books.error().message());
@@ -124,10 +147,13 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
   }
   check_owners(*before, audit);
   for (const auto& [group, of] : *before)
-    std::ranges::copy(list_mismatches_with_earlier(group, *before),
-                      std::back_inserter(audit.problems));
+    for (const std::string& mismatch : list_mismatches_with_earlier(group, *before))
+      add_difference(mismatch, audit);
   const auto has_terms = [](const auto& group) { return group.second.terms.is_known(); };
   sum_ledgers(**transits, std::ranges::all_of(*before, has_terms), audit);
+  find_stranded_payments(**transits, audit);
+  audit.books = *before;
+  audit.transits = **transits;
   return std::optional(audit);
 }
 

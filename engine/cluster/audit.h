@@ -10,6 +10,8 @@
 // For the readings to agree it asks the groups to pause moves, and for some milliseconds crossings.
 #pragma once
 
+#include <set>
+
 #include "cluster/messages.h"
 
 namespace casbook::cluster {
@@ -24,6 +26,10 @@ struct ClusterAudit {
   uint64_t accounts = 0, crossings_open = 0;
   std::map<std::string, LedgerSum> ledgers;
   std::vector<std::string> problems;
+  std::set<std::string> differences;  // those problems with which the groups can go on safely
+  // What it was worked out from, by group.
+  std::map<uint32_t, Description> books;
+  std::map<uint32_t, TransitReport> transits;
 };
 
 // Errors: those of the link; wait_timeout: no such moment was found in time.

@@ -20,7 +20,7 @@ std::vector<book::Credit> Courier::collect() {
   std::vector<book::Credit> credits;
   std::erase_if(cells_, [&](uint32_t cell) {
     auto credit = seat_.crossings().read_credit(cell, target_);
-    if (credit) credits.push_back(std::move(*credit));
+    if (credit && credit->attempt > stranded_until_) credits.push_back(std::move(*credit));
     return !credit;
   });
   std::ranges::sort(credits, {}, &book::Credit::attempt);
@@ -50,15 +50,19 @@ Result<size_t> Courier::deliver(const std::function<void()>& finished) {
 }
 
 Result<void> Courier::deliver_batch(const Credits& request, size_t& decided) {
-  const auto answer = link_.ask(seat_.slots().head().cluster, target_, request, kCourierPatience);
+  // Before the request: the book that answers has at least this admission.
+  const book::Speaker target{target_, seat_.slots().admission_of(target_)};
+  const auto answer = link_.ask(seat_.core(), target_, request, kCourierPatience);
   if (!answer) return answer.error();
   Result<void> outcome;
   for (size_t i = 0; i < std::min(answer->decided.size(), request.credits.size()); ++i) {
-    const auto done = seat_.crossings().finish(request.credits[i], answer->decided[i]);
+    const auto done = seat_.crossings().finish(target, request.credits[i], answer->decided[i]);
     decided += static_cast<bool>(done);
     if (outcome) outcome = done;
   }
   if (!outcome || answer->decided.size() >= request.credits.size()) return outcome;
+  if (answer->hindrance == Code::payment_too_old)
+    stranded_until_ = request.credits[answer->decided.size()].attempt;
   return base::error_of(answer->hindrance, "in group " + std::to_string(target_));
 }
 

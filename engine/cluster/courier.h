@@ -31,6 +31,9 @@ class Courier {
   book::CellChanges changes_;
   std::set<uint32_t> cells_;  // of the table of holds: those that may have a crossing to the target
   std::chrono::steady_clock::time_point asked_at_;
+  // The target has settled the attempts up to this one. If a restore has brought such an attempt
+  // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.
+  uint64_t stranded_until_ = 0;
   bool is_settled_ = false;  // the target keeps no decision for this book
 };
 

@@ -1,8 +1,10 @@
 #include "cluster/member.h"
 
 #include "base/error.h"
+#include "cluster/admission.h"
 #include "cluster/book_audit.h"
 #include "cluster/receiver.h"
+#include "log/incarnations.h"
 
 namespace casbook::cluster {
 
@@ -24,6 +26,7 @@ Description describe(const api::Core& core, const Describe& request) {
       for (uint32_t group = 1; group <= kGroupsMax; ++group)
         if (auto hosts = table.hosts(group); hosts.revision != 0) own.groups[group] = hosts;
     }
+    own.admission = read_admission(core);
     own.terms = read_terms(core);
     if (core.accounts.ledgers_opened() != request.known_ledgers)
       own.terms.scales = read_scales(core);
@@ -42,6 +45,7 @@ Result<void> join(Seat& seat, const Envelope& envelope, const Join& request) {
       return base::bad_argument("expected a book without accounts; only group 1 brings some");
     head.cluster = envelope.cluster, head.group = envelope.to;
     head.membership = book::Membership::joining;
+    edit.put_admitted_incarnation(log::current_incarnation(seat.core().store));
     return true;
   });
   if (!joined) return joined;
@@ -49,22 +53,40 @@ Result<void> join(Seat& seat, const Envelope& envelope, const Join& request) {
   return learn_hosts(seat, request.groups);
 }
 
-Result<Decisions> decide(Seat& seat, const Credits& request) {
+Result<void> admit(Seat& seat, const Admit& request) {
+  if (auto learnt = learn_hosts(seat, request.groups); !learnt) return learnt;
+  if (request.incarnation != 0) return admit_self(seat, request);
+  return learn_admissions(seat, request.admissions);
+}
+
+// A book that is not admitted still answers what the audit and its admission ask.
+Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
+  const Request& request = envelope.request;
+  if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
+      !std::holds_alternative<MoveStep>(request))
+    return {};
+  if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
+      book::check_admitted(core.store))
+    return book::replaced_refusal();
+  return book::check_admitted(core.store);
+}
+
+Result<Decisions> decide(Seat& seat, const Credits& request, uint32_t admission) {
+  const book::Speaker source{request.source, admission};
   const auto is_sound = [](const book::Credit& credit) {
     return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
            credit.reference.find('\0') == std::string::npos;
   };
   if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
     return base::bad_argument("expected credits from a group");
-  if (auto done = seat.crossings().settle(request.source, request.settled); !done)
-    return done.error();
+  if (auto done = seat.crossings().settle(source, request.settled); !done) return done.error();
   if (!request.credits.empty() && read_terms(seat.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
                           "it has no journal, and the payer's group promises the level durable: "
                           "start casbook serve for it");
   Decisions answer;
   for (const book::Credit& credit : request.credits) {
-    const auto decision = seat.crossings().decide(request.source, credit);
+    const auto decision = seat.crossings().decide(source, credit);
     if (!decision) return answer.hindrance = decision.error().code, answer;
     answer.decided.push_back(*decision);
   }
@@ -105,6 +127,7 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
                                                : "that book has not joined: casbook groups add");
   if (head.group != envelope.to)
     return base::bad_argument("that book is group " + std::to_string(head.group));
+  if (auto allowed = check_may_act(core, envelope); !allowed) return allowed;
   if (head.is_placed() || is_join) return {};
   return base::error_of(Code::book_closed, "it is joining the cluster");
 }
@@ -124,11 +147,13 @@ Result<Answer> answer_slow(const api::Core& core, const Request& request) {
 
 Result<Answer> answer_quick(Seat& seat, const Envelope& envelope) {
   const Request& request = envelope.request;
-  if (const auto* asked = std::get_if<Credits>(&request)) return as_answer(decide(seat, *asked));
+  if (const auto* asked = std::get_if<Credits>(&request))
+    return as_answer(decide(seat, *asked, envelope.admission));
   if (const auto* asked = std::get_if<Describe>(&request))
     return Answer(describe(seat.core(), *asked));
   if (const auto* asked = std::get_if<MoveStep>(&request))
-    return as_answer(take_move_step(seat, *asked));
+    return as_answer(take_move_step(seat, *asked, envelope.admission));
+  if (const auto* asked = std::get_if<Admit>(&request)) return as_answer(admit(seat, *asked));
   if (const auto* asked = std::get_if<Join>(&request))
     return as_answer(join(seat, envelope, *asked));
   if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(seat.core(), false));

@@ -6,7 +6,8 @@
 
 namespace casbook::cluster {
 
-// Errors: bad_argument: the request is for another cluster or group; book_closed: still joining.
+// Errors: bad_argument: the request is for another cluster or group; book_closed: still joining;
+// not_admitted: the request would have a restored or replaced book act as its group.
 Result<void> check_addressee(const api::Core& core, const Envelope& envelope);
 
 // Returns whether it reads whole tables. Such a request changes nothing.

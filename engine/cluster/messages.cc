@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/error.h"
+#include "log/incarnations.h"
 
 // A struct is an array of its fields, so a later release may append some. Release 0.2 sends only
 // the first `required` ones, and the others keep their defaults then.
@@ -54,8 +55,10 @@ namespace cluster {
 
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
 CASBOOK_FIELDS(Terms, of.window_ms, of.best_level, of.is_replicated, of.scales)
+CASBOOK_FIELDS(AdmissionState, of.incarnation, of.is_admitted, of.own, of.known)
+CASBOOK_FIELDS(Admit, of.groups, of.admissions, of.incarnation)
 CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.group, of.membership,
-                     of.move, of.groups, of.runs, of.trouble, of.terms)
+                     of.move, of.groups, of.runs, of.trouble, of.terms, of.admission)
 CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
 CASBOOK_FIELDS(Join, of.groups)
 CASBOOK_FIELDS(Decisions, of.decided, of.hindrance)
@@ -65,8 +68,9 @@ CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.s
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
-CASBOOK_FIELDS(CrossingLine, of.peer, of.attempt, of.ledger, of.amount)
-CASBOOK_FIELDS(TransitReport, of.transit, of.open, of.credited)
+CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id)
+CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redirected, of.settled,
+                     of.heard, of.position, of.shared_position)
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
 
 namespace {
@@ -135,16 +139,37 @@ Error bad_message(const std::exception& failure) {
 
 }  // namespace
 
+Result<Envelope> address_from(const api::Core& core, uint32_t to, Request request) {
+  if (auto admitted = book::check_admitted(core.store); !admitted) return admitted.error();
+  const book::SlotTable table(core.store);
+  const book::SlotHead head = table.head();
+  return Envelope{.cluster = head.cluster,
+                  .to = to,
+                  .request = std::move(request),
+                  .incarnation = log::current_incarnation(core.store),
+                  .admission = head.admission,
+                  .to_admission = table.admission_of(to)};
+}
+
 std::string encode(const Envelope& envelope) {
   json message = pack_message(envelope.request);
   message.update({{"format", kMessageFormat}, {"cluster", envelope.cluster}, {"to", envelope.to}});
+  if (envelope.incarnation != 0)
+    message.update({{"incarnation", envelope.incarnation},
+                    {"admission", envelope.admission},
+                    {"to_admission", envelope.to_admission}});
   return to_bytes(message);
 }
 
 Result<Envelope> decode_request(std::string_view bytes) try {
   const json message = from_bytes(bytes);
   if (message.at("format") != kMessageFormat) throw std::invalid_argument("another format");
-  return Envelope{message.at("cluster"), message.at("to"), unpack_message<Request>(message)};
+  return Envelope{.cluster = message.at("cluster"),
+                  .to = message.at("to"),
+                  .request = unpack_message<Request>(message),
+                  .incarnation = message.value("incarnation", uint64_t{0}),
+                  .admission = message.value("admission", uint32_t{0}),
+                  .to_admission = message.value("to_admission", uint32_t{0})};
 } catch (const std::exception& failure) {
   return bad_message(failure);
 }

@@ -1,5 +1,6 @@
 // What groups ask each other, and the command asks them: PROTOCOL.md. On the wire a message is CBOR
-// of {format, cluster, to, type, body}; an answer is {body} or {error, detail}.
+// of {format, cluster, to, type, body}, from a group with {incarnation, admission, to_admission};
+// an answer is {body} or {error, detail}.
 //
 // Any request may be lost, doubled or late. An answer is given when all that it shows has the
 // book's best level.
@@ -16,6 +17,15 @@ namespace casbook::cluster {
 
 struct Done {};
 
+using Admissions = std::map<uint32_t, uint32_t>;  // by group: book::Speaker::admission
+
+struct AdmissionState {
+  uint64_t incarnation = 0;
+  bool is_admitted = true;
+  uint32_t own = 0;    // SlotHead::admission
+  Admissions known{};  // the newest of each group that has one
+};
+
 struct Description {
   uint64_t cluster = 0, changes = 0, accounts = 0;
   uint32_t group = 0;
@@ -25,6 +35,7 @@ struct Description {
   std::vector<SlotRun> runs;
   std::string trouble;  // why its last move failed
   Terms terms{};        // with the scales, unless the asker knows as many ledgers
+  AdmissionState admission{};
 };
 // Any book answers it, whatever cluster and group were meant.
 struct Describe {
@@ -35,6 +46,14 @@ struct Describe {
 struct Join {
   using Answer = Done;
   Directory groups;
+};
+
+// Tells a group of admissions. With an incarnation it admits the addressed book itself.
+struct Admit {
+  using Answer = Done;
+  Directory groups;
+  Admissions admissions;
+  uint64_t incarnation = 0;
 };
 
 // In order, up to the first that cannot be decided. Later ones would be kept until that one has
@@ -93,10 +112,16 @@ struct CrossingLine {
   uint64_t attempt = 0;
   std::string ledger{};  // of a credit
   Amount amount = 0;
+  std::string id{};  // of an open one, quoted
 };
 struct TransitReport {
   std::vector<TransitLine> transit;
   std::vector<CrossingLine> open, credited;
+  std::vector<CrossingLine> redirected{};  // decided as slot_moved
+  // By source: its mark `settled`, and the highest of its positions that this group has heard of.
+  std::map<uint32_t, uint64_t> settled{}, heard{};
+  // The book's last position, and the last that it shares with the incarnation that was admitted.
+  uint64_t position = 0, shared_position = 0;
 };
 struct ReadTransit {
   using Answer = TransitReport;
@@ -104,7 +129,7 @@ struct ReadTransit {
 };
 
 using Request =
-    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit>;
+    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit>;
 using Answer =
     std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport>;
 
@@ -112,7 +137,14 @@ struct Envelope {
   uint64_t cluster = 0;
   uint32_t to = 0;
   Request request;
+  // Of the sender; 0 from the command, and from a group that runs release 0.2.
+  uint64_t incarnation = 0;
+  uint32_t admission = 0;
+  uint32_t to_admission = 0;  // the addressed group's newest admission, as far as the sender knows
 };
+
+// Returns the envelope in which a book sends a request. Errors: not_admitted.
+Result<Envelope> address_from(const api::Core& core, uint32_t to, Request request);
 
 // Errors of both decoders: bad_argument.
 std::string encode(const Envelope& envelope);
@@ -129,7 +161,23 @@ class Link {
   template <class Question>
   Result<typename Question::Answer> ask(uint64_t cluster, uint32_t group, Question question,
                                         std::chrono::milliseconds timeout) {
-    const auto bytes = exchange(group, encode({cluster, group, std::move(question)}), timeout);
+    return send<Question>({cluster, group, std::move(question)}, timeout);
+  }
+  // Asks on behalf of a book. Sends nothing unless that book is admitted.
+  template <class Question>
+  Result<typename Question::Answer> ask(const api::Core& sender, uint32_t group, Question question,
+                                        std::chrono::milliseconds timeout) {
+    const auto envelope = address_from(sender, group, std::move(question));
+    if (!envelope) return envelope.error();
+    return send<Question>(*envelope, timeout);
+  }
+
+ private:
+  template <class Question>
+  Result<typename Question::Answer> send(const Envelope& envelope,
+                                         std::chrono::milliseconds timeout) {
+    const uint32_t group = envelope.to;
+    const auto bytes = exchange(group, encode(envelope), timeout);
     auto answer = bytes ? decode_answer(*bytes) : bytes.error();
     if (!answer) return of_group(group, answer.error());
     auto* const typed = std::get_if<typename Question::Answer>(&*answer);
@@ -137,7 +185,6 @@ class Link {
     return std::move(*typed);
   }
 
- private:
   virtual Result<std::string> exchange(uint32_t group, const std::string& request,
                                        std::chrono::milliseconds timeout) = 0;
   static Error of_group(uint32_t group, Error error);

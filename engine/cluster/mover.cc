@@ -60,6 +60,7 @@ Result<bool> as_progress(const Result<void>& done) {
 Result<bool> Mover::advance(const Layout* wanted) {
   given_.reset();
   const book::SlotHead head = seat_.slots().head();
+  if (auto admitted = book::check_admitted(seat_.core().store); !admitted) return admitted.error();
   if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
   move_ = head.move;
   switch (move_.phase) {
@@ -102,7 +103,7 @@ std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::Slot
 }
 
 Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
-  const auto theirs = link_.ask(head.cluster, target, Describe{}, kMoverPatience);
+  const auto theirs = link_.ask(seat_.core(), target, Describe{}, kMoverPatience);
   if (!theirs) return theirs.error();
   Terms own = read_terms(seat_.core());
   own.scales = read_scales(seat_.core());
@@ -190,7 +191,7 @@ Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, Cargo
                 0,    std::move(cargo)};
   step.terms = read_terms(seat_.core());
   if (kind == MoveStep::Kind::unload) step.page = ++pages_;
-  const auto told = link_.ask(head.cluster, move_.peer, std::move(step), patience());
+  const auto told = link_.ask(seat_.core(), move_.peer, std::move(step), patience());
   return told ? Result<void>() : told.error();
 }
 

@@ -82,7 +82,7 @@ Result<void> unload(Seat& seat, const MoveStep& step) {
 
 }  // namespace
 
-Result<void> take_move_step(Seat& seat, const MoveStep& step) {
+Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission) {
   const auto is_slot = [](uint32_t slot) { return slot < kSlotCount; };
   const auto is_id = [](const book::CarriedId& id) {
     return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
@@ -102,12 +102,18 @@ Result<void> take_move_step(Seat& seat, const MoveStep& step) {
     if (!same) return same;
   }
   const auto edit_by = [&](auto plan) {
-    return seat.edit([&](book::SlotEdit& edit) { return plan(seat.slots(), edit, step); });
+    return seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+        return current.error();
+      return plan(seat.slots(), edit, step);
+    });
   };
   switch (step.kind) {
     case MoveStep::Kind::receive:
       return edit_by(plan_receive);
     case MoveStep::Kind::unload:
+      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+        return current;
       return unload(seat, step);
     case MoveStep::Kind::adopt:
       return edit_by(plan_adopt);

@@ -7,7 +7,7 @@
 namespace casbook::cluster {
 
 // Errors: slot_moving: this book is in another move; undone: that one is over; those of
-// SlotStore::unload().
-Result<void> take_move_step(Seat& seat, const MoveStep& step);
+// SlotStore::unload(); not_admitted: the source, which has that `admission`, has been replaced.
+Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission);
 
 }  // namespace casbook::cluster

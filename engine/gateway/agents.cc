@@ -4,6 +4,7 @@
 #include <sys/file.h>
 
 #include "base/random_word.h"
+#include "cluster/admission.h"
 #include "cluster/courier.h"
 #include "cluster/member.h"
 #include "cluster/mover.h"
@@ -52,7 +53,8 @@ class Complaint {
   Code told_{};
 };
 
-// A thread's hold on the file that the gateway has, with a seat and a `Role` while its host leads.
+// A thread's hold on the file that the gateway has, with a seat and a `Role` while its host leads
+// and the book is admitted.
 template <class Role>
 class Post {
  public:
@@ -65,7 +67,8 @@ class Post {
   template <class Make>
   Result<void> follow(Make make) {
     auto core = board_.with([](BoardState& state) { return state.core; });
-    const bool leads = core && !core->has_moved() && api::check_leading(*core);
+    const bool leads = core && !core->has_moved() && api::check_leading(*core) &&
+                       book::check_admitted(core->store);
     if (core != core_ || !leads) role_.reset(), seat_.reset();
     core_ = std::move(core);
     if (!leads || role_) return {};
@@ -93,11 +96,15 @@ class Post {
 // Asks a group who it is. A leader keeps what it learns. `known` is what it need not be told again.
 Result<void> scout(Post<cluster::Courier>& post, uint32_t group, cluster::Describe& known) {
   const book::SlotHead head = book::SlotTable(post.core()->store).head();
-  const auto found = post.link().ask(head.cluster, group, known, kScoutPatience);
+  const auto found = post.link().ask(*post.core(), group, known, kScoutPatience);
   if (!found) return found.error();
   if (found->cluster != head.cluster || found->group != group)
     return base::bad_argument("its gateways serve another book");
+  if (!found->admission.is_admitted)
+    return base::error_of(Code::not_admitted, "its gateways serve a restored or replaced book");
   if (cluster::Seat* const seat = post.seat()) {
+    if (auto learnt = cluster::learn_admissions(*seat, found->admission.known); !learnt)
+      return learnt;
     if (auto learnt = cluster::learn_hosts(*seat, found->groups); !learnt) return learnt;
     if (auto learnt = cluster::learn_owners(*seat, found->runs); !learnt) return learnt;
     if (auto learnt = cluster::learn_ledgers(*seat, found->terms); !learnt) return learnt;
@@ -156,6 +163,10 @@ void Agents::staff(const api::Core& core, const PeerAccess& access) {
   if (!config_.etcd.empty() && !watcher_.joinable())
     watcher_ = std::thread([this] { run_watcher(); });
   if (!table.head().is_member()) return;
+  const auto admitted = book::check_admitted(core.store);
+  if (std::exchange(was_admitted_, static_cast<bool>(admitted)) && !admitted)
+    daemon::log_event(daemon::Severity::warn, "not_admitted",
+                      {{"advice", admitted.error().detail}});
   if (!threads_[AgentBoard::kMover].joinable()) {
     threads_[AgentBoard::kMover] = std::thread([this, access] { run_mover(access); });
     if (config_.etcd.empty())
@@ -180,7 +191,7 @@ void Agents::run_envoy(uint32_t group, const PeerAccess& access) {
       return std::make_unique<cluster::Courier>(seat, link, group);
     });
     if (!followed) stuck.note(followed);
-    if (post.core() && AgentClock::now() >= scout_at) {
+    if (post.core() && AgentClock::now() >= scout_at && book::check_admitted(post.core()->store)) {
       unreachable.note(scout(post, group, known));
       board_.with(
           [&](BoardState& state) { state.leaders[group] = post.link().endpoint_of(group); });

@@ -37,6 +37,7 @@ class Agents {
   const std::function<void()> wake_loop_;
   std::array<std::thread, kGroupsMax + 1> threads_;
   std::thread watcher_;
+  bool was_admitted_ = true;
 };
 
 }  // namespace casbook::gateway

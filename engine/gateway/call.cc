@@ -32,7 +32,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
   }
   if (!is_between_groups)
-    if (auto member = check_membership(*this); !member) return member;
+    if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;
   if (needs_leader && !current->leads()) return Code::not_leader;
   if (current->core().has_diverged()) return api::diverged(current->core());

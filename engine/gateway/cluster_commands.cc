@@ -98,7 +98,7 @@ Result<void> run_cluster(Call& call) {
   const bool shows_map = is("slots") || is("shards") || is("nodes");
   if (shows_map && try_await_leader(call, topology)) return {};
   if (shows_map || is("info")) {
-    auto member = check_membership(call);
+    auto member = check_membership(call, false);
     if (!member && (shows_map || call.is_postponed)) return member;
     if (!member) return answered(reply.text(kClusterDownInfo));
   }

@@ -131,6 +131,12 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
                                        std::chrono::milliseconds timeout) {
   const Deadline deadline = PeerClock::now() + timeout;
   Way& way = ways_[group];
+  // The gateway of a replaced book may still answer at the former address.
+  if (std::string hosts = hosts_of_(group); hosts != way.hosts) {
+    way.endpoint.reset();
+    way.channel.reset();
+    way.hosts = std::move(hosts);
+  }
   if (!way.endpoint) take_next_host(group, way);
   std::string why;
   for (uint32_t tries = 0; way.endpoint; ++tries) {

@@ -29,6 +29,7 @@ class PeerLink final : public cluster::Link {
     std::optional<Endpoint> endpoint;
     std::optional<Channel> channel;
     size_t turn = 0;
+    std::string hosts;  // for which the endpoint was chosen
   };
 
   Result<std::string> exchange(uint32_t group, const std::string& request,

@@ -10,8 +10,15 @@ constexpr uint64_t kHandOverPatienceMs = 100;
 // `casbook groups add 1` writes the first layout, and only then tells the book in use to join.
 constexpr std::chrono::seconds kFoundingTimeMax{5};
 
-Error cluster_down(const char* reason, const char* advice) {
+Error cluster_down(const char* reason, const std::string& advice) {
   return redis_error(std::string("CLUSTERDOWN ") + reason + " retry=after_change - " + advice);
+}
+
+Result<void> check_book_admitted(const Service& service) {
+  const auto admitted = book::check_admitted(service.file()->core().store);
+  if (admitted) return {};
+  return cluster_down("not_admitted", std::string(code_text(Code::not_admitted)) + " (" +
+                                          admitted.error().detail + ")");
 }
 
 // Its leader as far as known, then its other gateways.
@@ -46,9 +53,13 @@ std::optional<book::SlotTable> slots_of(const Service& service) {
   return table.version() != 0 && table.head().is_member() ? std::optional(table) : std::nullopt;
 }
 
-Result<void> check_membership(Call& call) {
+Result<void> check_membership(Call& call, bool is_reading) {
   Service& service = call.service;
-  if (service.config.etcd.empty() || slots_of(service)) return {};
+  if (const auto table = slots_of(service)) {
+    if (is_reading && !table->head().is_replaced) return {};
+    return check_book_admitted(service);
+  }
+  if (service.config.etcd.empty()) return {};
   const auto [has_read_etcd, has_layout, founded_at] = service.board.with([](const auto& state) {
     return std::tuple(state.has_read_etcd, state.wanted != nullptr, state.founded_at);
   });
@@ -57,6 +68,9 @@ Result<void> check_membership(Call& call) {
         cluster_down("not_joined",
                      "this book has not joined, and etcd has not said whether other groups exist"));
   if (!has_layout) return {};
+  if (!service.file())
+    return call.postpone(
+        redis_error("CLUSTERDOWN book_moved retry=now - the book is being rebuilt"));
   const Error down =
       cluster_down("not_joined",
                    "etcd has a layout of groups, and this book has not joined: casbook groups add");
@@ -89,6 +103,8 @@ Error reroute(Call& call, const Error& refusal) {
   call.file = nullptr;  // nothing was done, and a redirect promises nothing
   if (refusal.code == Code::slot_moving) return call.postpone(refusal);
   if (!table || !(call.slot || call.group)) return refusal;
+  // A redirect would send the clients of a restore drill to the live groups.
+  if (auto admitted = check_book_admitted(call.service); !admitted) return admitted.error();
   if (!call.slot) return send_to_group(call, *table, *call.group, false);
   book::SlotHead head;
   const book::SlotState state = table->state(*call.slot, head);

@@ -16,7 +16,8 @@ std::optional<book::SlotTable> slots_of(const Service& service);
 // Fails with CLUSTERDOWN unless this gateway may serve slots. It may not if it is configured with
 // etcd and its book has not joined, unless etcd is known to hold no layout. Postpones the call
 // while that may be about to change.
-Result<void> check_membership(Call& call);
+// A restored book that is not admitted serves only `is_reading` calls, and a replaced book none.
+Result<void> check_membership(Call& call, bool is_reading);
 
 // Sets the call's slot, in a cluster. Errors: bad_argument: there is no account to go by.
 Result<void> route_by(Call& call, const std::optional<AccountId>& account);

@@ -10,19 +10,11 @@ namespace casbook::groups {
 
 namespace {
 
-Result<std::string> join_hosts(std::span<const std::string> words) {
-  std::string hosts;
-  for (const std::string& word : words) {
-    if (!gateway::Endpoint::parse(word)) return gateway::bad_word("gateway", "HOST:PORT", word);
-    hosts += (hosts.empty() ? "" : ",") + word;
-  }
-  if (!hosts.empty() && hosts.size() <= book::kHostsBytesMax) return hosts;
-  return base::bad_argument("gateways: expected HOST:PORT of each host, up to 224 bytes in all");
-}
-
 // Before etcd is told: a group that is in the layout stays there.
 Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Description& book) {
   const bool is_listed = desk.stored.layout && desk.stored.layout->groups.contains(group);
+  if (!book.admission.is_admitted)
+    return base::error_of(Code::not_admitted, "use casbook groups admit for it");
   if (book.membership != book::Membership::none) {
     if (desk.stored.layout && book.cluster != desk.layout.cluster)
       return base::bad_argument("gateways: that book is of another cluster");
@@ -85,19 +77,18 @@ Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Des
   return {};
 }
 
-// A cluster's books have all that its layout needs, but for a map that was not reached yet.
-void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book) {
-  const book::GroupHosts given = layout.groups.at(group);
-  layout.cluster = book.cluster;
-  layout.groups = book.groups;
-  for (const auto& [number, hosts] : book.groups)
-    layout.revision = std::max(layout.revision, hosts.revision);
-  layout.groups[group] = given;
-  for (const cluster::SlotRun& run : book.runs) {
-    layout.revision = std::max(layout.revision, run.epoch);
-    for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot)
-      layout.owners[slot] = run.group;
+// A book that was cut off while its replacement was admitted does not know of that yet.
+Result<void> check_not_replaced(Desk& desk, uint32_t group, const cluster::Description& book) {
+  if (book.membership == book::Membership::none || !desk.stored.layout) return {};
+  for (const auto& [number, hosts] : desk.stored.layout->groups) {
+    if (number == group) continue;
+    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kGlance);
+    if (!other) continue;
+    const auto newest = other->admission.known.find(group);
+    if (newest != other->admission.known.end() && newest->second > book.admission.own)
+      return book::replaced_refusal();
   }
+  return {};
 }
 
 Result<void> wait_until_placed(Desk& desk, uint32_t group) {
@@ -113,6 +104,31 @@ Result<void> wait_until_placed(Desk& desk, uint32_t group) {
 
 }  // namespace
 
+Result<std::string> join_hosts(std::span<const std::string> words) {
+  std::string hosts;
+  for (const std::string& word : words) {
+    if (!gateway::Endpoint::parse(word)) return gateway::bad_word("gateway", "HOST:PORT", word);
+    hosts += (hosts.empty() ? "" : ",") + word;
+  }
+  if (!hosts.empty() && hosts.size() <= book::kHostsBytesMax) return hosts;
+  return base::bad_argument("gateways: expected HOST:PORT of each host, up to 224 bytes in all");
+}
+
+// A cluster's books have all that its layout needs, but for a map that was not reached yet.
+void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book) {
+  const book::GroupHosts given = layout.groups.at(group);
+  layout.cluster = book.cluster;
+  layout.groups = book.groups;
+  for (const auto& [number, hosts] : book.groups)
+    layout.revision = std::max(layout.revision, hosts.revision);
+  layout.groups[group] = given;
+  for (const cluster::SlotRun& run : book.runs) {
+    layout.revision = std::max(layout.revision, run.epoch);
+    for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot)
+      layout.owners[slot] = run.group;
+  }
+}
+
 Result<cli::ExitCode> add_group(Desk& desk) {
   uint32_t group = 0;
   if (auto parsed = gateway::parse_within("group", desk.operands.at(0), 1, kGroupsMax, group);
@@ -125,6 +141,7 @@ Result<cli::ExitCode> add_group(Desk& desk) {
   const auto book = desk.link.ask(layout.cluster, group, cluster::Describe{}, kPatience);
   if (!book) return book.error();
   if (auto fits = check_book(desk, group, *book); !fits) return fits.error();
+  if (auto current = check_not_replaced(desk, group, *book); !current) return current.error();
   if (auto fits = check_against_groups(desk, group, *book); !fits) return fits.error();
   if (!desk.stored.layout) layout.cluster = base::random_word();
   if (!desk.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);

@@ -2,16 +2,24 @@
 #include "cluster/audit.h"
 
 #include "cli/output.h"
+#include "cluster/admission.h"
 #include "groups/desk.h"
 
 namespace casbook::groups {
 
-Result<cli::ExitCode> audit_groups(Desk& desk) {
+Result<cluster::ClusterAudit> take_audit(Desk& desk) {
   // A group that is away is said in seconds, not after the whole time.
   if (auto there = cluster::ask_all(desk.link, desk.layout, cluster::Describe{}, kPatience); !there)
     return there.error();
-  const auto audit = cluster::audit_cluster(desk.link, desk.layout, desk.timeout);
+  return cluster::audit_cluster(desk.link, desk.layout, desk.timeout);
+}
+
+Result<cli::ExitCode> audit_groups(Desk& desk) {
+  auto audit = take_audit(desk);
   if (!audit) return audit.error();
+  for (const auto& [group, book] : audit->books)
+    if (std::string why = cluster::describe_exclusion(group, audit->books); !why.empty())
+      audit->problems.push_back(std::move(why));
   cli::Json report{{"ok", audit->problems.empty()},
                    {"groups", desk.layout.groups.size()},
                    {"accounts", audit->accounts},

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/exit_code.h"
+#include "cluster/audit.h"
 #include "gateway/etcd.h"
 #include "gateway/peer_link.h"
 
@@ -11,6 +12,8 @@ namespace casbook::groups {
 
 // For a group's leader to be found, and to answer.
 constexpr std::chrono::seconds kPatience{5};
+// For a question that only guards against a mistake, to a group that may well be away.
+constexpr std::chrono::seconds kGlance{1};
 
 struct Desk {
   gateway::Etcd& etcd;
@@ -21,9 +24,18 @@ struct Desk {
   std::set<uint32_t> drained;
   std::chrono::milliseconds timeout;
   bool as_json;
+  bool only_checks = false, accepts_differences = false;  // of admit
 };
 
+// Returns GroupHosts::hosts for these gateways. Errors: bad_argument.
+Result<std::string> join_hosts(std::span<const std::string> words);
+// Fills a layout that etcd has lost from the book of `group`, whose gateways it has already.
+void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book);
+// Audits the groups of the desk's layout.
+Result<cluster::ClusterAudit> take_audit(Desk& desk);
+
 Result<cli::ExitCode> add_group(Desk& desk);
+Result<cli::ExitCode> admit_groups(Desk& desk);
 Result<cli::ExitCode> show_groups(Desk& desk);
 Result<cli::ExitCode> plan_slots(Desk& desk);
 Result<cli::ExitCode> apply_plan(Desk& desk);

@@ -13,8 +13,8 @@ namespace {
 using Keys = gateway::ConfigTexts;
 
 const std::map<std::string, Result<cli::ExitCode> (*)(Desk&)> kCommands{
-    {"add", add_group},    {"show", show_groups},  {"plan", plan_slots},
-    {"apply", apply_plan}, {"where", show_routes}, {"audit", audit_groups}};
+    {"add", add_group},     {"show", show_groups},   {"plan", plan_slots},   {"apply", apply_plan},
+    {"where", show_routes}, {"audit", audit_groups}, {"admit", admit_groups}};
 
 std::vector<std::string> take_key(Keys& keys, const char* key) {
   auto node = keys.extract(key);
@@ -36,7 +36,10 @@ Result<std::set<uint32_t>> parse_drained(const std::vector<std::string>& words,
 Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys keys) {
   const auto operands = take_key(keys, "operand"), drained = take_key(keys, "drain");
   const auto timeouts = take_key(keys, "timeout"), files = take_key(keys, "config");
-  const auto timeout = base::parse_duration(timeouts.empty() ? "10m" : timeouts[0]);
+  const bool only_checks = !take_key(keys, "check").empty();
+  const bool accepts_differences = !take_key(keys, "accept-differences").empty();
+  const char* const usual_timeout = command == "admit" ? "30s" : "10m";
+  const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
   if (!timeout) return gateway::bad_word("--timeout", "a time such as 30s", timeouts[0]);
   const std::string file = files.empty()                             ? ""
                            : files[0].find('/') == std::string::npos ? "./" + files[0]
@@ -50,14 +53,15 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   gateway::Etcd etcd(config->etcd, config->etcd_key);
   const auto stored = etcd.read();
   if (!stored) return stored.error();
-  if (!stored->layout && command != "add")
+  if (!stored->layout && command != "add" && command != "admit")
     return base::error_of(Code::setting_missing,
                           "etcd has no " + config->etcd_key + ": casbook groups add 1 makes it");
   cluster::Layout layout = stored->layout.value_or(cluster::Layout{});
   gateway::PeerLink link(*access, [&](uint32_t group) { return layout.groups.at(group).hosts; });
   const auto groups = parse_drained(drained, layout);
   if (!groups) return groups.error();
-  Desk desk{etcd, *stored, layout, link, operands, *groups, *timeout, as_json};
+  Desk desk{etcd,    *stored,  layout,  link,        operands,
+            *groups, *timeout, as_json, only_checks, accepts_differences};
   return kCommands.at(command)(desk);
 }
 

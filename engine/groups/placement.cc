@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "cli/output.h"
+#include "cluster/admission.h"
 #include "cluster/audit.h"
 #include "cluster/balance.h"
 #include "groups/desk.h"
@@ -93,7 +94,8 @@ Result<void> check_moves(const Survey& found, const Owners& planned) {
 }
 
 std::string describe_trouble(uint32_t group, const Survey& found) {
-  std::string text = found.books.at(group).trouble;
+  std::string text = cluster::describe_exclusion(group, found.books);
+  if (text.empty()) text = found.books.at(group).trouble;
   for (const std::string& mismatch : cluster::list_mismatches_with_earlier(group, found.books))
     text += (text.empty() ? "" : "; ") + mismatch;
   return text;
@@ -103,6 +105,9 @@ std::string describe_trouble(uint32_t group, const Survey& found) {
 Result<Survey> make_plan(Desk& desk) {
   Survey found = survey(desk, true);
   if (!found.failures.empty()) return found.failures.begin()->second;
+  for (const auto& [group, book] : found.books)
+    if (!cluster::describe_exclusion(group, found.books).empty())
+      return base::error_of(Code::not_admitted, "group " + std::to_string(group));
   std::set<uint32_t> groups;
   for (const auto& [group, hosts] : desk.layout.groups)
     if (!desk.drained.contains(group)) groups.insert(group);
@@ -193,6 +198,7 @@ Result<cli::ExitCode> show_groups(Desk& desk) {
            {"load_percent", percent_of(group, found.owners, loads)},
            {"move",
             kPhaseNames[static_cast<size_t>(book->second.move.phase) % std::size(kPhaseNames)]},
+           {"admitted", cluster::describe_exclusion(group, found.books).empty()},
            {"trouble", describe_trouble(group, found)}});
     else
       row["trouble"] = found.failures.at(group).message();

@@ -15,7 +15,7 @@ add_test(NAME gateway.install-clients
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install-clients ${CMAKE_CURRENT_BINARY_DIR})
 set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_SETUP redis_clients TIMEOUT 300)
 
-foreach(file access clients examples failover group_guards group_retries groups levels limits locks payments protocol reads scripts tokens)
+foreach(file access clients examples failover group_admission group_guards group_retries groups levels limits locks payments protocol reads scripts tokens)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
   file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")

@@ -143,6 +143,31 @@ TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
   EXPECT_EQ(funds(), "70/0 30/0");
 }
 
+TEST_F(Crossing, OfAReplacedPayersGroupIsRefusedWithOrWithoutItsIncarnation) {
+  EXPECT_EQ(send("p", 30), Code::outcome_unknown);
+  must(books->ask(kTestCluster, 2, cluster::Admit{.admissions = {{1, 5}}}, {}));
+  EXPECT_EQ(code_of(books->deliver()), Code::not_admitted);
+  const cluster::Credits as_older_release{.source = 1, .settled = UINT64_MAX};
+  EXPECT_EQ(code_of(books->ask(kTestCluster, 2, as_older_release, {})), Code::not_admitted);
+  const cluster::MoveStep move{.source = 1, .epoch = 9, .attempt = 99, .slots = {0}};
+  EXPECT_EQ(code_of(books->ask(kTestCluster, 2, move, {})), Code::not_admitted);
+  EXPECT_EQ(funds(), "70/30 0/0");
+}
+
+TEST_F(Crossing, IsNotEndedByTheAnswerOfAPayeesGroupThatWasReplacedMeanwhile) {
+  EXPECT_EQ(send("p", 30), Code::outcome_unknown);
+  books->fate = [&](const cluster::Envelope&) {
+    books->answer(1, cluster::encode({kTestCluster, 1, cluster::Admit{.admissions = {{2, 5}}}}));
+    return Fate::arrives;
+  };
+  const auto deliver = [&] { return cluster::Courier(*group(1).seat, *books, 2).deliver(); };
+  EXPECT_EQ(code_of(deliver()), Code::not_admitted);
+  EXPECT_EQ(funds(), "70/30 30/0");
+  EXPECT_EQ(send("q", 1), Code::outcome_unknown);
+  EXPECT_EQ(code_of(deliver()), Code::not_admitted);
+  EXPECT_EQ(funds(), "69/31 30/0");
+}
+
 // Returns the funds after 90 crossings through tables of 69 holds, and each request once more.
 std::string repeat_late(GroupBooks& books) {
   for (uint64_t n = 1; n <= 90; ++n) must(books.pay(payment_id(n), "alice", "bob", 1));

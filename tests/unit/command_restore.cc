@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <casbook/casbook.h>
+
 #include "support/daemon_process.h"
 #include "support/places.h"
 
@@ -69,6 +71,31 @@ TEST_F(RestoreUntil, HasThePaymentsUpToThatTimeWithTheirIds) {
     EXPECT_EQ(pay(std::to_string(kept + 1))["replayed"], false);
     run({"fsck", "b"});
   }
+}
+
+TEST_F(RestoreUntil, BeginsAnIncarnationThatPlacesStoredPositions) {
+  const auto position_in = [](const nlohmann::json& receipt) {
+    return Position{std::stoull(receipt["position"].get<std::string>())};
+  };
+  const nlohmann::json first = pay("kept");
+  const Position kept = position_in(first), lost = position_in(pay("lost"));
+  const uint64_t parent = Book::observe("b", bench_.directory())->incarnation_of(kept);
+  daemon_->stop();
+  ASSERT_EQ(restore("journal", "restored", first["time"]).exit_code, 0);
+  serve("restored");
+  const Position own = position_in(pay("own"));
+
+  const auto book = Book::observe("b", bench_.directory());
+  const std::vector<Incarnation> ancestry = book->incarnations();
+  ASSERT_EQ(ancestry.size(), 2u);
+  EXPECT_EQ(ancestry[0].id, parent);
+  EXPECT_EQ(ancestry[1].id, book->incarnation_of(own));
+  EXPECT_TRUE(kept <= ancestry[1].after && ancestry[1].after < lost);
+  EXPECT_TRUE(book->check_position(parent, kept));
+  EXPECT_TRUE(book->check_position(ancestry[1].id, own));
+  EXPECT_EQ(book->check_position(parent, lost).error().code, Code::undone);
+  EXPECT_EQ(book->check_position(parent, own).error().code, Code::undone);
+  EXPECT_EQ(book->check_position(0, own).error().code, Code::bad_argument);
 }
 
 TEST_F(RestoreUntil, SaysWhichTimesItTakes) {

@@ -126,9 +126,9 @@ struct BookActivity {
 //
 // A book lives in the file that has its name. When that was removed, renamed or replaced, each call
 // that can fail answers `book_moved`, at the latest 100 ms after. The lists of ledgers and leases
-// are then empty, settings_position() changes, and positions and status() stay those of the old file.
-// attach() then finds the book that has the name now, or answers book_missing. Handles of accounts
-// and ledgers are looked up anew there.
+// are then empty, settings_position() changes, and positions and status() stay those of the old
+// file. attach() then finds the book that has the name now, or answers book_missing. Handles of
+// accounts and ledgers are looked up anew there.
 //
 // Where a cluster keeps the book, its host may have to build a new file of it when it stops
 // leading: book and sessions go there by themselves, at the first call for which they need it.

@@ -8,7 +8,7 @@ Some cells are checked in a narrower form, because casbook documents these limit
   * History and settings stay in their group, and are checked there.
   * The Python package finds the payment of a refund only in the record ring, or by a saved lookup.
   * apply and the Python package cannot name a token, so they retry a guarded payment without it.
-  * One group of a sharded deployment cannot be restored alone, so no scenario does that.
+  * No scenario restores one group of a sharded deployment: tests/gateway/group_admission.py does.
 """
 from typing import Any, Callable, NamedTuple
 

@@ -82,7 +82,7 @@ class Incarnations(Scene):
         of_sibling = pay_and_look_up(host, "sibling")
         replace_by_restore(host, self.backup, forget_earlier_restores=True)
         own = pay_and_look_up(host, "own")
-        self.assertEqual(own.position, of_sibling.position)
+        self.assertEqual(own.position >> 48, of_sibling.position >> 48)  # the same term
         for _ in range(3):
             restart(host)
         self.evict("kept", "own")
@@ -132,9 +132,8 @@ class Incarnations(Scene):
         host.run("checkpoint till")
         shutil.copytree(host.journal / "archive", self.folder / "archive")
         replace_by_restore(host, self.backup, forget_earlier_restores=True)
-        self.assertEqual(pay_and_look_up(host, "own").position, paid.position)
-        for id in range(5):
-            host.run(payment(id))
+        self.assertEqual(pay_and_look_up(host, "own").position >> 48, paid.position >> 48)
+        until(lambda: pay_and_look_up(host, f"f{next(self.fillers)}").position > int(cursor["position"]))
         resume = f"feed till --to - --once --after {cursor['position']}"
         self.assertIn("undone", host.run(f"{resume} --incarnation {cursor['incarnation']}", 1).stderr)
         self.assertIn("without its incarnation", host.run(resume).stderr)

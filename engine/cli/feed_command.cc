@@ -1,5 +1,4 @@
 // feed: a program of its own does it, engine/feed.
-#include "base/incarnation_text.h"
 #include "base/quote.h"
 #include "cli/arguments.h"
 #include "cli/feed_options.h"
@@ -28,14 +27,14 @@ ExitCode start_feed(const FeedOptions& given, const Common& common) {
   return become_program("feed", options.words());
 }
 
-CLI::Option* add_incarnation(CLI::App& command, uint64_t& incarnation) {
+CLI::Option* add_incarnation(CLI::App& command, FeedHistory& history) {
   const auto check = [](const std::string& text) -> std::string {
-    if (base::parse_incarnation(text).value_or(0) != 0) return "";
-    return "expected the 16 hexadecimal digits of a commit line, got " + base::quoted(text);
+    if (FeedHistory::parse(text).incarnation != 0) return "";
+    return "expected the incarnation of a commit line, which begins with 16 hexadecimal digits, "
+           "got " +
+           base::quoted(text);
   };
-  const auto store = [&incarnation](const std::string& text) {
-    incarnation = base::parse_incarnation(text).value_or(0);
-  };
+  const auto store = [&history](const std::string& text) { history = FeedHistory::parse(text); };
   return command
       .add_option_function<std::string>("--incarnation", store,
                                         "With --after: incarnation of that commit line")
@@ -57,7 +56,7 @@ void add_feed_command(Menu& menu) {
       ->type_name("NAME");
   CLI::Option* const after = add_whole_number(command, "--after", options->after,
                                               "With --to -: position of the last commit line");
-  add_incarnation(command, options->incarnation)->needs(after);
+  add_incarnation(command, options->history)->needs(after);
   const auto add_gaps = [&](const char* name, Gaps gaps, const char* purpose) {
     return command.add_flag_callback(
         name, [options, gaps] { options->gaps = gaps; }, purpose);

@@ -8,14 +8,35 @@
 #include <string>
 #include <vector>
 
+#include "base/incarnation_text.h"
+
 namespace casbook::cli {
 
 // by_book: refused where another host may have the payments, and the target has begun.
 enum class Gaps { by_book, refused, accepted };
 
+// The line of history that a target has. Its text is the id of the incarnation, followed by "@" and
+// a position while the target has rows of a snapshot that are newer than its own position.
+struct FeedHistory {
+  uint64_t incarnation = 0;  // of the newest position that the target shows; 0: not known
+  uint64_t ahead = 0;        // that position, or 0 if it is the target's own
+
+  std::string text() const {
+    return base::format_incarnation(incarnation) + (ahead == 0 ? "" : "@" + std::to_string(ahead));
+  }
+  // Returns zeros for a text that text() does not make.
+  static FeedHistory parse(const std::string& text) {
+    const size_t at = text.find('@');
+    FeedHistory history{base::parse_incarnation(text.substr(0, at)).value_or(0)};
+    if (at != std::string::npos) history.ahead = std::strtoull(text.c_str() + at + 1, nullptr, 10);
+    return history.text() == text ? history : FeedHistory{};
+  }
+};
+
 struct FeedOptions {
   std::string book, directory, to, schema = "casbook";
-  uint64_t after = 0, incarnation = 0;
+  uint64_t after = 0;
+  FeedHistory history{};
   bool once = false;
   Gaps gaps = Gaps::by_book;
 
@@ -29,7 +50,7 @@ struct FeedOptions {
             std::to_string(after),
             once ? "once" : "follow",
             std::to_string(static_cast<int>(gaps)),
-            std::to_string(incarnation)};
+            history.text()};
   }
   static std::optional<FeedOptions> of_words(std::span<const char* const> words) {
     const char* const url = std::getenv(kTargetVariable);
@@ -39,7 +60,7 @@ struct FeedOptions {
                        .to = url,
                        .schema = words[2],
                        .after = std::strtoull(words[3], nullptr, 10),
-                       .incarnation = std::strtoull(words[6], nullptr, 10),
+                       .history = FeedHistory::parse(words[6]),
                        .once = words[4] == std::string("once"),
                        .gaps = static_cast<Gaps>(std::strtol(words[5], nullptr, 10))};
   }

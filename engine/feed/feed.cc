@@ -32,6 +32,7 @@ Result<void> Feed::resume() {
   const auto cursor = book_id ? target_.open(*book_id) : book_id.error();
   if (!cursor) return cursor.error();
   cursor_ = *cursor, sent_ = cursor->position;
+  shown_ = std::max(sent_, Position{cursor_.history.ahead});
   if (auto checked = check_cursor(); !checked) return checked;
   return target_.is_cache() ? refill_cache() : Result<void>();
 }
@@ -67,12 +68,13 @@ Result<void> Feed::check_cursor() const {
   const commit::Store& store = core_->store;
   const log::Ancestry ancestry(store);
   // A deposed leader's book cannot judge what came after it.
-  if (store.is_replicated() && sent_.lsn() > safe_lsn() && !ancestry.has_dropped(sent_))
+  if (store.is_replicated() && shown_.lsn() > safe_lsn() && !ancestry.has_dropped(shown_))
     return base::error_of(Code::wait_timeout,
                           "the target is ahead of this host; if that stays so, the book was "
                           "restored, and needs an empty target");
-  bool is_held = sent_.lsn() < log::log_end(store) &&
-                 log::standing_of(store, cursor_.incarnation, sent_) != log::Standing::undone;
+  bool is_held =
+      shown_.lsn() < log::log_end(store) &&
+      log::standing_of(store, cursor_.history.incarnation, shown_) != log::Standing::undone;
   const auto compare = [&](const log::Record& record) {
     is_held &=
         record.position == sent_ && (cursor_.time_ms == 0 || record.time_ms == cursor_.time_ms);
@@ -82,13 +84,13 @@ Result<void> Feed::check_cursor() const {
     compare(*record_);
   else if (past::Timeline timeline(core_); is_held && timeline.open())
     (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // else its term has to do
-  if (is_held && cursor_.incarnation == 0 &&
+  if (is_held && cursor_.history.incarnation == 0 &&
       ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
     cli::print_error(
         "warning: the book was restored, and the position came without its incarnation, so it "
         "may be from another restore of the same backup (see --incarnation)");
   if (is_held) return {};
-  return base::error_of(Code::undone, "the target has position " + std::to_string(sent_.value) +
+  return base::error_of(Code::undone, "the target has position " + std::to_string(shown_.value) +
                                           ", and this book does not, as after a restore: keep that "
                                           "target to see what was lost, and feed an empty one");
 }
@@ -189,6 +191,7 @@ Result<void> Feed::write_holds() {
 
 Result<void> Feed::write_rows() {
   const Rows rows = rows_.take();
+  shown_ = std::max(shown_, rows.shown);
   Result<void> done = await_level(rows.shown);
   if (done && !std::exchange(is_in_batch_, true)) done = target_.begin(sent_);
   for (size_t kind = 0; done && kind < rows.by_kind.size(); ++kind)
@@ -199,7 +202,9 @@ Result<void> Feed::write_rows() {
 
 Result<void> Feed::commit() {
   if (auto written = write_rows(); !written) return written;
-  cursor_.incarnation = log::Ancestry(core_->store).incarnation_of(cursor_.position);
+  shown_ = std::max(shown_, cursor_.position);
+  cursor_.history = {.incarnation = log::Ancestry(core_->store).incarnation_of(shown_),
+                     .ahead = shown_ == cursor_.position ? 0 : shown_.value};
   if (auto committed = target_.commit(cursor_); !committed) return committed;
   sent_ = cursor_.position, is_in_batch_ = false, committed_ns_ = base::monotonic_ns();
   return {};

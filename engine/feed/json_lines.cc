@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/error.h"
-#include "base/incarnation_text.h"
 #include "cli/output.h"
 #include "feed/target.h"
 
@@ -39,7 +38,7 @@ class JsonLines final : public Target {
     if (cursor.position == cursor_.position) return {};
     batch_ += cli::json_line({{"type", "commit"},
                               {"position", std::to_string(cursor.position.value)},
-                              {"incarnation", base::format_incarnation(cursor.incarnation)},
+                              {"incarnation", cursor.history.text()},
                               {"book_id", book_id_}});
     // No io_error: part of it may be out, and must not be written again.
     if (std::fwrite(batch_.data(), batch_.size(), 1, stdout) != 1 || std::fflush(stdout) != 0)

@@ -22,7 +22,7 @@ Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options) {
   const std::string& to = options.to;
   if (to == "-") {
     std::signal(SIGPIPE, SIG_DFL);  // as any filter
-    return make_json_lines({.position = {options.after}, .incarnation = options.incarnation});
+    return make_json_lines({.position = {options.after}, .history = options.history});
   }
   if (options.after != 0)
     return base::bad_argument("--after: expected only with --to -; a store knows its position");

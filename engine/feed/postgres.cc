@@ -7,7 +7,6 @@
 #include <libpq-fe.h>
 
 #include "base/error.h"
-#include "base/incarnation_text.h"
 #include "feed/schema.h"
 #include "feed/target.h"
 
@@ -69,7 +68,7 @@ Result<Cursor> Postgres::open(const std::string& book_id) {
   incarnation_ = PQgetvalue(answer_.get(), 0, 2);
   const Cursor cursor{.position = {static_cast<uint64_t>(number(0))},
                       .time_ms = number(1),
-                      .incarnation = base::parse_incarnation(incarnation_).value_or(0)};
+                      .history = cli::FeedHistory::parse(incarnation_)};
   done = run("COMMIT");
   return done ? Result(cursor) : done.error();
 }
@@ -87,7 +86,7 @@ Result<void> Postgres::begin(Position after) {
 }
 
 Result<void> Postgres::commit(const Cursor& cursor) {
-  incarnation_ = base::format_incarnation(cursor.incarnation);
+  incarnation_ = cursor.history.text();
   const auto noted =
       run("UPDATE @.feed SET position = $1, time_ms = $2, incarnation = $3, seen_at = now()",
           {std::to_string(cursor.position.value), std::to_string(cursor.time_ms), incarnation_});

@@ -7,7 +7,6 @@
 #include <hiredis/hiredis.h>
 
 #include "base/error.h"
-#include "base/incarnation_text.h"
 #include "base/random_word.h"
 #include "feed/target.h"
 
@@ -108,7 +107,7 @@ class Redis final : public Target {
   Result<void> commit(const Cursor& cursor) override {
     return run_in_batch(kCommitScript, {},
                         {std::to_string(cursor.position.value), std::to_string(cursor.time_ms),
-                         base::format_incarnation(cursor.incarnation)});
+                         cursor.history.text()});
   }
 
  private:
@@ -140,7 +139,7 @@ Result<Cursor> Redis::open(const std::string& book_id) {
       !parse_whole(field(2), cursor.time_ms))
     return base::error_of(Code::foreign_journal,
                           "the keys " + prefix_ + ":* have another book: delete them");
-  cursor.incarnation = base::parse_incarnation(field(4)).value_or(0);
+  cursor.history = cli::FeedHistory::parse(field(4));
   book_id_ = book_id, life_ = field(3);
   return cursor;
 }

@@ -10,6 +10,8 @@
 
 #include <casbook/types.h>
 
+#include "cli/feed_options.h"
+
 namespace casbook::feed {
 
 using Json = nlohmann::ordered_json;
@@ -23,7 +25,7 @@ struct Cursor {
   Position position{};  // {}: none
   // The next two tell it from a restored book's record at that position; 0: not known.
   int64_t time_ms = 0;
-  uint64_t incarnation = 0;
+  cli::FeedHistory history{};
 };
 
 class Target {

@@ -142,6 +142,23 @@ class Incarnations(Scene):
         shutil.copytree(self.folder / "archive", host.journal / "archive", dirs_exist_ok=True)
         self.assertIn("move it away", host.run("statement till alice", 3).stderr)
 
+    def test_a_cursor_is_refused_if_a_restore_dropped_the_snapshot_that_came_with_it(self):
+        host = self.host
+        host.run(f"backup till {self.folder}/without-history")
+        host.configure("journal.archive = true")
+        replace_by_restore(host, self.folder / "without-history")
+        host.run(payment("kept"))
+        host.run(f"backup till {self.backup}")
+        host.run(payment("lost", to="bob"))
+        lines = host.ask("feed till --to - --once")
+        first = next(line for line in lines if line["type"] == "commit")
+        self.assertEqual([line["available"] for line in lines[:lines.index(first)]
+                          if line["type"] == "balance" and line["account"] == "bob"], ["1.00"])
+        resume = f"feed till --to - --once --after {first['position']} --incarnation {first['incarnation']}"
+        host.run(resume)
+        replace_by_restore(host, self.backup)
+        self.assertIn("undone", host.run(resume, 1).stderr)
+
 
 class History(Scene):
     def has_record(self, host, id):

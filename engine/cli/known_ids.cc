@@ -2,7 +2,10 @@
 
 #include "api/core.h"
 #include "book/id_entry.h"
+#include "book/payment_record.h"
 #include "book/slot_check.h"
+#include "log/log_reader.h"
+#include "past/timeline.h"
 
 namespace casbook::cli {
 
@@ -54,6 +57,30 @@ void KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
              .is_in_window = answer.position > horizon});
     }
   }
+}
+
+Result<void> KnownIds::read_payments(Position from,
+                                     const std::function<void(const PaymentInfo&)>& visit) const {
+  const auto take = [&](const log::Record& record) {
+    for (const PaymentInfo& payment : book::read_payments(core_->tables, record))
+      if (payment.executed) visit(payment);
+    return true;
+  };
+  const uint64_t floor = log::log_floor(core_->store);
+  const uint64_t end = log::log_end(core_->store);
+  past::Timeline timeline(core_);
+  if (from != Position{} && from.lsn() < floor && timeline.open()) {
+    for (const past::Range& run : std::vector(timeline.runs())) {
+      const past::Range range{std::max(run.first, from.lsn()), std::min(run.last, end - 1)};
+      auto read = timeline.read(range, take);
+      if (!read && read.error().code != Code::past_missing) return read;
+    }
+    return {};
+  }
+  const auto record = std::make_unique<log::Record>();
+  for (uint64_t lsn = std::max(floor, from.lsn()); lsn < end; ++lsn)
+    if (log::fetch(core_->store, lsn, *record) == log::Fetch::got) take(*record);
+  return {};
 }
 
 }  // namespace casbook::cli

@@ -33,6 +33,10 @@ class KnownIds {
   // Visits every id that was answered before the call and is not evicted during it. The time that
   // this takes grows with the size of the table.
   void scan(const std::function<void(const KnownId&)>& visit) const;
+  // Visits the executed payments from `from` on whose records this host has, or only those in the
+  // ring if `from` is {} or the journal may not be read. Errors: damaged, those of the disk.
+  Result<void> read_payments(Position from,
+                             const std::function<void(const PaymentInfo&)>& visit) const;
 
  private:
   explicit KnownIds(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}

@@ -73,7 +73,7 @@ class TransferMatcher {
 
   Result<void> run(bool is_new_message) {
     if (auto read = read_transfers(); !read) return read;
-    collect_answers();
+    if (auto collected = collect_answers_with_tags(); !collected) return collected;
     for (const bool is_executed : {true, false})
       for (const bool is_keyed : {true, false}) {
         match_at_own_position(is_executed, is_keyed);
@@ -176,22 +176,39 @@ class TransferMatcher {
     return positions;
   }
 
+  // A payment from a rejects file may have any id. Only its record shows its message.
+  Result<void> collect_answers_with_tags() {
+    collect_answers({});
+    std::vector<Position> known;
+    for (const Answer& answer : answers_)
+      if (answer.is_of_message) known.push_back(answer.position);
+    std::ranges::sort(known);
+    std::set<Position> tagged;
+    const auto take = [&](const PaymentInfo& payment) {
+      if (plan_.message_tags.contains(payment.user_data[0]) &&
+          !std::ranges::binary_search(known, payment.position))
+        tagged.insert(payment.position);
+    };
+    if (auto read = ids_.read_payments(known.empty() ? Position{} : known.front(), take); !read)
+      return read;
+    if (!tagged.empty()) collect_answers(tagged);
+    return {};
+  }
+
   // Keeps the answers that belong to the file's messages, or have the content of a transfer.
-  void collect_answers() {
+  void collect_answers(const std::set<Position>& tagged) {
+    answers_.clear();
     std::unordered_set<std::string_view> messages;
     for (const PainBatch& batch : batches_) messages.insert(batch.message_id);
     const std::vector<Position> probed = probe_hashed_ids();
-    const BookActivity activity = book_.activity();
     const auto is_of_message = [&](const KnownId& known) {
+      if (tagged.contains(known.position)) return true;
       if (known.id.value.kind() == ExternalId::Kind::text) {
         const std::string text = known.id.value.text();
         return messages.contains(message_of_transfer_id(text).value_or(""));
       }
-      if (!may_be_hashed_transfer_id(known.id)) return false;
-      if (std::ranges::binary_search(probed, known.position)) return true;
-      if (known.position.lsn() + activity.records_max < activity.position.lsn()) return false;
-      const auto recorded = book_.lookup(known.id);
-      return recorded && plan_.message_tags.contains(recorded->user_data[0]);
+      return may_be_hashed_transfer_id(known.id) &&
+             std::ranges::binary_search(probed, known.position);
     };
     ids_.scan([&](const KnownId& known) {
       const bool is_own = !find_rows(keyed_, known.content).empty() || is_of_message(known);
@@ -355,6 +372,21 @@ class TransferMatcher {
   uint64_t moved_ = 0, unkeyed_replays_ = 0;
 };
 
+// A correction may change the amount or the text of a transfer, but it keeps key and payee.
+using KeyAndPayee = std::pair<std::array<uint64_t, 2>, uint32_t>;
+
+// Adds to `paid_as` the steps whose transfer was paid from `from` on, perhaps in a changed form.
+Result<void> find_changed_payments(const std::multimap<KeyAndPayee, uint32_t>& steps,
+                                   const KnownIds& ids, Position from,
+                                   std::unordered_map<uint32_t, PaymentId>& paid_as) {
+  if (steps.empty()) return {};
+  return ids.read_payments(from, [&](const PaymentInfo& payment) {
+    if (payment.posting_count != 2) return;
+    auto [step, end] = steps.equal_range({payment.user_data, payment.postings[1].account.index});
+    for (; step != end; ++step) paid_as.try_emplace(step->second, payment.id);
+  });
+}
+
 }  // namespace
 
 Result<void> match_transfers(Plan& plan, const Book& book, const KnownIds& ids,
@@ -367,6 +399,7 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
   std::vector<RowContent> keyed;  // of the steps whose id is unused; `row` counts steps
   std::map<std::pair<uint64_t, Position>, uint32_t>
       unkeyed;  // of the others, with the id's position
+  std::multimap<KeyAndPayee, uint32_t> unsent;
   uint32_t index = 0;
   auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
     const uint32_t row = index++;
@@ -377,6 +410,7 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
         unkeyed[{hash, known->position}] = row;
     } else {
       for (const uint64_t hash : ids.hash_contents(*payment)) keyed.push_back({hash, row});
+      unsent.insert({{payment->user_data(), payment->postings()[1].account.index}, row});
     }
     return {};
   });
@@ -384,12 +418,15 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
   std::ranges::sort(keyed);
   std::unordered_map<uint32_t, PaymentId> paid_as;
   std::unordered_set<uint32_t> answered_without_key;  // by release 0.2
+  Position oldest = book.position();
   ids.scan([&](const KnownId& known) {
+    oldest = std::min(oldest, known.position);
     if (const auto own = unkeyed.find({known.content, known.position}); own != unkeyed.end())
       answered_without_key.insert(own->second);
     if (!known.is_executed) return;
     for (const RowContent& step : find_rows(keyed, known.content)) paid_as[step.row] = known.id;
   });
+  if (auto found = find_changed_payments(unsent, ids, oldest, paid_as); !found) return found;
   index = 0;
   return rewrite_steps(plan, [&](Step& step) {
     if (answered_without_key.contains(index))

@@ -31,6 +31,9 @@ class Corrections(FileScene):
     def age_book(self):
         pass
 
+    def age_book_with_history(self):
+        self.age_book()
+
     def expect_paid(self, content, executed, replayed):
         checked = self.apply(content, "--check")
         self.assertEqual(checked.counts("would_execute would_replay"), (executed, replayed), checked)
@@ -135,6 +138,28 @@ class CorrectionsWithKeys(Corrections):
         self.assertIn("was already paid as", self.apply(old_rejects).errors)
         self.assertEqual(self.received(), {"alice": 100, "dora": 50})
 
+    def test_old_rejects_do_not_pay_a_transfer_that_a_correction_paid_with_another_amount(self):
+        kept = self.folder / "kept.csv"
+        late = Transfer("late", 20, "E9")
+        self.apply(self.pain(ALICE, late))
+        kept.write_bytes(self.rejects.read_bytes())
+        self.open("late")
+        self.apply(message(self.name, batch([ALICE], name=self.batch_name), batch([late._replace(amount=25)], name="2")))
+        self.age_book_with_history()
+        self.assertEqual(self.host.ask(f"apply till {kept}", 1)[-1]["executed"], 0)
+        self.assertEqual(self.received(), {"alice": 100, "late": 25})
+
+    def test_a_transfer_that_the_rejects_paid_under_a_new_id_may_not_be_changed(self):
+        self.host.run("account set till carol --max-available 5")
+        self.apply(self.pain(ALICE, CAROL))
+        self.host.run("account set till carol --max-available 500")
+        head, row = self.rejects.read_text().splitlines()
+        (fixed := self.folder / "fixed.csv").write_text(f"{head}\n{row.replace(row.split(',')[1], 'fix')}\n")
+        self.host.run(f"apply till {fixed}")
+        self.age_book_with_history()
+        self.expect_refused(self.pain(ALICE, CAROL._replace(amount=8)), CHANGED)
+        self.assertEqual(self.received(), {"alice": 100, "carol": 7})
+
     def test_a_correction_does_not_pay_what_the_rejects_paid_under_a_new_id(self):
         self.host.run("account set till carol --max-available 5")
         self.apply_first(self.pain(ALICE, CAROL))
@@ -169,6 +194,9 @@ class HashedIdsAfterAResize(HashedIds):
     def age_book(self):
         self.resizes = getattr(self, "resizes", 0) + 1
         self.host.run(f"resize till --accounts {64 + self.resizes}")
+
+    def age_book_with_history(self):
+        """A book without a journal has no history after a resize."""
 
 
 class PaidByRelease02(Corrections):

@@ -99,20 +99,20 @@ Result<void> ensure_archive(const std::string& journal_directory) {
 
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
                             Position last, const std::function<bool()>& must_stop) {
-  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
-  if (!archive) return archive.error();
   const auto stored = Stored::open(journal_directory, last);
   if (!stored) return stored.error();
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
   if (auto own = (*stored)->expect_history_of(book, last); !own) return own;
   return ArchiveFiller(**stored, **archive, &book, must_stop).fill(last.lsn());
 }
 
 Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,
                           uint64_t end_lsn) {
-  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
-  if (!archive) return archive.error();
   const auto stored = Stored::open(journal_directory, log::last_position(book));
   if (!stored) return stored.error();
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
   ArchiveWriter writer(**archive, book.mapping().header(), find_incarnations_in(book));
   const auto record = std::make_unique<log::EncodedRecord>();
   for (uint64_t lsn = std::max(log::log_floor(book), commit::kFirstLsn); lsn < end_lsn; ++lsn) {

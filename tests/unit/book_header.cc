@@ -36,7 +36,7 @@ const Fault kFaults[] = {
     {"OtherBlocks", [](FixedHeader& h) { h.geometry.block_bytes *= 2; }, "blocks: of a size"},
     {"MoreBlocks", [](FixedHeader& h) { h.geometry.blocks *= 100; }, "blocks: more than"},
     {"NoPaymentIds", [](FixedHeader& h) { table(h, CellTable::payments).count = 0; }, "too small"},
-    {"MoreLeases", [](FixedHeader& h) { table(h, CellTable::leases).count += 64; },
+    {"MoreLeases", [](FixedHeader& h) { table(h, CellTable::leases).count += 32; },
      "larger than its region"},
     {"FewerProfiles", [](FixedHeader& h) { table(h, CellTable::profiles).count -= 1; },
      "not as many as profiles"},

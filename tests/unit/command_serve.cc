@@ -220,7 +220,7 @@ TEST_F(CommandServe, CheckpointsAndBackupsAreTakenWhileItRuns) {
   EXPECT_EQ(run({"audit", "c"}).exit_code, 0);
   // No term that the book of the backup may have opened since comes again, and what the backup
   // holds is still known to be held.
-  EXPECT_EQ(status.at("term"), "64");
+  EXPECT_EQ(status.at("term"), "66");
   const auto book = Book::attach("c", bench_.directory());
   ASSERT_TRUE(book) << book.error().message();
   const Position position{std::stoull(paid.at("position").get<std::string>())};

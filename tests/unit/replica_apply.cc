@@ -141,6 +141,7 @@ class ReplicaDivergence : public ReplicaApply {
     do {
       last_ = entries.at(entries.size() - 1);
       entries.pop_back();
+      unapplied_.insert(unapplied_.begin(), last_);
     } while (last_.count < 2 || !has_added_value(last_));
     apply_all(follower_, entries);
   }
@@ -170,6 +171,7 @@ class ReplicaDivergence : public ReplicaApply {
     return "no such change in the entry";
   }
   LogEntry last_;
+  std::vector<LogEntry> unapplied_;  // from last_ on
   std::string place_;
 };
 
@@ -236,7 +238,7 @@ TEST_F(ReplicaDivergence, WriteSetsThatNobodyMakesAreNamed) {
 // And is applied as it is after all of them: nothing was changed by what was refused.
 TEST_F(ReplicaDivergence, LeavesTheArenaAsItWas) {
   (void)with_change(commit::Mode::set, [](log::Change& c) { ++c.prior; });
-  must(follower_->apply(last_));
+  apply_all(follower_, unapplied_);
   EXPECT_EQ(difference(leader_.store(), follower_.store()), "");
 }
 

@@ -1,6 +1,7 @@
 """The Python package keeps the promises that tests/unit/book_*, ledger_* and lease_* show of C++."""
 import asyncio
 import contextlib
+import gc
 import math
 import os
 import pickle
@@ -162,6 +163,8 @@ class Payments(Till):
             rang = True
             raise TimeoutError
 
+        gc.disable()  # Python discards what is raised during a finalizer of an unrelated object
+        self.addCleanup(gc.enable)
         self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, ring))
         for delay_us in range(1, 600, 3):
             rang = False

@@ -1,6 +1,7 @@
 """Positions that are kept outside the book across restores, and history across resizes and upgrades."""
 import gzip
 import itertools
+import pickle
 import shutil
 import signal
 import time
@@ -8,7 +9,7 @@ import time
 from scene import ROOT, Host, Scene, main, open_accounts, payment, until
 
 import casbook
-from casbook import Book, Payment
+from casbook import Book, Payment, PaymentInfo
 
 
 def replace_by_restore(host, backup, forget_earlier_restores=False):
@@ -86,17 +87,17 @@ class Incarnations(Scene):
         for _ in range(3):
             restart(host)
         self.evict("kept", "own")
-        for original in lost, lost._replace(incarnation=0), of_sibling:
+        for original in lost, PaymentInfo(*lost), of_sibling:
             self.assertIn("that this book has made", self.refund(original, "never"))
-        self.assertIsNone(self.refund(kept._replace(incarnation=0), "first"))
+        self.assertIsNone(self.refund(PaymentInfo(*kept), "first"))
 
         for _ in range(65):  # each of them ends a term
             host.run("quarantine till on")
             until(lambda: host.run("quarantine till off", None).returncode == 0)
-        self.assertIn("no incarnation", self.refund(kept._replace(incarnation=0), "never"))
-        for original in lost, lost._replace(incarnation=0), of_sibling:
+        self.assertIn("no incarnation", self.refund(PaymentInfo(*kept), "never"))
+        for original in lost, PaymentInfo(*lost), of_sibling:
             self.assertIsNotNone(self.refund(original, "never"))
-        self.assertIsNone(self.refund(kept, "second"))
+        self.assertIsNone(self.refund(pickle.loads(pickle.dumps(kept)), "second"))
         self.assertIsNone(self.refund(own, "third"))
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.70")
 

@@ -322,10 +322,12 @@ class Book:
                                  "debit" if each.side == _c.DEBIT else "credit", each.amount)
                          for each in info.postings[:info.posting_count])
         refusal = _c.code_name(info.refusal).decode() if info.refusal else None
-        return PaymentInfo(_c.decoded(info.id), refusal, info.position, info.time_ms, postings,
-                           _KINDS.get(info.kind) if postings else None, _c.decoded(info.related),
-                           _c.decoded(info.reference), info.code,
-                           info.user_data[1] << 64 | info.user_data[0], info.incarnation)
+        decoded = PaymentInfo(_c.decoded(info.id), refusal, info.position, info.time_ms, postings,
+                              _KINDS.get(info.kind) if postings else None, _c.decoded(info.related),
+                              _c.decoded(info.reference), info.code,
+                              info.user_data[1] << 64 | info.user_data[0])
+        decoded.incarnation = info.incarnation
+        return decoded
 
 
 def _place(name: str, directory: Directory) -> tuple[bytes, bytes | None]:

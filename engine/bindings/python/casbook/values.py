@@ -63,7 +63,7 @@ class Receipt(NamedTuple):
     available: tuple[int, ...]  # after it, per posting; empty once its record has left the ring
 
 
-class PaymentInfo(NamedTuple):
+class _PaymentFields(NamedTuple):
     id: str
     refusal: str | None  # its code; None: it was executed
     position: int
@@ -74,7 +74,16 @@ class PaymentInfo(NamedTuple):
     reference: str
     code: int
     user_data: int
-    incarnation: int = 0  # the line of history that made it; 0: it was not durable yet
+
+
+class PaymentInfo(_PaymentFields):
+    """A tuple of the fields above, with one more attribute that is not part of the tuple.
+
+    `incarnation` is the line of history that made the payment, or 0 if it was not durable yet.
+    pickle keeps it. If you store the fields yourself, store it too, and assign it afterwards.
+    """
+
+    incarnation: int = 0
 
 
 class Hold(NamedTuple):

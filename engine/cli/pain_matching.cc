@@ -28,8 +28,8 @@ struct RowContent {
 };
 
 std::span<const RowContent> find_rows(std::span<const RowContent> sorted, uint64_t content) {
-  const auto [begin, end] = std::ranges::equal_range(sorted, content, {}, &RowContent::content);
-  return {begin, end};
+  return {std::ranges::lower_bound(sorted, content, {}, &RowContent::content),
+          std::ranges::upper_bound(sorted, content, {}, &RowContent::content)};
 }
 
 // Returns nothing for a malformed row. An account that the book lacks may be in another group.

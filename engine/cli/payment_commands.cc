@@ -9,6 +9,7 @@
 #include "cli/payment_export.h"
 #include "cli/payment_finder.h"
 #include "cli/payment_json.h"
+#include "cli/time_text.h"
 
 namespace casbook::cli {
 

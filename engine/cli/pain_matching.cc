@@ -24,7 +24,7 @@ namespace {
 struct RowContent {
   uint64_t content = 0;
   uint32_t row = 0;
-  auto operator<=>(const RowContent&) const = default;
+  auto operator<=>(const RowContent&) const = default;  // NOLINT(modernize-use-nullptr): none here
 };
 
 std::span<const RowContent> find_rows(std::span<const RowContent> sorted, uint64_t content) {

@@ -87,7 +87,7 @@ Result<void> Postgres::begin(Position after) {
 
 Result<void> Postgres::commit(const Cursor& cursor) {
   incarnation_ = cursor.history.text();
-  const auto noted =
+  auto noted =
       run("UPDATE @.feed SET position = $1, time_ms = $2, incarnation = $3, seen_at = now()",
           {std::to_string(cursor.position.value), std::to_string(cursor.time_ms), incarnation_});
   if (!noted) return noted;

@@ -77,7 +77,7 @@ def read_answer(link: IO[bytes]) -> Any:
 
 
 class Host:
-    def __init__(self, cluster: "LocalCluster", group: int, node: int) -> None:
+    def __init__(self, cluster: "LocalCluster", group: int, node: int, has_etcd: bool = True) -> None:
         self.cluster, self.group, self.name = cluster, group, f"{group}.{node}"
         self.gateway = f"{cluster.address(group, node)}:{GATEWAY_PORT}"
         self.memory, self.config = cluster.memory / self.name, cluster.disk / f"{self.name}.toml"
@@ -85,10 +85,11 @@ class Host:
         self.memory.mkdir()
         nodes = ", ".join(f'{{id = {n}, address = "{cluster.address(group, n)}:{DAEMON_PORT}"}}'
                           for n in range(1, cluster.host_count + 1))
+        etcd = f', etcd = "{cluster.etcd_url}"' if has_etcd else ""
         self.config.write_text(f"""book = "shop"
             arena = {{directory = "{self.memory}", sessions = 16, {cluster.limits}}}
             journal = {{directory = "{cluster.disk / self.name}", in_memory = true}}
-            gateway = {{listen = "{self.gateway}", socket = "none", etcd = "{cluster.etcd_url}"}}
+            gateway = {{listen = "{self.gateway}", socket = "none"{etcd}}}
             """ + (f"""[cluster]
             id = "group-{group}"
             node = {node}
@@ -142,11 +143,11 @@ class LocalCluster(contextlib.ExitStack):
                           "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                           "--initial-cluster", f"default={peer}")
 
-    def start_group(self, group: int) -> None:
+    def start_group(self, group: int, has_etcd: bool = True) -> None:
         if not self.hosts:
             self.run("cluster", "keygen", self.disk / "key").check_returncode()
         for node in range(1, self.host_count + 1):
-            self.hosts.append(Host(self, group, node))
+            self.hosts.append(Host(self, group, node, has_etcd))
             self.hosts[-1].start()
 
     def gateways(self, group: Optional[int] = None) -> list[str]:

@@ -43,7 +43,7 @@ def compare_payments(options: argparse.Namespace, host_count: int) -> None:
     with LocalCluster(options.casbook, host_count, f"payments = {3 * sent + 10_000}, holds = 5000", options.dir) as cluster:
         found(cluster)
         cluster.groups("apply")
-        cluster.start_group(3)  # joins nothing
+        cluster.start_group(3, has_etcd=False)  # joins nothing
         for group, accounts in {1: [NEAR + "bank", NEAR + "shop"], 2: [FAR + "shop"], 3: [NEAR + "bank", NEAR + "shop"]}.items():
             cluster.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
             for account in accounts:

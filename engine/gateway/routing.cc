@@ -63,6 +63,11 @@ Result<void> check_membership(Call& call, bool is_reading) {
   const auto [has_read_etcd, has_layout, founded_at] = service.board.with([](const auto& state) {
     return std::tuple(state.has_read_etcd, state.wanted != nullptr, state.founded_at);
   });
+  // A follower that is being rebuilt has not applied the record by which its book joined.
+  if (service.file() && !service.file()->leads() && (has_layout || !has_read_etcd))
+    return redis_error(
+        "CLUSTERDOWN not_joined retry=now - this host does not lead, and its copy of the book has "
+        "not joined yet");
   if (!has_read_etcd)
     return call.postpone(
         cluster_down("not_joined",

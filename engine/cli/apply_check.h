@@ -9,8 +9,8 @@ namespace casbook::cli {
 
 struct Forecast {
   ApplySummary summary;
-  uint64_t duplicates = 0;    // rows whose id stands further up in the file
-  std::vector<Sum> to_pay;    // by place in Plan::ledgers
+  uint64_t duplicates = 0;  // rows whose id stands further up in the file
+  std::vector<Sum> to_pay;  // by place in Plan::ledgers
 };
 
 // `opening`: the options of new accounts by ledger; empty: none are opened.

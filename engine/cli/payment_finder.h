@@ -11,7 +11,7 @@ std::span<const PaymentInfo> payments_of(const LogRecord& record);
 struct FoundPayment {
   PaymentInfo payment;
   std::vector<Lease> guards{};
-  std::string why_no_record{};  // where only the window has the id
+  std::string why_no_record{};                 // where only the window has the id
   std::optional<PaymentInfo> refused_later{};  // the last use of the id, if that is not `payment`
 };
 

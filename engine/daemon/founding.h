@@ -18,8 +18,8 @@ namespace casbook::daemon {
 
 struct Founding {
   journal::JournalState state;
-  journal::JournalEnd end;      // all up to here is synced
-  journal::BookShape shape;     // with the new founding digest
+  journal::JournalEnd end;   // all up to here is synced
+  journal::BookShape shape;  // with the new founding digest
   raft::ServerRole role_of_others = raft::ServerRole::joining;
 
   // Hosts that restored the same backup have the same mark, but may have promised different terms.

@@ -50,8 +50,8 @@ class Feed {
   const cli::Gaps gaps_;
   RowMaker rows_;
   const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
-  Cursor cursor_;  // the last record taken
-  Position sent_;  // the last one committed
+  Cursor cursor_;   // the last record taken
+  Position sent_;   // the last one committed
   Position shown_;  // the newest that a row has shown, which a snapshot puts ahead of the cursor
   bool is_in_batch_ = false;
   int64_t committed_ns_ = 0;

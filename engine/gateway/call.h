@@ -21,8 +21,8 @@ struct Call {
   std::optional<uint32_t> slot{}, group{};
   bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
 
-  BookFile* file = nullptr;   // once entered
-  LeaseStep* step = nullptr;  // within a step
+  BookFile* file = nullptr;        // once entered
+  LeaseStep* step = nullptr;       // within a step
   StepChanges* changes = nullptr;  // within a step
   // Of a command in a script or transaction: the request's call, which notes the keys seen free.
   Call* request = nullptr;

@@ -41,9 +41,9 @@ struct Client {
   std::string name{};
   Protocol protocol = Protocol::resp2;
   Patience patience{};
-  bool accepts_stale_reads = false;  // READONLY
-  bool is_asking = false;            // the request before this one was ASKING
-  bool is_dismissed = false;         // no further request is read
+  bool accepts_stale_reads = false;   // READONLY
+  bool is_asking = false;             // the request before this one was ASKING
+  bool is_dismissed = false;          // no further request is read
   bool has_forgotten_grants = false;  // set by GrantMemory
   Transaction transaction{};
 

@@ -6,6 +6,7 @@
 #include "daemon/cluster_node.h"
 #include "daemon/event_log.h"
 #include "daemon/group_resize.h"
+#include "daemon/resize_request.h"
 
 namespace casbook::daemon {
 

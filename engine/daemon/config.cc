@@ -14,6 +14,7 @@
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/file_rights.h"
+#include "base/hash.h"
 #include "base/quote.h"
 #include "daemon/listen_address.h"
 #include "journal/format.h"
@@ -27,6 +28,12 @@ using base::bad_argument;
 using std::chrono::milliseconds;
 
 constexpr size_t kFileBytesMax = 1 << 20;
+constexpr uint64_t kNamesSeed = 0x63617362;  // of what is derived from the cluster's name
+
+uint64_t hash_of(const ClusterConfig& cluster, uint64_t salt) {
+  const uint64_t hash = base::hash_bytes(cluster.id.data(), cluster.id.size(), kNamesSeed + salt);
+  return hash == 0 ? 1 : hash;
+}
 
 // What is wrong with a configuration: the key, and what was expected there.
 struct Fault {
@@ -423,6 +430,10 @@ Result<Config> read_config(const std::string& path) {
                         std::string(error.description()));
   }
 }
+
+uint64_t cluster_number(const ClusterConfig& cluster) { return hash_of(cluster, 0); }
+uint64_t journal_id_of(const ClusterConfig& cluster) { return hash_of(cluster, cluster.node); }
+uint64_t hash_seed_of(const ClusterConfig& cluster) { return hash_of(cluster, UINT64_MAX); }
 
 Result<void> check_config(const Config& config) {
   if (const auto fault = find_fault(config)) return bad_argument(fault->key + ": " + fault->what);

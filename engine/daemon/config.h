@@ -57,6 +57,11 @@ struct ClusterConfig {
   bool is_set() const { return !id.empty(); }
 };
 
+// These are derived from the cluster's name, so that all nodes compute the same values.
+uint64_t cluster_number(const ClusterConfig& cluster);
+uint64_t journal_id_of(const ClusterConfig& cluster);
+uint64_t hash_seed_of(const ClusterConfig& cluster);
+
 struct Config {
   std::string book;        // its name
   CreateOptions create{};  // of a book that is not there yet; its directory too

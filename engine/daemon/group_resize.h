@@ -9,22 +9,11 @@
 #pragma once
 
 #include "daemon/config.h"
-#include "daemon/control_socket.h"
 #include "daemon/next_file.h"
 #include "journal/resize_order.h"
 #include "raft/entry.h"
 
 namespace casbook::daemon {
-
-// An order cannot be taken back, and a daemon needs sessions and a ring of its own to lead.
-constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
-
-// Returns when this host has the new file and the next term is open. Errors: not_served;
-// not_leader: another host leads, or the order was undone; outcome_unknown; the leader's refusal.
-Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
-                                 const NewLimits& limits);
-// Reads the request that ask_group_to_resize() sends. Errors: bad_argument.
-Result<NewLimits> read_new_limits(const Json& request);
 
 // Copies the book into a file that is thrown away, and returns the order that makes the same. If
 // the book is sealed, that order fits on every host. Errors: those of resize().

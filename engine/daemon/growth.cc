@@ -9,9 +9,9 @@
 #include "base/error.h"
 #include "daemon/build_arena.h"
 #include "daemon/founding.h"
-#include "daemon/group_resize.h"
 #include "daemon/introduction.h"
 #include "daemon/node_ground.h"
+#include "daemon/resize_request.h"
 #include "log/durable.h"
 #include "transport/key_file.h"
 

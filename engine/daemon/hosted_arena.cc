@@ -4,7 +4,6 @@
 
 #include "arena/event.h"
 #include "base/clock.h"
-#include "base/hash.h"
 #include "commit/executor.h"
 #include "daemon/arena_room.h"
 #include "daemon/book_rights.h"
@@ -23,13 +22,7 @@ using arena::ReplicaRole;
 
 namespace {
 
-constexpr uint64_t kNamesSeed = 0x63617362;  // of what is derived from the cluster's name
 constexpr std::chrono::microseconds kRingWait{200};
-
-uint64_t hash_of(const ClusterConfig& cluster, uint64_t salt) {
-  const uint64_t hash = base::hash_bytes(cluster.id.data(), cluster.id.size(), kNamesSeed + salt);
-  return hash == 0 ? 1 : hash;
-}
 
 // Steps are retried one by one, never a whole rebuild: sessions move into a file as soon as it has
 // the name, and leave it only when it is retired.
@@ -48,12 +41,9 @@ auto run_patiently(const std::function<bool()>& must_stop, const Step& step) {
 
 }  // namespace
 
-uint64_t cluster_number(const ClusterConfig& cluster) { return hash_of(cluster, 0); }
-uint64_t journal_id_of(const ClusterConfig& cluster) { return hash_of(cluster, cluster.node); }
-
 Result<arena::CreateRequest> plan_group_book(const Config& config) {
   auto request = plan_book(config);
-  if (request) request->geometry.hash_seed = hash_of(config.cluster, UINT64_MAX);
+  if (request) request->geometry.hash_seed = hash_seed_of(config.cluster);
   return request;
 }
 

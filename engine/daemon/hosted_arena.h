@@ -107,9 +107,6 @@ class HostedArena : public replicate::HostedBook {
   bool is_exchanged_ = false;  // the name is about to lead to another file
 };
 
-// Derived from the cluster's name, so that all nodes come to the same.
-uint64_t cluster_number(const ClusterConfig& cluster);
-uint64_t journal_id_of(const ClusterConfig& cluster);
 // Plans the empty book that a group begins with.
 Result<arena::CreateRequest> plan_group_book(const Config& config);
 // Returns what has to be equal on all nodes for records to fit: the layout that the log began with.

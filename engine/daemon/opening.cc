@@ -11,7 +11,6 @@
 #include "daemon/book_rights.h"
 #include "daemon/build_arena.h"
 #include "daemon/event_log.h"
-#include "daemon/hosted_arena.h"
 #include "daemon/introduction.h"
 #include "daemon/next_file.h"
 #include "daemon/older_copy.h"

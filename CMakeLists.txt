@@ -8,7 +8,7 @@ option(CASBOOK_INSTALL "Have rules to install and to package" ${PROJECT_IS_TOP_L
 option(CASBOOK_TESTS "Build the tests" OFF)
 option(CASBOOK_BENCHMARKS "Build the benchmarks" OFF)
 option(CASBOOK_WERROR "Treat warnings as errors" OFF)
-option(CASBOOK_UNITY "Compile several sources at a time, where that changes nothing but the time" OFF)
+option(CASBOOK_UNITY "Compile the sources of a folder together, except those of the library" ON)
 option(CASBOOK_EXPENSIVE_ASSERTS "Compile the costly asserts in" OFF)
 option(CASBOOK_LIBRAFT_ASSERTS "Link the libraft of scripts/libraft-asserts, where it is built" OFF)
 set(CASBOOK_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")
@@ -18,7 +18,10 @@ endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+    # The level that is tested and measured. CMake's own choice, -O3, takes longer to compile.
     set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
+    string(REPLACE -O3 -O2 release_flags "${CMAKE_CXX_FLAGS_RELEASE}")
+    set(CMAKE_CXX_FLAGS_RELEASE ${release_flags} CACHE STRING "" FORCE)
   endif()
   # What one clone has compiled another one finds: nothing that is hashed has the path of this one.
   find_program(CASBOOK_CCACHE ccache)
@@ -65,40 +68,7 @@ if(CASBOOK_COMMAND)
   find_package(nlohmann_json REQUIRED)
 endif()
 
-# Half of a compilation was the standard library's headers. Only headers of others are precompiled,
-# so that an edit here rebuilds what it did before; the preset `clang` does without, and finds the
-# source that forgot an include.
-set(common_headers algorithm array bit cerrno charconv chrono cstdint cstring deque filesystem fstream
-    functional map memory mutex optional set span string string_view thread unordered_map vector)
-list(TRANSFORM common_headers REPLACE "(.+)" "$<$<COMPILE_LANGUAGE:CXX>:<\\1$<ANGLE-R>>")
-
-function(casbook_precompile target)
-  target_precompile_headers(${target} PRIVATE ${common_headers} ${ARGN})
-  # Without it ccache sees through the precompiled header, and never finds it again.
-  target_compile_options(${target} PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
-endfunction()
-
-# Adds sources to a target, with CASBOOK_UNITY so many in one translation unit. CMake's own unity
-# sources name theirs by absolute paths, by which another clone finds nothing in the cache.
-function(casbook_add_sources target together)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
-  if(NOT CASBOOK_UNITY)
-    target_sources(${target} PRIVATE ${ARGN})
-    return()
-  endif()
-  string(REPLACE "${PROJECT_SOURCE_DIR}/" "" sources "${ARGN}")
-  list(TRANSFORM sources REPLACE "(.+)" "#include \"\\1\"\n")
-  list(LENGTH sources count)
-  math(EXPR last "${count} - 1")
-  foreach(first RANGE 0 ${last} ${together})
-    list(SUBLIST sources ${first} ${together} part)
-    list(JOIN part "" text)
-    set(unit ${CMAKE_CURRENT_BINARY_DIR}/${target}_${first}.cc)
-    file(CONFIGURE OUTPUT ${unit} CONTENT "${text}" @ONLY)
-    target_sources(${target} PRIVATE ${unit})
-  endforeach()
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
-endfunction()
+include(engine/compile.cmake)
 
 if(CASBOOK_TESTS OR CASBOOK_BENCHMARKS)
   enable_testing()

@@ -13,16 +13,16 @@ endif()
 file(GLOB served_sources CONFIGURE_DEPENDS served/*.cc)
 add_library(bench_served STATIC ${served_sources})
 add_dependencies(bench_served casbook_cli)
-target_include_directories(bench_served PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine)
+target_include_directories(bench_served PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 set_source_files_properties(served/place.cc PROPERTIES COMPILE_DEFINITIONS
   "CASBOOK_COMMAND=\"$<TARGET_FILE:casbook_cli>\";CASBOOK_BENCH_DIR_DEFAULT=\"${CMAKE_CURRENT_BINARY_DIR}\"")
-target_link_libraries(bench_served PUBLIC casbook_workload casbook_static Boost::headers Threads::Threads)
+target_link_libraries(bench_served PUBLIC casbook_workload casbook_core Threads::Threads)
 
 function(add_bench name)
   add_executable(${name} ${ARGN})
-  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine)
+  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine/programs)
   target_link_libraries(${name} PRIVATE
-    casbook_static benchmark::benchmark Boost::headers Threads::Threads
+    casbook_core benchmark::benchmark Threads::Threads
     $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()
 

@@ -12,8 +12,8 @@
 #include "journal/replay.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
-#include "replicate/digest.h"
-#include "replicate/replica.h"
+#include "node/digest.h"
+#include "node/replica.h"
 
 namespace casbook::bench {
 namespace {

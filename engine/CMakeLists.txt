@@ -1,35 +1,27 @@
-# The library, and its instrumented twin for the tests. The daemon's tower and the command have
-# CMakeLists.txt of their own: the library needs nothing of what they need.
+# The library and its instrumented twin for the tests. The library needs none of the packages that the
+# other parts need.
 
 include(GNUInstallDirs)
 find_path(CASBOOK_XXHASH_INCLUDE xxhash.h REQUIRED)
 mark_as_advanced(CASBOOK_XXHASH_INCLUDE)
 
-# Sources and headers of the layers named, into the two variables.
-function(casbook_list_layers sources headers)
-  set(layers ${ARGN})
-  list(TRANSFORM layers PREPEND ${PROJECT_SOURCE_DIR}/engine/)
-  list(TRANSFORM layers APPEND /*.cc OUTPUT_VARIABLE source_patterns)
-  list(TRANSFORM layers APPEND /*.h OUTPUT_VARIABLE header_patterns)
-  file(GLOB_RECURSE found_sources CONFIGURE_DEPENDS ${source_patterns})
-  file(GLOB_RECURSE found_headers CONFIGURE_DEPENDS ${header_patterns})
-  set(${sources} ${found_sources} PARENT_SCOPE)
-  set(${headers} ${found_headers} PARENT_SCOPE)
-endfunction()
-casbook_list_layers(library_sources engine_headers base arena commit log book lease api bindings)
+set(core ${CMAKE_CURRENT_SOURCE_DIR}/core)
+set(bindings ${CMAKE_CURRENT_SOURCE_DIR}/bindings)
+file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS core/*.cc)
+file(GLOB_RECURSE binding_sources CONFIGURE_DEPENDS bindings/*.cc)
 file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/casbook/*.h)
 
 # --- the library: compiled once, archived twice ---------------------------------------------------
 
 # One source at a time, always: the code that is measured is compiled as it is written.
-add_library(casbook_objects OBJECT ${library_sources})
+add_library(casbook_objects OBJECT ${core_sources} ${binding_sources})
 set_target_properties(casbook_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   UNITY_BUILD OFF
   CXX_VISIBILITY_PRESET hidden
   VISIBILITY_INLINES_HIDDEN ON)
-target_include_directories(casbook_objects
-  PRIVATE ${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(casbook_objects PRIVATE ${PROJECT_SOURCE_DIR}/include ${core})
+set_source_files_properties(${binding_sources} PROPERTIES INCLUDE_DIRECTORIES ${bindings})
 target_include_directories(casbook_objects SYSTEM PRIVATE ${CASBOOK_XXHASH_INCLUDE})
 target_link_libraries(casbook_objects PRIVATE Boost::headers)
 casbook_precompile(casbook_objects)
@@ -67,28 +59,38 @@ if(NOT PROJECT_IS_TOP_LEVEL AND NOT CASBOOK_INSTALL)
     EXCLUDE_FROM_ALL ON)  # what is linked is built
 endif()
 
+# The static library with its internal headers, for the parts above it.
+add_library(casbook_core INTERFACE)
+target_include_directories(casbook_core INTERFACE ${core})
+target_link_libraries(casbook_core INTERFACE casbook_static Boost::headers)
+
 # --- the instrumented twin: fault points, schedule hooks, mutants; tests only ---------------------
 
 if(CASBOOK_TESTS)
-  add_library(casbook_instrumented STATIC)
-  casbook_add_sources(casbook_instrumented 8 ${library_sources})
-  target_compile_definitions(casbook_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
-  target_compile_features(casbook_instrumented PUBLIC cxx_std_20)
-  target_include_directories(casbook_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)
-  target_link_libraries(casbook_instrumented PUBLIC Boost::headers)
-  casbook_precompile(casbook_instrumented)
+  add_library(casbook_core_instrumented STATIC)
+  casbook_list_files(sources ${core} cc *)
+  casbook_add_sources(casbook_core_instrumented ${core} 16 ${sources})
+  target_compile_definitions(casbook_core_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
+  target_compile_features(casbook_core_instrumented PUBLIC cxx_std_20)
+  target_include_directories(casbook_core_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)
+  target_link_libraries(casbook_core_instrumented PUBLIC Boost::headers)
   # As a header set, so that header verification covers the engine's headers too.
-  target_sources(casbook_instrumented PUBLIC FILE_SET HEADERS BASE_DIRS ${CMAKE_CURRENT_SOURCE_DIR}
-                                             FILES ${engine_headers})
+  file(GLOB_RECURSE core_headers CONFIGURE_DEPENDS core/*.h)
+  target_sources(casbook_core_instrumented PUBLIC FILE_SET HEADERS BASE_DIRS ${core} FILES ${core_headers})
+
+  # The order of the folders within a part, which include directories cannot express.
+  file(GLOB_RECURSE all_code CONFIGURE_DEPENDS *.cc *.h)
+  add_custom_command(OUTPUT layers.checked COMMENT "Checking that no include looks upward"
+    COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-layers
+    COMMAND ${CMAKE_COMMAND} -E touch layers.checked
+    DEPENDS ${all_code} ${PROJECT_SOURCE_DIR}/scripts/check-layers)
+  add_custom_target(casbook_check_layers ALL DEPENDS layers.checked)
 endif()
 
 if(CASBOOK_COMMAND)
-  add_subdirectory(daemon)
-  add_subdirectory(cluster)
-  add_subdirectory(cli)
-  add_subdirectory(feed)
-  add_subdirectory(workload)
-  add_subdirectory(demo)
-  add_subdirectory(gateway)
-  add_subdirectory(groups)
+  find_package(PkgConfig REQUIRED)
+  add_subdirectory(storage)
+  add_subdirectory(replication)
+  add_subdirectory(sharding)
+  add_subdirectory(programs)
 endif()

@@ -10,9 +10,9 @@ add_executable(perf_driver ${driver_sources} ${hosts_sources}
   ${bench}/replicated/served_cluster.cc)
 target_compile_options(perf_driver PRIVATE -fno-omit-frame-pointer)
 target_include_directories(perf_driver PRIVATE
-  ${CMAKE_CURRENT_SOURCE_DIR} ${bench} ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/engine)
+  ${CMAKE_CURRENT_SOURCE_DIR} ${bench} ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(perf_driver PRIVATE
-  bench_served casbook_daemon casbook_static benchmark::benchmark Boost::headers Threads::Threads)
+  bench_served casbook_daemon benchmark::benchmark Threads::Threads)
 
 foreach(script instructions latency flamegraph trace lines)
   add_test(NAME perf.${script}

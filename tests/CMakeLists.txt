@@ -7,10 +7,11 @@ find_package(GTest REQUIRED)
 find_package(Threads REQUIRED)
 find_package(rapidcheck REQUIRED)
 
-file(GLOB support_sources CONFIGURE_DEPENDS support/*.cc support/hosts/*.cc)
+set(tests ${CMAKE_CURRENT_SOURCE_DIR})
+casbook_list_files(support_sources ${tests} cc support)
 # The one source that knows where this clone and its programs lie.
 set(places ${CMAKE_CURRENT_SOURCE_DIR}/support/places.cc)
-list(REMOVE_ITEM support_sources ${places})
+list(REMOVE_ITEM support_sources support/places.cc)
 # A sanitizer's run does with one command, or it would compile the engine twice.
 set(plain_command casbook_cli)
 if(CASBOOK_SANITIZE)
@@ -21,17 +22,17 @@ set_source_files_properties(${places} PROPERTIES COMPILE_DEFINITIONS
 
 # Tests are compiled more often than they run: less optimisation, less debug information.
 add_library(casbook_test_support STATIC ${places})
-casbook_add_sources(casbook_test_support 8 ${support_sources})
+casbook_add_sources(casbook_test_support ${tests} 16 ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(casbook_test_support PRIVATE -O1 -g1)
 target_link_libraries(casbook_test_support
-  PUBLIC casbook_workload casbook_gateway_core casbook_cluster_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
+  PUBLIC casbook_workload casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.
 function(add_test_program name kind)
   add_executable(${name})
-  casbook_add_sources(${name} 11 ${ARGN})
+  casbook_add_sources(${name} ${tests} 14 ${ARGN})
   set_target_properties(${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
   target_compile_options(${name} PRIVATE -O1 -g1)
   if(CASBOOK_SANITIZE MATCHES "undefined")
@@ -64,7 +65,7 @@ function(keep_files_with list pattern)
 endfunction()
 
 foreach(kind unit schedule crash property sim fuzz stress)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/*.cc)
+  casbook_list_files(sources ${tests} cc ${kind})
   # ThreadSanitizer sees one process only: the tests that run threads over two mappings.
   if(CASBOOK_SANITIZE MATCHES "thread")
     keep_files_with(sources "TEST.*(Tsan|Threads)")

@@ -11,7 +11,7 @@
 
 namespace casbook::bench {
 
-// As large as that of casbook's datagrams (engine/replicate/PROTOCOL.md).
+// As large as that of casbook's datagrams (engine/replication/node/PROTOCOL.md).
 struct FloorHeader {
   uint64_t sender = 0, seq = 0, upto = 0, reserved[3] = {};
 };

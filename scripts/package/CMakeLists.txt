@@ -39,8 +39,13 @@ if(TARGET casbook_demo)  # `casbook demo` starts it
 endif()
 install(TARGETS casbook_feed DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
-install(FILES ${PROJECT_SOURCE_DIR}/engine/daemon/RUNBOOK.md ${PROJECT_SOURCE_DIR}/engine/daemon/OPERATING.md
-  DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+# The names to which installed alert rules and messages point.
+foreach(page runbook operating)
+  string(TOUPPER ${page} name)
+  file(CREATE_LINK ${page}.md ${CMAKE_CURRENT_BINARY_DIR}/${name}.md SYMBOLIC)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.md DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+endforeach()
 install(FILES casbook.sysusers.conf DESTINATION lib/sysusers.d RENAME casbook.conf)
 install(FILES casbook.tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME casbook.conf)
 install(FILES casbook.toml DESTINATION ${CMAKE_INSTALL_DOCDIR})
@@ -74,7 +79,7 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_NAME casbook)
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_SHLIBDEPS ON)
-# 0.22.0 satisfies the symbols, and breaks Raft's safety (engine/raft/README.md).
+# 0.22.0 satisfies the symbols, and breaks Raft's safety (engine/replication/raft/README.md).
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_DEPENDS "libraft0 (>= 0.22.1)")
 set(CPACK_COMPONENT_CASBOOK_DESCRIPTION
 "Several processes on one host debit and credit the same accounts, all or

@@ -28,7 +28,7 @@ class DebianRedisPy(BookCase):
 
     def test_the_example_for_those_who_come_from_redis(self) -> None:
         self.host.open_accounts()
-        example = (HERE / "../../engine/gateway/MIGRATING.md").read_text().split("```")[1].removeprefix("python")
+        example = (HERE / "../../engine/docs/migrating.md").read_text().split("```")[1].removeprefix("python")
         self.assertIn("port=7379", example)
         address = 'host="{}", port={}'.format(*self.gateway.address)
         run(sys.executable, "-c", "import redis" + example.replace("port=7379", address))

@@ -1,4 +1,4 @@
-/* The heart of engine/commit/PROTOCOL.md for spin, small enough that three executors can be searched
+/* The heart of engine/core/commit/PROTOCOL.md for spin, small enough that three executors can be searched
  * to the end: claim, note, help, abort, seal, apply, release and taking over, by processes that may
  * die between any two accesses. commit.pml beside it is larger in what it models, and searched less.
  *

@@ -1,4 +1,4 @@
-/* A second opinion on engine/commit/PROTOCOL.md: the protocol written down again, for spin.
+/* A second opinion on engine/core/commit/PROTOCOL.md: the protocol written down again, for spin.
  *
  * One Promela step is one shared access of the code, or a d_step that says why it may be one. Labels
  * are named like the functions of executor.cc, marks.cc, tail.cc and committer.cc that they mirror.

@@ -1,4 +1,4 @@
-// A second opinion on the fences: the edges [publish] and [recycle] of engine/commit/PROTOCOL.md,
+// A second opinion on the fences: the edges [publish] and [recycle] of engine/core/commit/PROTOCOL.md,
 // section 8, under the C++ memory model as relacy simulates it. This is an extract of the functions named, not the code.
 //
 //   WEAKEN=0  as written, has to pass        1 to 4  one order weakened, has to fail

@@ -50,7 +50,7 @@ class Monitoring(Scene):
         self.evaluate([(CAUSES[alert], [alert]) for alert in RULES], [])
 
     def test_each_alert_says_what_to_do_and_where_the_runbook_has_it(self) -> None:
-        headings = re.findall(r"^## (.*)", (ROOT / "engine/daemon/RUNBOOK.md").read_text(), re.M)
+        headings = re.findall(r"^## (.*)", (ROOT / "engine/docs/runbook.md").read_text(), re.M)
         anchors = "|".join(heading.lower().replace(" ", "-") for heading in headings)
         for text in RULES.values():
             self.assertRegex(text, rf"action: .+\n +runbook: \S+/RUNBOOK.md#({anchors})\n")

@@ -1,4 +1,4 @@
-"""Runs the blocks of engine/daemon/RUNBOOK.md as they stand there, each in the state that it is for."""
+"""Runs the blocks of engine/docs/runbook.md as they stand there, each in the state that it is for."""
 import contextlib
 import re
 import shutil
@@ -14,7 +14,7 @@ from scene import (BUILD, LARGE_PAYMENT, PATIENCE, ROOT, Group, Host, Process, S
 from casbook import Book, Level, Payment, Refused
 
 SECTIONS = {text.split("\n")[0]: re.findall(r"```sh\n# on (.*?)\n(.*?)```", text, re.S)
-            for text in (ROOT / "engine/daemon/RUNBOOK.md").read_text().split("\n## ")[1:]}
+            for text in (ROOT / "engine/docs/runbook.md").read_text().split("\n## ")[1:]}
 
 # What needs systemd is asked of the test, over the shell's standard input.
 STAND_INS = """

@@ -4,8 +4,8 @@
 
 #include <gmock/gmock.h>
 
-#include "daemon/book_rights.h"
-#include "daemon/node_ground.h"
+#include "daemon/cluster/node_ground.h"
+#include "daemon/serving/book_rights.h"
 #include "journal/directory_storage.h"
 #include "support/cluster_fixture.h"
 #include "support/gap_watch.h"

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "log/durable.h"
-#include "replicate/announce.h"
+#include "node/announce.h"
 #include "support/replica_arena.h"
 
 namespace casbook::test_support {

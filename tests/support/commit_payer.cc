@@ -161,7 +161,7 @@ Outcome Payer::transfer_add(uint32_t from, uint32_t to, uint64_t amount, Extra e
   }
 }
 
-// As book/common_payment.cc has it, with ids that say nothing: a free entry of a bucket, or any.
+// As book/pay/common_payment.cc has it, with ids that say nothing: a free entry of a bucket, or any.
 Outcome Payer::pay(uint32_t from, uint32_t to, uint64_t amount, bool is_guarded) {
   const commit::Store& store = world_.store();
   SeenPayment seen{

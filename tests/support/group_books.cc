@@ -1,6 +1,6 @@
 #include "support/group_books.h"
 
-#include "cluster/member.h"
+#include "protocol/member.h"
 
 namespace casbook::test_support {
 

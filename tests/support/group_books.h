@@ -4,10 +4,10 @@
 
 #include <deque>
 
-#include "cluster/audit.h"
-#include "cluster/courier.h"
-#include "cluster/mover.h"
-#include "cluster/orders.h"
+#include "protocol/audit.h"
+#include "protocol/courier.h"
+#include "protocol/mover.h"
+#include "protocol/orders.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {

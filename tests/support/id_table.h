@@ -7,8 +7,8 @@
 
 #include "arena/arena.h"
 #include "base/hash.h"
+#include "book/ids/payment_ids.h"
 #include "book/layout.h"
-#include "book/payment_ids.h"
 #include "commit/executor.h"
 #include "commit/read.h"
 #include "log/block_space.h"

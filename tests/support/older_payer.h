@@ -7,8 +7,8 @@
 
 #include "arena/attachment.h"
 #include "base/clock.h"
-#include "book/payment_ids.h"
-#include "book/payment_record.h"
+#include "book/accounts/payment_record.h"
+#include "book/ids/payment_ids.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "log/log_reader.h"
-#include "replicate/replica.h"
+#include "node/replica.h"
 #include "support/small_book.h"
 #include "support/twin.h"
 

@@ -6,7 +6,7 @@
 #include "api/plan.h"
 #include "base/clock.h"
 #include "commit/executor.h"
-#include "daemon/build_arena.h"
+#include "daemon/serving/build_arena.h"
 #include "journal/checkpoint.h"
 #include "lease/leases.h"
 #include "log/durable.h"

@@ -7,9 +7,9 @@
 
 #include "api/core.h"
 #include "log/follower.h"
-#include "replicate/announce.h"
-#include "replicate/node.h"
-#include "replicate/replica.h"
+#include "node/announce.h"
+#include "node/node.h"
+#include "node/replica.h"
 
 namespace casbook::test {
 

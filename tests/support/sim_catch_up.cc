@@ -1,7 +1,7 @@
 // The part of a simulated host that its daemon's main thread and catch-up threads do: checkpoints,
 // what they make superfluous, and copies from other hosts. The bytes go from disk to disk, some
 // messages at a time, as long as both daemons live and reach each other.
-#include "daemon/catch_up.h"
+#include "daemon/cluster/catch_up.h"
 #include "journal/segment_records.h"
 #include "log/durable.h"
 #include "log/log_reader.h"

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "daemon/live_keys.h"
+#include "daemon/cluster/live_keys.h"
 #include "journal/copy_source.h"
 #include "journal/copy_target.h"
 #include "journal/segment_holds.h"

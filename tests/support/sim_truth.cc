@@ -1,7 +1,7 @@
 #include "support/sim_truth.h"
 
 #include "base/hash.h"
-#include "book/payment_record.h"
+#include "book/accounts/payment_record.h"
 #include "lease/layout.h"
 
 namespace casbook::test {

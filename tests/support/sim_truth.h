@@ -20,7 +20,7 @@
 
 #include "book/layout.h"
 #include "log/record.h"
-#include "replicate/node.h"
+#include "node/node.h"
 #include "support/sim_events.h"
 
 namespace casbook::test {

@@ -23,8 +23,8 @@ void raise(std::vector<uint32_t>& mine, const std::vector<uint32_t>& other) {
 }
 
 const char* below_engine(const char* file) {
-  const char* found = std::strstr(file, "engine/");
-  return found ? found + std::strlen("engine/") : file;
+  const char* found = std::strstr(file, "engine/core/");
+  return found ? found + std::strlen("engine/core/") : file;
 }
 
 bool acquires(Order order) { return order == Order::acquire || order == Order::seq_cst; }

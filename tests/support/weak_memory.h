@@ -39,7 +39,7 @@ struct OrderedPlace {
     none, load_acquire, store_release, cas_acquire, cas_release, acquire_fence, release_fence,
   };
   Effect effect = Effect::none;
-  std::string file, function;  // file: below engine/
+  std::string file, function;  // file: below engine/core/
   int line = 0;
   auto operator<=>(const OrderedPlace&) const = default;
 };

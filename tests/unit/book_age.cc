@@ -1,12 +1,12 @@
 // Age: payment ids are remembered by the time that has passed, whatever the wall clock says.
-#include "book/age.h"
+#include "book/ids/age.h"
 
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "api/book_impl.h"
-#include "book/hold_table.h"
+#include "book/accounts/hold_table.h"
 #include "support/aging.h"
 #include "support/id_table.h"
 #include "support/older_payer.h"

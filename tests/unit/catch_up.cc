@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "daemon/catch_up_client.h"
-#include "daemon/catch_up_server.h"
+#include "daemon/cluster/catch_up_client.h"
+#include "daemon/cluster/catch_up_server.h"
 #include "support/child_process.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"

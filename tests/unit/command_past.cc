@@ -1,7 +1,7 @@
 // Statements, old balances and old payments: from the journal and its archive, or refused.
 #include <fstream>
 
-#include "past/past.h"
+#include "history/past.h"
 #include "support/command_lines.h"
 #include "support/daemon_process.h"
 #include "support/places.h"

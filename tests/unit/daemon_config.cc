@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/config.h"
+#include "daemon/runtime/config.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
 

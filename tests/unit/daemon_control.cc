@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-#include "daemon/control_socket.h"
+#include "daemon/runtime/control_socket.h"
 #include "support/child_process.h"
 #include "support/scratch_directory.h"
 

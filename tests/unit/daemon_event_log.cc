@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/event_log.h"
+#include "shared/event_log.h"
 #include "support/captured_errors.h"
 #include "support/small_book.h"
 

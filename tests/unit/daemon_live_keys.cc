@@ -1,12 +1,12 @@
 // The keys of a daemon, read again: what is taken, what is refused and changes nothing.
-#include "daemon/live_keys.h"
+#include "daemon/cluster/live_keys.h"
 
 #include <fstream>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/event_log.h"
+#include "shared/event_log.h"
 #include "support/captured_errors.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"

@@ -8,9 +8,9 @@
 
 #include "arena/duration_line.h"
 #include "base/clock.h"
-#include "daemon/listen_address.h"
-#include "daemon/reporter.h"
+#include "daemon/metrics/reporter.h"
 #include "log/durable.h"
+#include "shared/listen_address.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/id_table.h"

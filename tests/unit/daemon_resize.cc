@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/resize.h"
+#include "daemon/serving/resize.h"
 #include "support/aging.h"
 #include "support/dated_id.h"
 #include "support/interruption.h"

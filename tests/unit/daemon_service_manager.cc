@@ -8,8 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "daemon/event_log.h"
-#include "daemon/service_manager.h"
+#include "shared/event_log.h"
+#include "shared/service_manager.h"
 #include "support/captured_errors.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"

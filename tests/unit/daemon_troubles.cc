@@ -3,8 +3,8 @@
 
 #include <gmock/gmock.h>
 
-#include "daemon/figures.h"
-#include "daemon/troubles.h"
+#include "daemon/metrics/figures.h"
+#include "daemon/runtime/troubles.h"
 #include "support/captured_errors.h"
 #include "support/command_book.h"
 #include "support/places.h"

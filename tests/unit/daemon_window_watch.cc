@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/troubles.h"
-#include "daemon/window_watch.h"
+#include "daemon/runtime/troubles.h"
+#include "daemon/serving/window_watch.h"
 #include "support/aging.h"
 #include "support/captured_errors.h"
 #include "support/id_table.h"

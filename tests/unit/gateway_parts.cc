@@ -2,10 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "gateway/answer_queue.h"
-#include "gateway/reply.h"
-#include "gateway/request_reader.h"
-#include "gateway/users.h"
+#include "gateway/commands/answer_queue.h"
+#include "gateway/protocol/reply.h"
+#include "gateway/protocol/request_reader.h"
+#include "gateway/protocol/users.h"
 #include "support/random.h"
 #include "support/run_settings.h"
 

@@ -1,7 +1,7 @@
 // Payments across groups.
 #include <gmock/gmock.h>
 
-#include "daemon/resize.h"
+#include "daemon/serving/resize.h"
 #include "support/aging.h"
 #include "support/group_books.h"
 

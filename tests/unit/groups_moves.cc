@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "cluster/member.h"
+#include "protocol/member.h"
 #include "support/aging.h"
 #include "support/group_books.h"
 

@@ -2,8 +2,8 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <sys/inotify.h>
-#include "daemon/figures.h"
-#include "daemon/resize.h"
+#include "daemon/metrics/figures.h"
+#include "daemon/serving/resize.h"
 #include "support/lease_book.h"
 #include "support/lease_kinds.h"
 #include "support/places.h"

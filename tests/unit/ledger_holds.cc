@@ -1,7 +1,7 @@
 // Holds and frozen accounts, by the public API.
 #include <gmock/gmock.h>
 
-#include "book/hold_table.h"
+#include "book/accounts/hold_table.h"
 #include "log/durable.h"
 #include "support/aging.h"
 #include "support/id_table.h"

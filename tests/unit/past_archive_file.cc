@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
+#include "history/archive_file.h"
 #include "log/record.h"
-#include "past/archive_file.h"
 #include "support/faulty_storage.h"
 #include "support/small_book.h"
 

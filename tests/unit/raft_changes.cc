@@ -1,5 +1,5 @@
 // Consensus while its members change: what libraft leaves open, each with the guard and without
-// (replicate/README.md, D1 and D22 to D25), and by chance, under loss, crashes and slow disks.
+// (node/README.md, D1 and D22 to D25), and by chance, under loss, crashes and slow disks.
 //
 //   CASBOOK_CONSENSUS_SEEDS=N   so many (200)
 //   CASBOOK_SEED=N              only this one

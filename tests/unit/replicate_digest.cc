@@ -8,8 +8,8 @@
 #include <numeric>
 #include <thread>
 
-#include "replicate/digest_check.h"
-#include "replicate/digest_judge.h"
+#include "node/digest_check.h"
+#include "node/digest_judge.h"
 #include "support/random.h"
 #include "support/replica_arena.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/probe.h"
 #include "journal/configuration_file.h"
-#include "replicate/node.h"
+#include "node/node.h"
 #include "support/consensus_cluster.h"
 #include "support/faulty_storage.h"
 

@@ -1,7 +1,7 @@
 // Followers that cannot keep up: first the leader goes a little slower, then they are left out.
 #include <gtest/gtest.h>
 
-#include "replicate/laggards.h"
+#include "node/laggards.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicate/membership.h"
+#include "node/membership.h"
 #include "support/consensus_cluster.h"
 
 namespace casbook::test::replicate_members_test {

@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "daemon/resize.h"
+#include "daemon/serving/resize.h"
 #include "support/random.h"
 #include "support/small_book.h"
 

@@ -1,7 +1,7 @@
 // Books, sessions, ledgers and accounts for C.
 #include "base/error.h"
 #include "base/quote.h"
-#include "bindings/c/boundary.h"
+#include "c/boundary.h"
 
 namespace casbook::bindings {
 

@@ -1,4 +1,4 @@
-#include "bindings/c/boundary.h"
+#include "c/boundary.h"
 
 #include "base/error.h"
 

@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "bindings/c/boundary.h"
+#include "c/boundary.h"
 
 struct casbook_lease {  // NOLINT(readability-identifier-naming): the name of C
   const pid_t pid = getpid();

@@ -1,5 +1,5 @@
 // Payments, holds and refunds for C.
-#include "bindings/c/boundary.h"
+#include "c/boundary.h"
 
 namespace casbook::bindings {
 

@@ -1,0 +1,85 @@
+// Holds, refunds and linked payments, as Session and Book promise them.
+#include "api/session_commit.h"
+#include "book/pay/hold_reading.h"
+#include "book/pay/refunds.h"
+
+namespace casbook {
+
+Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until until,
+                                            std::span<Receipt> receipts) {
+  Receipt only;
+  if (receipts.empty()) receipts = {&only, 1};
+  const auto work = [&](Place& at) -> Result<Receipt> {
+    book::Guard guards[book::kLinkedPaymentsMax * kGuardsMax];
+    size_t count = 0;
+    for (const Payment& payment : request.payments)
+      for (uint32_t i = 0; i < payment.guard_count(); ++i)
+        guards[count++] = at.guard_of(payment.guards()[i]);
+    if (!at.compound)
+      at.compound = std::make_unique<book::CompoundPayer>(at.writer, at.core->tables);
+    const auto paid = at.compound->pay(request, {guards, count}, receipts);
+    return paid ? Result<Receipt>(receipts[0]) : paid.error();
+  };
+  if (is_forked()) return Code::forked;
+  if (auto sound = book::check_compound(request); !sound)
+    return api::count_refusal(*place->core, sound.error());
+  if (until.level == Level::memory) return commit(work);
+  return at_level(until, &Receipt::position, [&] { return commit(work); });
+}
+
+Result<std::vector<Receipt>> Session::pay_linked(std::span<const Payment> payments, Until until) {
+  std::vector<Receipt> receipts(std::min<size_t>(payments.size(), book::kLinkedPaymentsMax));
+  const auto paid = impl_->pay_compound({PaymentKind::payment, payments}, until, receipts);
+  if (!paid) return paid.error();
+  return receipts;
+}
+
+Result<Receipt> Session::hold(const Payment& payment, std::chrono::milliseconds ttl, Until until) {
+  return impl_->pay_compound({.kind = PaymentKind::hold, .payments = {&payment, 1}, .ttl = ttl},
+                             until);
+}
+
+Result<Receipt> Session::capture(const PaymentId& hold, const Payment& payment, Until until) {
+  return impl_->pay_compound({PaymentKind::capture, {&payment, 1}, hold}, until);
+}
+
+Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Until until) {
+  return impl_->pay_compound({PaymentKind::refund, {&payment, 1}, refund.of, {}, &refund}, until);
+}
+
+Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until) {
+  return impl_->at_level(until, &HoldInfo::ended, [&] {
+    return impl_->commit([&](Impl::Place& at) { return at.payer.holds().void_hold(hold); });
+  });
+}
+
+Result<uint64_t> Session::expire_holds() {
+  return impl_->commit([](Impl::Place& at) { return at.payer.holds().expire_all_due(); });
+}
+
+Result<void> Session::forget_refunds(Position before) {
+  return impl_->commit([&](Impl::Place& at) { return at.payer.holds().forget_refunds(before); });
+}
+
+Result<HoldInfo> Book::hold(const PaymentId& id) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  return api::read_in(*core, book::read_hold(core->store, core->tables, id));
+}
+
+Result<std::vector<HoldInfo>> Book::holds(std::optional<Account> account) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  return api::read_in(*core, book::read_holds(core->store, core->tables, account));
+}
+
+Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  const book::HoldTable table(core->store, core->tables);
+  Result<book::Refunded> sums = book::refunded_in(table.find(book::HoldKey::of_refunds(payment)));
+  if (payment.position.value < table.refund_floor()) sums = book::refunds_forgotten();
+  return api::read_in(*core, std::move(sums));
+}
+
+}  // namespace casbook

@@ -1,0 +1,414 @@
+#include "book/accounts/accounts.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/hash.h"
+#include "base/older_ids.h"
+#include "base/quote.h"
+#include "book/accounts/slot_check.h"
+
+namespace casbook::book {
+
+using commit::CellImage;
+using commit::Kind;
+using commit::Outcome;
+using commit::WriteSet;
+
+namespace {
+
+constexpr uint64_t kFrozenMask = kDebitsFrozen | kCreditsFrozen;
+
+Error bad_argument(std::string detail) {
+  return {Code::bad_argument, false, 0, 0, std::move(detail)};
+}
+
+uint64_t pack_ledger(uint32_t scale, size_t name_bytes) {
+  return 1 | uint64_t{scale} << 8 | uint64_t{name_bytes} << 16;
+}
+
+uint64_t traits_of(uint32_t ledger, const AccountLimits& limits, bool closed) {
+  uint64_t traits = (ledger & kLedgerMask) | kOpened;
+  if (closed) traits |= kClosed;
+  if (limits.min_available) traits |= kHasMin | (*limits.min_available == 0 ? uint64_t{kMinIsZero} : 0);
+  if (limits.max_available) traits |= kHasMax;
+  return traits;
+}
+
+AccountLimits limits_of(uint64_t traits, const CellImage& profile) {
+  AccountLimits limits;
+  if (traits & kHasMin) limits.min_available = static_cast<Amount>(profile.value[kMinAvailable]);
+  if (traits & kHasMax) limits.max_available = static_cast<Amount>(profile.value[kMaxAvailable]);
+  return limits;
+}
+
+uint64_t pack_id_info(const ExternalId& id, uint32_t code) {
+  return 1 | static_cast<uint64_t>(id.kind()) << 8 | uint64_t{id.size()} << 16 |
+         uint64_t{code} << 32;
+}
+
+ExternalId id_of(const CellImage& profile) {
+  std::array<uint64_t, 5> words;
+  for (uint32_t i = 0; i < 5; ++i) words[i] = profile.value[kIdWords + i];
+  const uint64_t info = profile.value[kIdInfo];
+  return ExternalId::of_words(static_cast<ExternalId::Kind>((info >> 8) & 0xff),
+                              static_cast<uint8_t>(info >> 16), words);
+}
+
+// Under which text the directory has an account that is opened with this id: as release 0.1 would,
+// whose processes may be attached. But a form of mixed case is found by no other, so it has the one
+// that all share.
+ExternalId directory_text(const ExternalId& id) {
+  const ExternalId canonical = id.canonical();
+  for (const ExternalId& text : base::OlderIds(canonical))
+    if (base::is_same_text(text, id)) return id;
+  return canonical;
+}
+
+Result<void> check_limits(const AccountLimits& limits) {
+  if (limits.min_available && limits.max_available && *limits.min_available > *limits.max_available)
+    return bad_argument("max_available: expected at least min_available");
+  return {};
+}
+
+// Returns the traits that name an account of a cluster.
+Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
+  if (id.value.text().starts_with(kTransitPrefix))
+    return bad_argument("account id: expected none that begins with casbook:transit:");
+  if (auto admitted = slots.admit_slot(slot_of(id)); !admitted) return admitted.error();
+  return traits_of_name(name_of(id));
+}
+
+}  // namespace
+
+Error failure_of(const commit::Store& store, Outcome outcome) {
+  const Code code = outcome == Outcome::sealed ? store.closed_code() : Code::backpressure;
+  return {code, false, 0, 0, {}};
+}
+
+Error needs_upgrade(const char* what) {
+  return {.code = Code::format_older,
+          .detail = std::string(what) + " need format 8: casbook upgrade"};
+}
+
+Accounts::Accounts(const commit::Store& store, const Tables& tables)
+    : store_(store), tables_(tables) {}
+
+void Accounts::read(Unit unit, uint32_t words, commit::Executor* executor,
+                    CellImage& image) const {
+  if (executor)
+    commit::read_cell(store_, *executor, unit, words, image);
+  else
+    commit::peek_cell(store_, unit, words, image);
+}
+
+uint64_t Accounts::ledgers_opened() const {
+  return std::min(commit::peek_word(store_, tables_.book(), kLedgersOpened).value,
+                  tables_.ledger_count());
+}
+
+uint64_t Accounts::accounts_opened() const {
+  return std::min(commit::peek_word(store_, tables_.book(), kAccountsOpened).value,
+                  tables_.account_count());
+}
+
+Result<LedgerInfo> Accounts::ledger_at(uint32_t index) const {
+  if (index >= tables_.ledger_count()) return Code::ledger_missing;
+  CellImage image;
+  commit::peek_cell(store_, tables_.ledger(index), 3, image);
+  const uint64_t info = image.value[kLedgerInfo];
+  if (info == 0) return Code::ledger_missing;
+  char name[kLedgerNameBytesMax + 1] = {};
+  std::memcpy(name, &image.value[kLedgerName], kLedgerNameBytesMax);
+  return LedgerInfo{index, name, static_cast<uint32_t>((info >> 8) & 0xff), {image.version}};
+}
+
+Result<LedgerInfo> Accounts::find_ledger(std::string_view name) const {
+  const uint64_t opened = ledgers_opened();
+  for (uint32_t i = 0; i < opened; ++i) {
+    auto ledger = ledger_at(i);
+    if (ledger && ledger->name == name) return ledger;
+  }
+  return Error{Code::ledger_missing, false, 0, 0, "ledger " + base::quoted(name)};
+}
+
+Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_view name,
+                                         uint32_t scale, int64_t now_ms) const {
+  if (name.empty() || name.size() > kLedgerNameBytesMax)
+    return bad_argument("ledger name " + base::quoted(name) + ": expected 1 to 16 bytes");
+  for (const char c : name)
+    if (c <= ' ' || c > '~')
+      return bad_argument("ledger name " + base::quoted(name) + ": expected printable ASCII");
+  if (scale > kScaleMax) return bad_argument("scale: expected 0 to 18");
+  // Progress: a conflict means that another ledger or account was opened.
+  for (;;) {
+    CellImage book;
+    commit::read_cell(store_, writer.executor(), tables_.book(), kOlderForms + 1, book);
+    if (auto found = find_ledger(name)) {
+      if (found->scale == scale) return found;
+      return Error{Code::ledger_exists, false, 0, 0,
+                   "ledger " + std::string(name) + " has scale " + std::to_string(found->scale)};
+    }
+    const uint64_t index = book.value[kLedgersOpened];
+    if (index >= tables_.ledger_count())
+      return Error{Code::book_full, false, 0, 0, "ledgers: casbook resize gives the book more"};
+    CellImage cell;
+    commit::read_cell(store_, writer.executor(), tables_.ledger(index), 3, cell);
+    uint64_t words[2] = {};
+    std::memcpy(words, name.data(), name.size());
+    WriteSet set;
+    set.describe(Kind::open_ledger, now_ms);
+    set.set(tables_.book(), kLedgersOpened, book.version, index + 1, index);
+    if (index == 0)  // no payment was made before
+      set.set(tables_.book(), kOlderForms, book.version, kNoneOlder, book.value[kOlderForms]);
+    set.set(tables_.ledger(index), kLedgerInfo, cell.version, pack_ledger(scale, name.size()), 0);
+    set.set(tables_.ledger(index), kLedgerName, cell.version, words[0], 0);
+    set.set(tables_.ledger(index), kLedgerName + 1, cell.version, words[1], 0);
+    const auto result = writer.commit(set);
+    if (result.outcome == Outcome::committed)
+      return LedgerInfo{static_cast<uint32_t>(index), std::string(name), scale,
+                        {result.position}};
+    if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);
+  }
+}
+
+struct Accounts::Place {
+  uint64_t index = UINT64_MAX;  // of the account that has the id
+  bool has_room = false;
+  Unit bucket = 0;              // where it goes else
+  uint32_t entry = 0;
+  CellImage image;
+};
+
+ExternalId Accounts::id_at(uint64_t index) const {
+  if (index >= tables_.account_count()) return {};
+  CellImage profile;
+  commit::peek_cell(store_, tables_.profile(index), kMinAvailable, profile);
+  return id_of(profile);
+}
+
+uint64_t Accounts::hash_of(const ExternalId& text) const {
+  const uint64_t seed = store_.mapping().geometry().hash_seed;
+  return base::hash_bytes(text.words().data(), sizeof(text.words()),
+                          seed + static_cast<uint64_t>(text.kind()));
+}
+
+uint64_t Accounts::index_of(const AccountId& id, commit::Executor* executor) const {
+  // Most often it is there as it was sent, and the other forms are not made.
+  const ExternalId sent = base::OlderIds::sent(id.value);
+  if (const Place place = locate(sent, executor); place.index != UINT64_MAX) return place.index;
+  for (const ExternalId& text : base::OlderIds(id.value)) {
+    if (base::is_same_text(text, sent)) continue;
+    if (const Place place = locate(text, executor); place.index != UINT64_MAX) return place.index;
+  }
+  return UINT64_MAX;
+}
+
+Accounts::Place Accounts::locate(const ExternalId& text, commit::Executor* executor) const {
+  Place place;
+  const uint64_t hash = hash_of(text);
+  const uint64_t home = base::reduce(hash, tables_.directory_buckets());
+  const uint64_t chain = std::min<uint64_t>(kDirectoryChainMax, tables_.directory_buckets());
+  for (uint64_t k = 0; k < chain; ++k) {
+    place.bucket = tables_.directory((home + k) % tables_.directory_buckets());
+    read(place.bucket, 2 * kDirectoryEntries, executor, place.image);
+    for (uint32_t i = 0; i < kDirectoryEntries; ++i) {
+      const uint64_t account_1 = place.image.value[2 * i + 1];
+      if (account_1 == 0) {
+        place.has_room = true;
+        place.entry = i;
+        return place;
+      }
+      // Under the canonical text stands an account that was opened with another form.
+      if (place.image.value[2 * i] == hash && id_at(account_1 - 1) == text) {
+        place.index = account_1 - 1;
+        return place;
+      }
+    }
+  }
+  return place;
+}
+
+Result<Account> Accounts::find(const AccountId& id) const {
+  const uint64_t index = index_of(id, nullptr);
+  if (index == UINT64_MAX)
+    return Error{Code::account_missing, false, 0, 0, "account " + base::quoted(id.value.text())};
+  const uint64_t traits = commit::peek_word(store_, tables_.account(index), kTraits).value;
+  return Account{static_cast<uint32_t>(index), static_cast<uint32_t>(traits & kLedgerMask)};
+}
+
+Result<AccountInfo> Accounts::info(Account account) const {
+  if (account.index >= tables_.account_count()) return Code::account_missing;
+  const Unit hot = tables_.account(account.index);
+  commit::WordImage flags = commit::peek_word(store_, hot, kTraits);
+  CellImage profile;
+  // Both of one moment: every change of the limits writes the flags. Progress: another round means
+  // that they changed meanwhile.
+  for (;;) {
+    commit::peek_cell(store_, tables_.profile(account.index), kOpenedMs + 1, profile);
+    const commit::WordImage again = commit::peek_word(store_, hot, kTraits);
+    if (again.version == flags.version) break;
+    flags = again;
+  }
+  const uint64_t traits = flags.value;
+  if (!(traits & kOpened)) return Code::account_missing;
+  auto ledger = ledger_at(static_cast<uint32_t>(traits & kLedgerMask));
+  if (!ledger) return Code::damaged;
+  AccountInfo info;
+  info.id = {id_of(profile)};
+  info.account = {account.index, ledger->index};
+  info.ledger = ledger->name;
+  info.scale = ledger->scale;
+  info.limits = limits_of(traits, profile);
+  info.code = static_cast<uint32_t>(profile.value[kIdInfo] >> 32);
+  info.user_data = {profile.value[kUserData], profile.value[kUserData + 1]};
+  info.opened_ms = static_cast<int64_t>(profile.value[kOpenedMs]);
+  info.closed = traits & kClosed;
+  info.frozen = static_cast<Frozen>((traits & kFrozenMask) / kDebitsFrozen);
+  info.position = {std::max(profile.version, flags.version)};
+  return info;
+}
+
+Result<Account> Accounts::confirm_same(uint64_t index, const AccountOptions& options,
+                                       uint32_t ledger) const {
+  const Account account{static_cast<uint32_t>(index), ledger};
+  auto existing = info(account);
+  if (!existing) return existing.error();
+  const char* field = existing->account.ledger != ledger     ? "ledger"
+                      : existing->limits != options.limits   ? "limits"
+                      : existing->code != options.code       ? "code"
+                      : existing->user_data != options.user_data ? "user data"
+                      : existing->closed                     ? "closed"
+                                                             : nullptr;
+  if (!field) return account;
+  return Error{Code::account_exists, false, 0, 0,
+               "account " + existing->id.value.text() + " differs in: " + field};
+}
+
+Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
+                               const AccountOptions& options, int64_t now_ms,
+                               uint64_t cluster_traits) const {
+  if (id.value.kind() == ExternalId::Kind::none) return bad_argument("account id: expected one");
+  if (auto ok = check_limits(options.limits); !ok) return ok.error();
+  auto ledger = find_ledger(options.ledger);
+  if (!ledger) return ledger.error();
+  const ExternalId text = directory_text(id.value);
+  // Progress: a conflict means that another account was opened.
+  for (;;) {
+    // First: an account that is opened meanwhile, with another form of the id, changes this cell.
+    CellImage book;
+    commit::read_cell(store_, writer.executor(), tables_.book(), 3, book);
+    SlotCheck slots(store_, tables_);
+    if (cluster_traits == 0) slots.begin();
+    const auto named = slots.is_member() ? admit_new(slots, id) : cluster_traits;
+    if (!named) return named.error();
+    const uint64_t found = index_of(id, &writer.executor());
+    if (found != UINT64_MAX) return confirm_same(found, options, ledger->index);
+    const Place place = locate(text, &writer.executor());
+    const uint64_t index = book.value[kAccountsOpened];
+    if (index >= tables_.account_count() || !place.has_room)
+      return Error{Code::book_full, false, 0, 0, "accounts: casbook resize gives the book more"};
+    CellImage hot, profile;
+    commit::read_cell(store_, writer.executor(), tables_.account(index), 3, hot);
+    commit::read_cell(store_, writer.executor(), tables_.profile(index), kOpenedMs + 1, profile);
+    WriteSet set;
+    set.describe(Kind::open_account, now_ms);
+    set.set(tables_.book(), kAccountsOpened, book.version, index + 1, index);
+    set.set(place.bucket, 2 * place.entry, place.image.version, hash_of(text), 0);
+    set.set(place.bucket, 2 * place.entry + 1, place.image.version, index + 1, 0);
+    set.set(tables_.account(index), kTraits, hot.version,
+            traits_of(ledger->index, options.limits, false) | *named, 0);
+    slots.add_to(set);
+    const auto put = [&](uint32_t word, uint64_t value) {
+      if (value != 0) set.set(tables_.profile(index), word, profile.version, value, 0);
+    };
+    put(kIdInfo, pack_id_info(id.value, options.code));
+    for (uint32_t i = 0; i < 5; ++i) put(kIdWords + i, id.value.words()[i]);
+    put(kMinAvailable, static_cast<uint64_t>(options.limits.min_available.value_or(0)));
+    put(kMaxAvailable, static_cast<uint64_t>(options.limits.max_available.value_or(0)));
+    put(kUserData, options.user_data[0]);
+    put(kUserData + 1, options.user_data[1]);
+    put(kOpenedMs, static_cast<uint64_t>(now_ms));
+    const auto result = writer.commit(set);
+    if (result.outcome == Outcome::committed)
+      return Account{static_cast<uint32_t>(index), ledger->index};
+    if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);
+  }
+}
+
+Result<void> Accounts::change(log::LogWriter& writer, Account account, const AccountChange& change,
+                              int64_t now_ms) const {
+  if (auto ok = check_limits(change.limits.value_or(AccountLimits{})); !ok) return ok.error();
+  const Frozen frozen = change.frozen.value_or(Frozen::no);
+  if (frozen > Frozen::both) return bad_argument("frozen: expected no, debits, credits or both");
+  // Processes of release 0.1 may be attached to it, and would pay on.
+  if (frozen != Frozen::no && !store_.has_later_room()) return needs_upgrade("frozen accounts");
+  if (account.index >= tables_.account_count()) return Code::account_missing;
+  // Progress: a conflict means that a payment on this account committed.
+  for (uint32_t tries = 0;; ++tries) {
+    CellImage hot, profile;
+    commit::read_cell(store_, writer.executor(), tables_.account(account.index), 3, hot);
+    commit::read_cell(store_, writer.executor(), tables_.profile(account.index), kOpenedMs + 1,
+                      profile);
+    const uint64_t traits = hot.value[kTraits];
+    if (!(traits & kOpened)) return Code::account_missing;
+    SlotCheck slots(store_, tables_);
+    slots.begin();
+    if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
+    if (traits & kClosed) return Code::account_closed;
+    WriteSet set;
+    slots.add_to(set);
+    set.describe(change.code || change.frozen ? Kind::change_account : Kind::set_limits, now_ms);
+    const auto put = [&](uint32_t word, uint64_t value) {
+      set.set(tables_.profile(account.index), word, profile.version, value, profile.value[word]);
+    };
+    uint64_t changed = traits;
+    if (const auto& limits = change.limits) {
+      changed = traits_of(static_cast<uint32_t>(traits & kLedgerMask), *limits, false) |
+                (traits & (kFrozenMask | kClusterTraits));
+      put(kMinAvailable, static_cast<uint64_t>(limits->min_available.value_or(0)));
+      put(kMaxAvailable, static_cast<uint64_t>(limits->max_available.value_or(0)));
+    }
+    if (change.code)
+      put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{*change.code} << 32);
+    if (change.frozen)
+      changed = (changed & ~kFrozenMask) | static_cast<uint64_t>(frozen) * kDebitsFrozen;
+    // Written even where they stay: payments planned with the old limits must conflict. An account
+    // that is being emptied has to freeze too, so after some tries at any version of the cell, as
+    // long as the traits have the value that was read.
+    if (tries < 3)
+      set.set(tables_.account(account.index), kTraits, hot.version, changed, traits);
+    else
+      set.add(tables_.account(account.index), kTraits, static_cast<int64_t>(changed - traits),
+              static_cast<int64_t>(changed), static_cast<int64_t>(changed));
+    const auto result = writer.commit(set);
+    if (result.outcome == Outcome::committed) return {};
+    if (result.outcome != Outcome::conflict && result.outcome != Outcome::refused)
+      return failure_of(store_, result.outcome);
+  }
+}
+
+Result<void> Accounts::close(log::LogWriter& writer, Account account, int64_t now_ms) const {
+  if (account.index >= tables_.account_count()) return Code::account_missing;
+  // Progress: a conflict means that a payment on this account committed.
+  for (;;) {
+    CellImage hot;
+    commit::read_cell(store_, writer.executor(), tables_.account(account.index), 3, hot);
+    const uint64_t traits = hot.value[kTraits];
+    if (!(traits & kOpened)) return Code::account_missing;
+    SlotCheck slots(store_, tables_);
+    slots.begin();
+    if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
+    if (traits & kClosed) return {};
+    if (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0) return Code::account_not_empty;
+    WriteSet set;
+    slots.add_to(set);
+    set.describe(Kind::close_account, now_ms);
+    set.set(tables_.account(account.index), kTraits, hot.version, traits | kClosed, traits);
+    const auto result = writer.commit(set);
+    if (result.outcome == Outcome::committed) return {};
+    if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);
+  }
+}
+
+}  // namespace casbook::book

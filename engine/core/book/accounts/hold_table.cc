@@ -1,0 +1,181 @@
+#include "book/accounts/hold_table.h"
+
+#include <vector>
+
+#include "base/error.h"
+#include "base/hash.h"
+#include "book/accounts/slot_table.h"
+#include "commit/fresh_cells.h"
+
+namespace casbook::book {
+
+PaymentId HoldCell::id() const {
+  std::array<uint64_t, 5> words;
+  std::copy_n(image.value + kHoldKey, words.size(), words.begin());
+  const uint64_t info = image.value[kHoldInfo];
+  return {ExternalId::of_words(static_cast<ExternalId::Kind>(info >> 8 & 0xff),
+                               static_cast<uint8_t>(info >> 16), words)};
+}
+
+HoldKey HoldKey::of_hold(const PaymentId& id) {
+  const ExternalId canonical = id.value.canonical();
+  return {canonical.words(), static_cast<uint64_t>(canonical.kind())};
+}
+
+// The position tells a payment from one that has its id after the window, the id from its list.
+HoldKey HoldKey::of_refunds(const PaymentInfo& payment) {
+  const HoldKey id = of_hold(payment.id);
+  return {{payment.position.value, base::hash_bytes(&id, sizeof id)}, 0};
+}
+
+HoldKey HoldKey::of(const HoldCell& cell) {
+  if (cell.state() < kRefundsState) return of_hold(cell.id());
+  return {{cell.image.value[kHoldKey], cell.image.value[kHoldKey + 1]},
+          cell.state() == kRefundsState ? 0 : cell.state()};
+}
+
+void HoldTable::read_unit(Unit unit, commit::CellImage& image) const {
+  if (executor_)
+    commit::read_cell(store_, *executor_, unit, kHoldWords, image);
+  else
+    commit::peek_cell(store_, unit, kHoldWords, image);
+}
+
+HoldCell HoldTable::read(uint32_t index) const {
+  HoldCell cell{.index = index};
+  if (index < count()) read_unit(tables_.hold(index), cell.image);
+  return cell;
+}
+
+uint32_t HoldTable::probe(const HoldKey& key, uint64_t k) const {
+  const uint64_t seed = store_.mapping().geometry().hash_seed;
+  const uint64_t drawn[] = {base::hash_bytes(&key, sizeof key, seed), k};
+  return 1 +
+         static_cast<uint32_t>(base::reduce(base::hash_bytes(drawn, sizeof drawn), count() - 1));
+}
+
+HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
+  home = read(probe(key, 0));
+  for (uint64_t k = 0; k < std::min(home.image.value[kReach], kHoldProbesMax); ++k) {
+    const HoldCell cell = k == 0 ? home : read(probe(key, k));
+    if (cell.state() != 0 && HoldKey::of(cell) == key) return cell;
+  }
+  return {};
+}
+
+HoldCell HoldTable::find(const HoldKey& key) const {
+  HoldCell home;
+  return find(key, home);
+}
+
+bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
+  if (cell.state() == kRefundsState) return cell.image.value[kHoldKey] < refund_floor();
+  if (cell.state() == kDecisionState) {
+    const auto source = static_cast<uint32_t>(cell.image.value[kHoldKey]);
+    return cell.image.value[kHoldKey + 1] < SlotTable(store_).group_word(source, kSettled);
+  }
+  if (cell.state() > kRefundsState) return cell.state() == kSpentState;
+  return !cell.is_open() && cell.image.word_version[kHoldInfo] <= horizon;
+}
+
+void HoldTable::visit_all(const Visit& visit) const {
+  for (uint32_t index = 1; index < count(); ++index) {
+    // Relaxed: a commit that was answered has left its version or its lock.
+    if (store_.cell(tables_.hold(index)).state.load_relaxed() == 0) continue;
+    const HoldCell cell = read(index);
+    if (cell.state() != 0 && !visit(cell)) return;
+  }
+}
+
+HoldCell HoldTable::read_link(uint32_t account, uint32_t index) const {
+  if (index != 0) return read(index);
+  HoldCell profile{};
+  read_unit(tables_.profile(account), profile.image);
+  profile.image.value[kHoldLinks] = profile.image.value[kHolds];
+  profile.image.word_version[kHoldAmount] = 0;
+  return profile;
+}
+
+bool HoldTable::visit_open(uint32_t account, const Visit& visit) const {
+  const auto placed = [](const HoldCell& cell) { return cell.image.word_version[kHoldAmount]; };
+  uint64_t visited = 0;  // position of the last one
+  HoldCell at = read_link(account, 0);
+  // Progress: positions ascend along the ring, and it is begun anew only after a commit on it.
+  while (at.newer() != 0) {
+    const HoldCell next = read(at.newer());
+    if (read_link(account, at.index).image.version != at.image.version) {
+      at = read_link(account, 0);
+      continue;
+    }
+    if (!next.is_open() || next.account() != account || next.older() != at.index ||
+        placed(next) <= placed(at))
+      return false;
+    at = next;
+    if (placed(at) <= visited) continue;
+    visited = placed(at);
+    if (!visit(at)) break;
+  }
+  return true;
+}
+
+HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
+  const commit::CellImage& image = cell.image;
+  const auto number = [&](uint32_t word) { return static_cast<int64_t>(image.value[word]); };
+  const uint64_t traits =
+      cell.account() < tables_.account_count()
+          ? commit::peek_word(store_, tables_.account(cell.account()), kTraits).value
+          : 0;
+  HoldInfo info{.id = cell.id(),
+                .account = {cell.account(), static_cast<uint32_t>(traits & kLedgerMask)},
+                .state = static_cast<HoldState>(cell.state()),
+                .amount = cell.amount(),
+                .captured = number(kHoldCaptured),
+                .code = static_cast<uint32_t>(image.value[kHoldCode]),
+                .placed_ms = number(kHoldPlacedMs),
+                .ended_ms = number(kHoldEndedMs),
+                .placed = {image.word_version[kHoldAmount]},
+                .ended = {cell.is_open() ? 0 : image.word_version[kHoldInfo]}};
+  if (cell.is_open() && image.value[kHoldDue] < kNeverDue)
+    info.remaining = std::chrono::milliseconds(number(kHoldDue) - age_ms);
+  return info;
+}
+
+Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t horizon) {
+  const Tables old_tables(from), tables(to);
+  commit::Executor executor(from);
+  const HoldTable old(from, old_tables, &executor), table(to, tables);
+  if (old.count() == 0) return {};
+  commit::put_cell(to, tables.hold(0), old.read(0).image);
+  std::vector<uint32_t> moved(old.count());
+  bool fits = true;
+  old.visit_all([&](HoldCell cell) {
+    if (old.is_free(cell, horizon)) return true;
+    const HoldKey key = HoldKey::of(cell);
+    uint64_t k = 0;
+    while (k < kHoldProbesMax && table.read(table.probe(key, k)).state() != 0) ++k;
+    fits = k < kHoldProbesMax;
+    if (!fits) return false;
+    moved[cell.index] = table.probe(key, k);
+    cell.image.count = kReach;  // which is of the place, not of the hold
+    commit::put_cell(to, tables.hold(moved[cell.index]), cell.image);
+    const HoldCell home = table.read(table.probe(key, 0));
+    commit::put_word(to, tables.hold(home.index), kReach, std::max(home.image.value[kReach], k + 1),
+                     cell.image.word_version[kHoldInfo]);
+    return true;
+  });
+  if (!fits) return base::bad_argument("holds: expected more, for those that the book keeps");
+  const auto relink = [&](Unit unit, uint32_t word) {
+    const uint64_t links = commit::peek_word(to, unit, word).value;
+    const auto now = [&](uint64_t index) { return index < moved.size() ? moved[index] : 0; };
+    commit::put_word(to, unit, word, uint64_t{now(links >> 32)} << 32 | now(links & UINT32_MAX), 0);
+  };
+  table.visit_all([&](const HoldCell& cell) {
+    if (!cell.is_open() || cell.account() >= tables.account_count()) return true;
+    relink(tables.hold(cell.index), kHoldLinks);
+    if (cell.older() == 0) relink(tables.profile(cell.account()), kHolds);
+    return true;
+  });
+  return {};
+}
+
+}  // namespace casbook::book

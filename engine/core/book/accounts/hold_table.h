@@ -1,0 +1,131 @@
+// The table of holds, which also keeps what was refunded of payments, and payments across groups.
+// docs/payments.md has the reasons.
+//
+// A key has a sequence of cells, the first of which is its home. Every insertion writes the home's
+// kReach, so two insertions of one key conflict, and a look-up ends there. A cell is never emptied:
+// another key takes it once what it holds may be forgotten.
+//
+// The open holds of an account are a ring, oldest first, through word kHolds of its profile.
+#pragma once
+
+#include <functional>
+
+#include <casbook/hold.h>
+
+#include "book/layout.h"
+#include "commit/read.h"
+
+namespace casbook::book {
+
+enum HoldWord : uint32_t {
+  // state | id kind << 8 | id bytes << 16 | payee's group << 24 | account << 32; 0 = never used
+  kHoldInfo = 0,
+  kHoldAmount = 1,  // its version is the position at which the hold was placed
+  kHoldLinks = 2,   // older << 32 | newer: cells of this table; 0 = the profile
+  kHoldDue = 3,     // age in ms; kNeverDue
+  kHoldCaptured = 4,
+  kHoldContent = 5,
+  kHoldCode = 6,
+  kHoldPlacedMs = 7,
+  kHoldEndedMs = 8,
+  kHoldKey = 9,  // 5 words: the id as it was sent
+  kReach = 14,   // of the keys at home here: how many cells of their sequences they have used
+  kHoldWords = 15,
+  // In state kRefundsState. Its key is the payment's position and a hash of its id.
+  kRefunded = 1,  // 8 words, one for each posting
+  // In cell 0, which never has a hold.
+  kRefundFloor = 1,  // payments before this position are not refunded
+  kTickBoot = 2,     // this one and the next two: see age.h
+  kTickOrigin = 3,
+  kDurableAge = 4,
+};
+// Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
+constexpr uint64_t kRefundsState = 5;
+constexpr uint64_t kOrderState = 6;
+constexpr uint64_t kDecisionState = 7;
+constexpr uint64_t kSpentState = 8;  // free at once, and found by no key
+constexpr uint64_t kNeverDue = INT64_MAX;
+// In a table that is four fifths full, fewer than one key in 10^12 finds no room.
+constexpr uint64_t kHoldProbesMax = 128;
+
+inline uint64_t hold_info(HoldState state, const ExternalId& id, uint32_t account,
+                          uint32_t payee_group = 0) {
+  return static_cast<uint64_t>(state) | static_cast<uint64_t>(id.kind()) << 8 |
+         uint64_t{id.size()} << 16 | payee_group << 24 | uint64_t{account} << 32;
+}
+
+// One cell as it was read.
+struct HoldCell {
+  uint32_t index = 0;  // 0: none
+  commit::CellImage image;
+
+  uint64_t state() const { return image.value[kHoldInfo] & 0xff; }
+  bool is_open() const { return state() == static_cast<uint64_t>(HoldState::open); }
+  bool is_due(int64_t age_ms) const {
+    return is_open() && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
+  }
+  bool is_hold() const { return state() != 0 && state() < kRefundsState; }
+  // Of a hold that is a payment across groups; else 0.
+  uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
+  uint32_t account() const { return static_cast<uint32_t>(image.value[kHoldInfo] >> 32); }
+  Amount amount() const { return static_cast<Amount>(image.value[kHoldAmount]); }
+  uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
+  uint32_t newer() const { return static_cast<uint32_t>(image.value[kHoldLinks]); }
+  PaymentId id() const;
+};
+
+// What makes two holds, or two refunded payments, the same.
+struct HoldKey {
+  static HoldKey of_hold(const PaymentId& id);
+  static HoldKey of_refunds(const PaymentInfo& payment);
+  static HoldKey of(const HoldCell& cell);
+  bool operator==(const HoldKey&) const = default;
+
+  std::array<uint64_t, 5> words;
+  uint64_t kind;  // ExternalId::Kind; of refunds none, else the state
+};
+
+class HoldTable {
+ public:
+  // With an executor it reads for a commit; without one it writes nothing.
+  HoldTable(const commit::Store& store, const Tables& tables, commit::Executor* executor = nullptr)
+      : store_(store), tables_(tables), executor_(executor) {}
+
+  uint32_t count() const { return static_cast<uint32_t>(tables_.hold_cells()); }
+  HoldCell read(uint32_t index) const;
+  // Returns the k-th cell of a key's sequence.
+  uint32_t probe(const HoldKey& key, uint64_t k) const;
+  // Returns the cell that has the key, or none; and its home, as read before.
+  HoldCell find(const HoldKey& key, HoldCell& home) const;
+  HoldCell find(const HoldKey& key) const;
+  // Returns whether a payment across groups is under way with this id. That may outlast the window.
+  bool has_crossing(const PaymentId& id) const {
+    return find(HoldKey::of_hold(id)).payee_group() != 0;
+  }
+  // Whether another key may take the cell. Everything up to `horizon` is older than the window.
+  bool is_free(const HoldCell& cell, uint64_t horizon) const;
+  uint64_t refund_floor() const { return read(0).image.value[kRefundFloor]; }
+
+  // Both visit until `visit` returns false. Of the cells that were ever used:
+  using Visit = std::function<bool(const HoldCell&)>;
+  void visit_all(const Visit& visit) const;
+  // Of the open holds of an account, oldest first, each once. Returns false for a damaged ring.
+  bool visit_open(uint32_t account, const Visit& visit) const;
+
+  HoldInfo describe(const HoldCell& cell, int64_t age_ms) const;
+
+ private:
+  void read_unit(Unit unit, commit::CellImage& image) const;
+  // Reads a link of an account's ring; of index 0 the profile, as if it were a hold.
+  HoldCell read_link(uint32_t account, uint32_t index) const;
+
+  const commit::Store& store_;
+  const Tables& tables_;
+  commit::Executor* executor_;
+};
+
+// Enters all that may not be forgotten into the table of `to`, whose profiles are copied already.
+// Errors: bad_argument: it does not fit.
+Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t horizon);
+
+}  // namespace casbook::book

@@ -1,0 +1,249 @@
+#include "book/accounts/payment_record.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/assert.h"
+#include "base/hash.h"
+
+namespace casbook::book {
+
+namespace {
+
+uint64_t posting_word(const Posting& posting) {
+  return uint64_t{posting.account.index} << 1 | static_cast<uint64_t>(posting.side);
+}
+
+constexpr uint64_t kHasReference = 1 << 23;
+constexpr size_t kReferenceWordsMax = kReferenceBytesMax / 8 + 1;
+
+uint64_t id_head(const ExternalId& id) {
+  return static_cast<uint64_t>(id.kind()) | uint64_t{id.size()} << 8;
+}
+uint32_t id_words(uint64_t bytes) { return bytes > 16 ? 5 : 2; }
+uint32_t reference_words(size_t bytes) {
+  return bytes == 0 ? 0 : static_cast<uint32_t>(bytes / 8 + 1);
+}
+bool is_related(PaymentKind kind) {
+  return kind == PaymentKind::capture || kind == PaymentKind::refund;
+}
+
+// Takes the payments of a record one after the other. Its notes are input.
+class PaymentReader {
+ public:
+  PaymentReader(const Tables& tables, const log::Record& record)
+      : tables_(tables), record_(record) {
+    using commit::Kind;
+    const Kind kind = record.kind;
+    is_list_ = kind == Kind::linked_payments || kind == Kind::linked_refusal;
+    is_refused_ = kind == Kind::refusal || kind == Kind::linked_refusal;
+    left_ = is_list_ ? take()
+                     : kind == Kind::payment || kind == Kind::refusal || kind == Kind::hold ||
+                           kind == Kind::hold_void || kind == Kind::hold_expiry;
+  }
+
+  bool is_list() const { return is_list_; }
+
+  // Returns false at the end, and for notes that nobody wrote.
+  bool next(PaymentInfo& info) {
+    if (left_ == 0) return false;
+    --left_;
+    const uint64_t head = take();
+    if ((head >> 16 & 15) > kPostingsMax) return false;
+    info = {.id = take_id(head),
+            .executed = !is_refused_,
+            .refusal = static_cast<Code>(head >> 24 & 0xff),
+            .position = record_.position,
+            .time_ms = record_.time_ms,
+            .record_held = true,
+            .posting_count = static_cast<uint32_t>(head >> 16 & 15),
+            .code = static_cast<uint32_t>(head >> 32),
+            .user_data = {take(), take()},
+            .kind = static_cast<PaymentKind>(head >> 20 & 7),
+            .linked = is_list_};
+    for (Posting& posting : std::span(info.postings).first(info.posting_count)) {
+      const uint64_t word = take();
+      posting.account.index = static_cast<uint32_t>(word >> 1);
+      posting.side = static_cast<Side>(word & 1);
+      posting.amount = static_cast<Amount>(take());
+      if (posting.account.index >= tables_.account_count()) return false;
+    }
+    if (is_related(info.kind)) info.related = take_id(take());
+    if (head & kHasReference) take_reference(info);
+    if (info.kind == PaymentKind::hold) info.ttl = std::chrono::milliseconds(take());
+    const bool is_whole = left_ == 0 ? at_ == record_.note_count : at_ < record_.note_count;
+    return is_whole && add_available(info);
+  }
+
+ private:
+  uint64_t take() { return at_++ < record_.note_count ? record_.notes[at_ - 1] : 0; }
+
+  PaymentId take_id(uint64_t head) {
+    const auto size = static_cast<uint8_t>(head >> 8);
+    std::array<uint64_t, 5> words{};
+    for (uint32_t i = 0; i < id_words(size); ++i) words[i] = take();
+    return {ExternalId::of_words(static_cast<ExternalId::Kind>(head & 0xff), size, words)};
+  }
+
+  void take_reference(PaymentInfo& info) {
+    uint64_t words[kReferenceWordsMax] = {};
+    for (uint64_t& word : words) {
+      word = take();
+      if (word >> 56 == 0) break;
+    }
+    std::memcpy(info.reference_bytes.data(), words, kReferenceBytesMax);
+  }
+
+  // In a list it is what the account had before, and the postings so far.
+  bool add_available(PaymentInfo& info) {
+    if (so_far_ + info.posting_count > kLinkedPostingsMax) return false;
+    for (const Posting& posting : postings_of(info))
+      moves_[so_far_++] = {posting.account.index, static_cast<uint64_t>(signed_amount(posting))};
+    for (uint32_t i = 0; i < info.posting_count; ++i) {
+      const uint32_t account = info.postings[i].account.index;
+      const log::Change* const change = find_change(record_, tables_.account(account), kAvailable);
+      if (!change) continue;
+      uint64_t after = is_list_ ? change->old_value : change->new_value;
+      for (const Move& move : std::span(moves_, is_list_ ? so_far_ : 0))
+        if (move.account == account) after += move.amount;
+      info.available[i] = static_cast<Amount>(after);
+    }
+    return true;
+  }
+
+  struct Move {
+    uint32_t account;
+    uint64_t amount;  // gross sums may wrap, net ones not
+  };
+  const Tables& tables_;
+  const log::Record& record_;
+  bool is_list_, is_refused_;
+  uint64_t left_;
+  uint32_t at_ = 0, so_far_ = 0;
+  Move moves_[kLinkedPostingsMax];
+};
+
+}  // namespace
+
+void PaymentContent::take(const Payment& payment) {
+  count_ = 2 + 2 * payment.posting_count();
+  words_[0] = payment.user_data()[0];
+  words_[1] = payment.user_data()[1];
+  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+    const Posting& posting = payment.postings()[i];
+    words_[2 + 2 * i] = posting_word(posting);
+    words_[3 + 2 * i] = static_cast<uint64_t>(posting.amount);
+  }
+  hash_words(payment);
+}
+
+void PaymentContent::take(const Payment& payment, std::span<const uint64_t> names) {
+  take(payment);
+  for (uint32_t i = 0; i < payment.posting_count(); ++i)
+    words_[2 + 2 * i] = names[i] << 1 | (words_[2 + 2 * i] & 1);
+  hash_words(payment);
+}
+
+void PaymentContent::hash_words(const Payment& payment) {
+  hash_ = base::hash_bytes(words_, count_ * sizeof(uint64_t), payment.code());
+  if (const std::string_view text = payment.reference(); !text.empty())
+    hash_ = base::hash_bytes(text.data(), text.size(), hash_);
+}
+
+void PaymentContent::relate(PaymentKind kind, const PaymentId& related, int64_t term) {
+  if (kind == PaymentKind::payment) return;
+  const ExternalId id = related.value.canonical();
+  uint64_t words[8] = {static_cast<uint64_t>(kind), static_cast<uint64_t>(term), id_head(id)};
+  std::copy(id.words().begin(), id.words().end(), words + 3);
+  hash_ = base::hash_bytes(words, sizeof words, hash_);
+}
+
+void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
+                  uint8_t answer, PaymentKind kind, const PaymentId& related) {
+  const ExternalId& id = payment.id().value;
+  const std::string_view reference = payment.reference();
+  set.note(id_head(id) | uint64_t{payment.posting_count()} << 16 |
+           static_cast<uint64_t>(kind) << 20 | (reference.empty() ? 0 : kHasReference) |
+           uint64_t{answer} << 24 | uint64_t{payment.code()} << 32);
+  set.note({id.words().data(), id_words(id.size())});
+  set.note(content.words());
+  if (is_related(kind)) {
+    set.note(id_head(related.value));
+    set.note({related.value.words().data(), id_words(related.value.size())});
+  }
+  if (reference.empty()) return;
+  uint64_t words[kReferenceWordsMax] = {};
+  set.note(
+      {words, reference_words(reference.copy(reinterpret_cast<char*>(words), kReferenceBytesMax))});
+}
+
+uint32_t count_note_words(const Payment& payment) {
+  return 3 + id_words(payment.id().value.size()) + 2 * payment.posting_count() +
+         reference_words(payment.reference().size());
+}
+
+const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word) {
+  for (const log::Change& change : std::span(record.changes, record.change_count))
+    if (change.unit() == unit && change.word() == word && change.writes()) return &change;
+  return nullptr;
+}
+
+bool read_payment_record(const Tables& tables, const log::Record& record, PaymentInfo& info) {
+  PaymentReader reader(tables, record);
+  return !reader.is_list() && reader.next(info);
+}
+
+bool find_payment(const Tables& tables, const log::Record& record, const PaymentId& id,
+                  PaymentInfo& info) {
+  for (PaymentReader reader(tables, record); reader.next(info);)
+    if (!reader.is_list() || info.id == id) return true;
+  return false;
+}
+
+std::vector<PaymentInfo> read_payments(const Tables& tables, const log::Record& record) {
+  std::vector<PaymentInfo> payments;
+  PaymentInfo info;
+  for (PaymentReader reader(tables, record); reader.next(info);) payments.push_back(info);
+  return payments;
+}
+
+std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record& record,
+                                        const PaymentInfo& info) {
+  std::optional<uint32_t> found;
+  int64_t most = 0;
+  for (uint32_t i = 0; i < info.posting_count; ++i) {
+    const uint32_t account = info.postings[i].account.index;
+    if (found && info.postings[*found].account.index == account) continue;
+    const int64_t named = std::count_if(
+        record.changes, record.changes + record.change_count,
+        [&](const log::Change& change) { return change.unit() == tables.account(account); });
+    if (named == most) found.reset();
+    if (named > most) most = named, found = i;
+  }
+  return found;
+}
+
+std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded) {
+  const Payment& payment = sent.payment;
+  if (sent.kind != recorded.kind)
+    return std::string("kind: it was a ") + payment_kind_name(recorded.kind);
+  if (!(sent.related == recorded.related))
+    return sent.kind == PaymentKind::capture ? "hold" : "refunded payment";
+  // A refund may be sent without any.
+  if (payment.posting_count() != 0 && payment.posting_count() != recorded.posting_count)
+    return "number of postings";
+  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+    const Posting& a = payment.postings()[i];
+    const Posting& b = recorded.postings[i];
+    const std::string which = "posting " + std::to_string(i + 1) + ": ";
+    if (a.account.index != b.account.index) return which + "account";
+    if (a.side != b.side) return which + "side";
+    if (a.amount != b.amount) return which + "amount";
+  }
+  if (payment.code() != recorded.code) return "code";
+  if (payment.user_data() != recorded.user_data) return "user data";
+  if (payment.reference() != recorded.reference()) return "reference";
+  return sent.kind == PaymentKind::hold ? "ttl" : "amount";
+}
+
+}  // namespace casbook::book

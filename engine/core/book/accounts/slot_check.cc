@@ -1,0 +1,122 @@
+#include "book/accounts/slot_check.h"
+
+#include <casbook/remote_account.h>
+
+#include "base/error.h"
+#include "base/hash.h"
+#include "book/remote_handle.h"
+
+casbook::Account casbook::remote_account(const AccountId& id) {
+  return book::make_remote_handle(book::name_of(id));
+}
+
+namespace casbook::book {
+
+namespace {
+
+// Returns 0 for a handle that is neither remote nor that of a named account.
+uint64_t read_name(const commit::Store& store, const Tables& tables, Account account) {
+  if (is_remote(account)) return name_in_handle(account);
+  if (account.index >= tables.account_count()) return 0;
+  return commit::peek_word(store, tables.account(account.index), kTraits).value >> kNameShift;
+}
+
+}  // namespace
+
+uint64_t name_of(const AccountId& id) {
+  const ExternalId canonical = id.value.canonical();
+  const uint64_t hash = base::hash_bytes(canonical.words().data(), sizeof(canonical.words()),
+                                         static_cast<uint64_t>(canonical.kind()));
+  return uint64_t{slot_of(id)} << kPrintBits | hash >> (64 - kPrintBits);
+}
+
+uint64_t placed_content(const Payment& payment, std::span<const uint64_t> names,
+                        const Relation& relation) {
+  PaymentContent content;
+  content.take(payment, names);
+  content.relate(relation.kind, relation.related, relation.term);
+  const auto postings = postings_of(payment);
+  const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
+  const uint64_t slot = debit == postings.end() ? 0 : names[debit - postings.begin()] >> kPrintBits;
+  return slot << kContentSlotShift | (content.hash() & kContentHashMask);
+}
+
+uint64_t placed_content(const commit::Store& store, const Tables& tables, const Payment& payment,
+                        const Relation& relation) {
+  uint64_t names[kPostingsMax] = {};
+  const auto postings = postings_of(payment);
+  for (size_t i = 0; i < postings.size(); ++i)
+    names[i] = read_name(store, tables, postings[i].account);
+  return placed_content(payment, names, relation);
+}
+
+std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t version,
+                                           uint64_t traits) {
+  if (!(traits & kNamed) || traits & kTransit) return Result<void>();
+  SlotHead head;
+  const SlotState state = table.state(slot_in_traits(traits), head);
+  if (state.group != head.group) return slot_refusal(head, slot_in_traits(traits), state);
+  return head.version == version ? std::optional(Result<void>()) : std::nullopt;
+}
+
+Result<void> SlotCheck::admit_slot(uint32_t slot) const {
+  if (!is_member()) return {};
+  if (head_.is_replaced) return replaced_refusal();
+  const SlotState state = table_.state(slot);
+  if (standing_of(head_, state) == SlotStanding::served) return {};
+  return slot_refusal(head_, slot, state);
+}
+
+Result<void> SlotCheck::admit_account(uint32_t account) const {
+  if (!is_member() || account >= tables_.account_count()) return {};
+  const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;
+  if (traits & kTransit)
+    return base::bad_argument(
+        "account: expected no transit account; a payment across groups is not refunded");
+  return traits & kNamed ? admit_slot(slot_in_traits(traits)) : Result<void>();
+}
+
+Result<void> SlotCheck::admit(const Payment& payment) const {
+  for (uint32_t i = 0; is_member() && i < postings_of(payment).size(); ++i) {
+    const Account account = payment.postings()[i].account;
+    const auto admitted = is_remote(account) ? admit_slot(name_in_handle(account) >> kPrintBits)
+                                             : admit_account(account.index);
+    if (!admitted) return at_posting(admitted.error(), payment, i);
+  }
+  return {};
+}
+
+Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer& found) const {
+  if (!is_placed() || found.position <= head_.placed) return {};
+  for (uint32_t i = 0; i < postings_of(payment).size(); ++i)
+    if (read_name(store_, tables_, payment.postings()[i].account) == 0)
+      return at_posting(
+          base::error_of(Code::account_missing,
+                         "this payment id has an answer; to get it, pass remote_account() for an "
+                         "account of another group"),
+          payment, i);
+  return {};
+}
+
+void SlotCheck::judge_date(const PaymentIds::Key& key, IdPlan& plan) const {
+  if (!is_placed() || plan.kind != IdPlan::Kind::fresh || head_.date_floor_ms == 0) return;
+  const int64_t own_ms = key.form.own_time_ms();
+  if (own_ms >= 0 && own_ms <= head_.date_floor_ms) plan.kind = IdPlan::Kind::too_old;
+}
+
+// Payers in two groups may have used one id, and their slots may have met here since.
+IdAnswer SlotCheck::recognise(const PaymentIds& ids, const PaymentIds::Key& key, IdAnswer found,
+                              uint64_t plain, uint64_t placed) const {
+  if (!is_placed() || found.content == plain) return found;
+  if (!is_same_placed(found.content, placed))
+    found = ids.find_in_slot(key, {slot_in_content(placed), head_.placed}).value_or(found);
+  if (is_same_placed(found.content, placed)) found.content = plain;
+  return found;
+}
+
+void SlotCheck::add_to(commit::WriteSet& set) const {
+  if (is_member() && !base::mutated(base::Mutant::slots_unguarded))
+    set.guard(table_.unit(0), head_.version);
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,91 @@
+// What a commit on accounts has to respect in a book of a cluster.
+//
+// Each account there has a name in its traits: its slot, and a print of its id. A name is the same
+// in every group, as a handle is not. So what stands under a payment id is made of names, and says
+// the slot of the first debit: the id can move with that slot, and a retry is known at its new
+// home.
+//
+//   content = slot:14 | hash:50
+//
+// The commit guards the head of the table of slots. So it stands before a fence, and is copied with
+// its slot, or it fails.
+#pragma once
+
+#include <optional>
+
+#include "book/accounts/payment_record.h"
+#include "book/accounts/slot_table.h"
+#include "book/ids/payment_ids.h"
+
+namespace casbook::book {
+
+constexpr uint32_t kPrintBits = 24;
+uint64_t name_of(const AccountId& id);
+constexpr uint64_t traits_of_name(uint64_t name) { return kNamed | name << kNameShift; }
+constexpr uint32_t slot_in_traits(uint64_t traits) {
+  return (traits >> (kNameShift + kPrintBits)) % kSlotCount;
+}
+
+// What else makes a payment the same: PaymentContent::relate().
+struct Relation {
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};
+  int64_t term = 0;
+};
+// `names` are those of its postings. Without a debit the slot is 0.
+uint64_t placed_content(const Payment& payment, std::span<const uint64_t> names,
+                        const Relation& relation);
+uint64_t placed_content(const commit::Store& store, const Tables& tables, const Payment& payment,
+                        const Relation& relation = {});
+constexpr uint64_t kContentHashMask = (uint64_t{1} << kContentSlotShift) - 1;
+constexpr bool is_same_placed(uint64_t one, uint64_t other) {
+  return ((one ^ other) & kContentHashMask) == 0;
+}
+
+// Returns slot_moved where what this book has of an account with these traits is not its state.
+// `version`: of the table of slots, from before that was read. Nothing: read again.
+std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t version,
+                                           uint64_t traits);
+
+// Of one attempt at a commit. Allocates nothing unless it refuses.
+class SlotCheck {
+ public:
+  SlotCheck(const commit::Store& store, const Tables& tables)
+      : store_(store), tables_(tables), table_(store) {}
+
+  // One of these begins each attempt, after the book cell or the traits were read. Outside a
+  // cluster no account is named, and naming one changes its cell: then skip() will do.
+  void begin() { head_ = table_.head(); }
+  void skip() { head_.membership = Membership::none; }
+  bool is_member() const { return head_.is_member(); }
+  bool is_placed() const { return head_.is_placed(); }
+  const SlotHead& head() const { return head_; }
+
+  // Errors: slot_moved, slot_moving; not_admitted in a replaced book; bad_argument for a transit
+  // account.
+  Result<void> admit_slot(uint32_t slot) const;
+  Result<void> admit_account(uint32_t account) const;
+  Result<void> admit(const Payment& payment) const;
+  // Fails with account_missing if a handle of the payment identifies no account. The payment that
+  // was `found` under its id may then be the same one, so payment_conflict could be false.
+  Result<void> check_comparable(const Payment& payment, const IdAnswer& found) const;
+  // Turns a fresh id into one that is too old, where a former owner may have evicted it.
+  void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;
+  // Returns the answer that belongs to a payment whose id was `found`. Its content is `plain` if it
+  // is the same payment.
+  IdAnswer recognise(const PaymentIds& ids, const PaymentIds::Key& key, IdAnswer found,
+                     uint64_t plain, uint64_t placed) const;
+  void add_to(commit::WriteSet& set) const;
+  // The same for a commit that would not notice that its account was named.
+  void add_in_any_book(commit::WriteSet& set) const {
+    if (table_.exists()) set.guard(table_.unit(0), head_.version);
+  }
+
+ private:
+  const commit::Store& store_;
+  const Tables& tables_;
+  const SlotTable table_;
+  SlotHead head_;
+};
+
+}  // namespace casbook::book

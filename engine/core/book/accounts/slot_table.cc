@@ -1,0 +1,230 @@
+#include "book/accounts/slot_table.h"
+
+#include "base/assert.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "book/accounts/accounts.h"
+#include "commit/fresh_cells.h"
+#include "log/incarnations.h"
+
+namespace casbook::book {
+
+namespace {
+
+constexpr uint32_t cell_of_slot(uint32_t slot) { return 1 + kGroupsMax + slot / kSlotsPerCell; }
+constexpr uint32_t word_of_slot(uint32_t slot) { return slot % kSlotsPerCell / 2; }
+constexpr uint32_t shift_of_slot(uint32_t slot) { return slot % 2 * 32; }
+constexpr uint32_t word_of_admission(uint32_t group) { return kAdmissions + (group - 1) / 2; }
+constexpr uint32_t shift_of_admission(uint32_t group) { return (group - 1) % 2 * 32; }
+
+SlotState unpack_slot(uint64_t word, uint32_t slot) {
+  const auto bits = static_cast<uint32_t>(word >> shift_of_slot(slot));
+  return {.group = bits % kGroupsMax + 1, .epoch = bits >> 8, .is_moving = (bits & 0x80) != 0};
+}
+
+SlotHead unpack_slot_head(const commit::CellImage& cell) {
+  const uint64_t member = cell.value[kMembership], move = cell.value[kMove];
+  return {.version = cell.version,
+          .changes = cell.value[kSlotChanges],
+          .cluster = cell.value[kClusterId],
+          .membership = static_cast<Membership>(member & 0xff),
+          .group = std::min(static_cast<uint32_t>(member >> 8), kGroupsMax),
+          .placed = cell.word_version[kMembership],
+          .move = {.phase = static_cast<MovePhase>(move & 0xff),
+                   .peer = std::min(static_cast<uint32_t>(move >> 8 & 0xff), kGroupsMax),
+                   .epoch = static_cast<uint32_t>(move >> 16) & kEpochMax,
+                   .attempt = cell.value[kMoveAttempt],
+                   .page = static_cast<uint32_t>(move >> 40)},
+          .date_floor_ms = static_cast<int64_t>(cell.value[kDateFloor]),
+          .admission = static_cast<uint32_t>(cell.value[kAdmission]),
+          .is_replaced = cell.value[kAdmission] >> 32 != 0};
+}
+
+}  // namespace
+
+SlotStanding standing_of(const SlotHead& head, const SlotState& state) {
+  if (!head.is_member()) return SlotStanding::served;
+  const MovePhase phase = state.is_moving ? head.move.phase : MovePhase::none;
+  if (state.group == head.group)
+    return phase == MovePhase::fenced ? SlotStanding::fenced : SlotStanding::served;
+  return phase == MovePhase::receiving ? SlotStanding::arriving : SlotStanding::elsewhere;
+}
+
+Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state) {
+  const std::string name = "slot " + std::to_string(slot);
+  if (standing_of(head, state) == SlotStanding::fenced)
+    return base::error_of(Code::slot_moving, name);
+  return base::error_of(Code::slot_moved, name + " is in group " + std::to_string(state.group));
+}
+
+uint64_t SlotTable::version() const {
+  uint64_t changes[1], version = 0;
+  if (!exists() || commit::try_peek(store_, unit(0), changes, version)) return version;
+  commit::CellImage cell;
+  commit::peek_cell(store_, unit(0), 1, cell);
+  return cell.version;
+}
+
+SlotHead SlotTable::head() const {
+  if (version() == 0) return {};
+  commit::CellImage cell;
+  commit::peek_cell(store_, unit(0), kSlotWords, cell);
+  return unpack_slot_head(cell);
+}
+
+SlotState SlotTable::state(uint32_t slot) const {
+  if (!exists()) return {};
+  return unpack_slot(commit::peek_word(store_, unit(cell_of_slot(slot)), word_of_slot(slot)).value,
+                     slot);
+}
+
+SlotState SlotTable::state(uint32_t slot, SlotHead& then) const {
+  // Progress: another round means a commit on the table.
+  for (;;) {
+    then = head();
+    const SlotState found = state(slot);
+    if (version() == then.version) return found;
+  }
+}
+
+std::vector<SlotState> SlotTable::states() const {
+  std::vector<SlotState> all(kSlotCount);
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) all[slot] = state(slot);
+  return all;
+}
+
+uint64_t SlotTable::group_word(uint32_t group, GroupWord word) const {
+  if (!exists() || group == 0 || group > kGroupsMax) return 0;
+  return commit::peek_word(store_, unit(group), word).value;
+}
+
+GroupHosts SlotTable::hosts(uint32_t group) const {
+  if (group_word(group, kHostsInfo) == 0) return {};
+  commit::CellImage cell;
+  commit::peek_cell(store_, unit(group), kCellWordsMax, cell);
+  const uint64_t info = cell.value[kHostsInfo];
+  return {{reinterpret_cast<const char*>(cell.value + kHosts),
+           std::min<size_t>(info & 0xff, kHostsBytesMax)},
+          static_cast<uint32_t>(info >> 8)};
+}
+
+uint64_t SlotTable::admitted_incarnation() const {
+  return exists() ? commit::peek_word(store_, unit(0), kAdmittedIncarnation).value : 0;
+}
+
+uint32_t SlotTable::admission_of(uint32_t group) const {
+  if (!exists() || group == 0 || group > kGroupsMax) return 0;
+  const uint64_t word = commit::peek_word(store_, unit(0), word_of_admission(group)).value;
+  return static_cast<uint32_t>(word >> shift_of_admission(group));
+}
+
+Result<void> SlotTable::check_current(const Speaker& speaker) const {
+  if (speaker.admission >= admission_of(speaker.group)) return {};
+  return base::error_of(Code::not_admitted, "another incarnation has been admitted as group " +
+                                                std::to_string(speaker.group));
+}
+
+Error replaced_refusal() {
+  return base::error_of(Code::not_admitted,
+                        "a restored book has been admitted in place of this one");
+}
+
+Result<void> check_admitted(const commit::Store& store) {
+  const SlotTable table(store);
+  const SlotHead head = table.head();
+  if (!head.is_member()) return {};
+  if (head.is_replaced) return replaced_refusal();
+  const log::Ancestry ancestry(store);
+  if (!ancestry.was_restored() || ancestry.current() == table.admitted_incarnation()) return {};
+  return base::error_of(Code::not_admitted, "to put it into service as group " +
+                                                std::to_string(head.group) +
+                                                ", run casbook groups admit");
+}
+
+SlotEdit::SlotEdit(log::LogWriter& writer)
+    : writer_(writer), table_(writer.store()), head_(unpack_slot_head(image_of(0))) {}
+
+const commit::CellImage& SlotEdit::image_of(uint32_t cell) {
+  const auto [at, is_new] = images_.try_emplace(cell);
+  if (is_new)
+    commit::read_cell(writer_.store(), writer_.executor(), table_.unit(cell), kCellWordsMax,
+                      at->second);
+  return at->second;
+}
+
+void SlotEdit::put_word(uint32_t cell, uint32_t word, uint64_t value) {
+  const commit::CellImage& image = image_of(cell);
+  if (image.value[word] == value) return;
+  set_.amend(table_.unit(cell), word, image.version, value, image.value[word]);
+  images_[cell].value[word] = value;
+}
+
+void SlotEdit::put(uint32_t slot, const SlotState& state) {
+  const uint32_t cell = cell_of_slot(slot), word = word_of_slot(slot), shift = shift_of_slot(slot);
+  const uint64_t bits = (state.group - 1) | (state.is_moving ? 0x80 : 0) | state.epoch << 8;
+  const uint64_t other = image_of(cell).value[word] & ~(uint64_t{UINT32_MAX} << shift);
+  put_word(cell, word, other | bits << shift);
+}
+
+void SlotEdit::put_group_word(uint32_t group, uint32_t word, uint64_t value) {
+  put_word(group, word, value);
+}
+
+void SlotEdit::put_hosts(uint32_t group, const GroupHosts& hosts) {
+  uint64_t words[kHostsBytesMax / 8] = {};
+  const size_t bytes = hosts.hosts.copy(reinterpret_cast<char*>(words), kHostsBytesMax);
+  put_word(group, kHostsInfo, bytes | uint64_t{hosts.revision} << 8);
+  for (uint32_t i = 0; i < std::size(words); ++i) put_word(group, kHosts + i, words[i]);
+}
+
+void SlotEdit::put_admitted_incarnation(uint64_t incarnation) {
+  put_word(0, kAdmittedIncarnation, incarnation);
+}
+
+void SlotEdit::put_admission(uint32_t group, uint32_t admission) {
+  CASBOOK_ASSERT(group != 0 && group <= kGroupsMax);
+  const uint32_t word = word_of_admission(group), shift = shift_of_admission(group);
+  const uint64_t other = image_of(0).value[word] & ~(uint64_t{UINT32_MAX} << shift);
+  put_word(0, word, other | uint64_t{admission} << shift);
+}
+
+Result<bool> SlotEdit::commit() {
+  // An account that is being opened has read the book cell, and then that this is no member.
+  if (image_of(0).value[kMembership] == 0) {
+    const Unit book = Tables(writer_.store()).book();
+    const auto cell = commit::read_cell<1>(writer_.store(), writer_.executor(), book);
+    set_.set(book, kAccountsOpened, cell.version, cell.value[0], cell.value[0]);
+  }
+  const Move& move = head_.move;
+  put_word(0, kSlotChanges, head_.changes + 1);
+  put_word(0, kClusterId, head_.cluster);
+  put_word(0, kMembership, static_cast<uint64_t>(head_.membership) | head_.group << 8);
+  put_word(0, kMove,
+           static_cast<uint64_t>(move.phase) | move.peer << 8 | uint64_t{move.epoch} << 16 |
+               uint64_t{move.page} << 40);
+  put_word(0, kMoveAttempt, move.attempt);
+  put_word(0, kDateFloor, static_cast<uint64_t>(head_.date_floor_ms));
+  put_word(0, kAdmission, head_.admission | uint64_t{head_.is_replaced} << 32);
+  set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
+  return try_commit(writer_, set_);
+}
+
+Result<bool> try_commit(log::LogWriter& writer, const commit::WriteSet& set) {
+  const commit::Outcome outcome = writer.commit(set).outcome;
+  if (outcome == commit::Outcome::conflict || outcome == commit::Outcome::refused) return false;
+  if (outcome != commit::Outcome::committed) return failure_of(writer.store(), outcome);
+  base::fault_point(base::FaultPoint::cluster_committed);
+  return true;
+}
+
+void carry_slots(const commit::Store& from, const commit::Store& to) {
+  const SlotTable old(from), table(to);
+  if (old.version() == 0) return;
+  commit::CellImage image;
+  for (uint32_t cell = 0; cell < arena::kSlotCells; ++cell) {
+    commit::peek_cell(from, old.unit(cell), kCellWordsMax, image);
+    commit::put_cell(to, table.unit(cell), image);
+  }
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,169 @@
+// The table of slots: which group of a cluster serves which slot, and the move that this book takes
+// part in. sharding/PROTOCOL.md has the rules. All zero: the book belongs to no cluster.
+//
+//   cell 0        the head: SlotWord. Every change of a slot writes it, so its version is that of
+//                 the whole map, and a commit that guards it is ordered with each of them
+//   1 to 32       a group: GroupWord
+//   from 33 on    62 slots each, two in a word: group - 1 | is moving << 7 | epoch << 8
+#pragma once
+
+#include <map>
+#include <string>
+
+#include <casbook/slots.h>
+
+#include "commit/read.h"
+#include "log/log_writer.h"
+
+namespace casbook::book {
+
+enum SlotWord : uint32_t {
+  kSlotChanges,  // commits so far
+  kClusterId,
+  kMembership,  // Membership | group << 8; its version is where the book was placed
+  kMove,        // MovePhase | peer << 8 | epoch << 16 | page << 40
+  kMoveAttempt,
+  kDateFloor,  // dated payment ids up to this may have been evicted by a former owner of a slot
+  kAdmission,  // SlotHead::admission | is_replaced << 32
+  kSlotWords,  // what a payment reads of the head
+  kAdmittedIncarnation = kSlotWords,  // that joined, or was admitted last
+  kAdmissions,                        // 16 words: the newest admission of each group, two in a word
+};
+static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
+enum GroupWord : uint32_t {
+  kSettled,      // its payments to this group with an attempt below this are finished
+  kLastAttempt,  // of its moves to this group
+  kHostsInfo,    // bytes | revision << 8
+  kHosts,
+};
+constexpr size_t kHostsBytesMax = 8 * (kCellWordsMax - kHosts);
+constexpr uint32_t kEpochMax = (1 << 24) - 1;
+constexpr uint32_t kSlotsPerCell = 2 * kCellWordsMax;
+static_assert(arena::kSlotCells == 1 + kGroupsMax + (kSlotCount - 1) / kSlotsPerCell + 1);
+
+enum class Membership : uint8_t { none, joining, placed };
+enum class MovePhase : uint8_t { none, copying, fenced, given, withdrawn, receiving, clearing };
+
+struct Move {
+  MovePhase phase = MovePhase::none;
+  uint32_t peer = 0;
+  uint32_t epoch = 0;    // that the slots get
+  uint64_t attempt = 0;  // grows with each move from one source
+  uint32_t page = 0;     // at the target: of the cargo that it unloads, 24 bits
+  bool operator==(const Move&) const = default;
+};
+
+struct SlotHead {
+  uint64_t version = 0, changes = 0, cluster = 0;
+  Membership membership = Membership::none;
+  uint32_t group = 0;
+  uint64_t placed = 0;  // payment ids up to this position do not say their slot
+  Move move{};
+  int64_t date_floor_ms = 0;
+  uint32_t admission = 0;    // the layout's revision by which this book was admitted; 0: it joined
+  bool is_replaced = false;  // another incarnation has been admitted as this group since
+
+  bool is_member() const { return membership != Membership::none; }
+  bool is_placed() const { return membership == Membership::placed; }
+};
+
+struct SlotState {
+  uint32_t group = 1;
+  uint32_t epoch = 0;      // revision of the map by which it came there
+  bool is_moving = false;  // it is one of those of SlotHead::move
+  bool operator==(const SlotState&) const = default;
+};
+
+enum class SlotStanding {
+  served,
+  fenced,    // this book's still, and read only
+  arriving,  // another's, which is copying it here
+  elsewhere
+};
+SlotStanding standing_of(const SlotHead& head, const SlotState& state);
+// Returns slot_moving for a slot that is fenced, else slot_moved.
+Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
+inline bool is_slot_refusal(const Error& error) {
+  return error.code == Code::slot_moved || error.code == Code::slot_moving;
+}
+
+struct GroupHosts {
+  std::string hosts;  // "HOST:PORT,HOST:PORT": its gateways
+  uint32_t revision = 0;
+  bool operator==(const GroupHosts&) const = default;
+};
+
+// Another group as the sender of a request or of an answer. Its admission is a fencing token: once
+// a restored book has been admitted as that group, the lower token of the former one is refused.
+struct Speaker {
+  uint32_t group = 0, admission = 0;
+};
+
+// Reads; writes nothing. What is read after head() is of the same moment if version() is unchanged
+// afterwards, or if a commit guards it.
+class SlotTable {
+ public:
+  explicit SlotTable(const commit::Store& store)
+      : store_(store), cells_(store.mapping().cells(arena::CellTable::slots)) {}
+
+  bool exists() const { return cells_.count != 0; }
+  // The head is cell 0, a group's the cell of its number.
+  commit::Unit unit(uint32_t cell) const {
+    return cells_.first_unit + cell * commit::units_of(kCellWordsMax);
+  }
+  uint64_t version() const;
+  SlotHead head() const;
+  SlotState state(uint32_t slot) const;
+  // Returns the state with the head of the same moment.
+  SlotState state(uint32_t slot, SlotHead& head) const;
+  std::vector<SlotState> states() const;
+  uint64_t group_word(uint32_t group, GroupWord word) const;
+  GroupHosts hosts(uint32_t group) const;
+  uint64_t admitted_incarnation() const;
+  uint32_t admission_of(uint32_t group) const;
+  // Fails with not_admitted if a later incarnation of the speaker's group has been admitted.
+  Result<void> check_current(const Speaker& speaker) const;
+
+ private:
+  const commit::Store& store_;
+  const arena::CellTableExtent cells_;
+};
+
+// One attempt at changing the table. Precondition: it exists; up to 400 slots are changed.
+//
+// LINEARIZATION POINT: the claim of its commit. Crash windows: those of any commit.
+class SlotEdit {
+ public:
+  explicit SlotEdit(log::LogWriter& writer);
+
+  SlotHead& head() { return head_; }
+  void put(uint32_t slot, const SlotState& state);
+  void put_group_word(uint32_t group, uint32_t word, uint64_t value);
+  void put_hosts(uint32_t group, const GroupHosts& hosts);
+  void put_admitted_incarnation(uint64_t incarnation);
+  void put_admission(uint32_t group, uint32_t admission);
+  // False: the table was changed since this was made. Errors: those of failure_of().
+  Result<bool> commit();
+
+ private:
+  const commit::CellImage& image_of(uint32_t cell);
+  void put_word(uint32_t cell, uint32_t word, uint64_t value);
+
+  log::LogWriter& writer_;
+  const SlotTable table_;
+  std::map<uint32_t, commit::CellImage> images_;  // with what was put
+  SlotHead head_;
+  commit::WriteSet set_;
+};
+
+// Fails with not_admitted if the book belongs to a sharded deployment but may not act as its group:
+// it was restored and has not been admitted since, or it has been replaced.
+Result<void> check_admitted(const commit::Store& store);
+Error replaced_refusal();
+
+// Commits `set`. False: a conflict, or a check that failed. Errors: those of failure_of().
+Result<bool> try_commit(log::LogWriter& writer, const commit::WriteSet& set);
+// Copies the table for a resize.
+void carry_slots(const commit::Store& from, const commit::Store& to);
+
+}  // namespace casbook::book

@@ -1,0 +1,60 @@
+// How a payment id stands in an entry of its bucket; one of more than 16 bytes goes on in a second
+// entry.
+#pragma once
+
+#include <utility>
+
+#include "book/ids/id_form.h"
+#include "book/layout.h"
+#include "commit/read.h"
+
+namespace casbook::book {
+
+// Of an answer: the entry in which the id goes on, + 1; 0: in none.
+constexpr uint64_t kContinuationMask = 7;
+
+// undated:1 | time:43 | code:8 | kind:3 | bytes:6 | continuation entry + 1:3
+//
+// A process of release 0.1 reads an undated entry as one of the year 2305, so it never evicts it.
+inline uint64_t pack_answer(int64_t time_ms, uint8_t code, const IdForm& id,
+                            uint32_t continuation_1) {
+  return (id.is_undated ? kUndated : 0) | static_cast<uint64_t>(time_ms) << 20 |
+         uint64_t{code} << 12 | uint64_t{id.kind} << 9 | uint64_t{id.bytes} << 3 | continuation_1;
+}
+
+constexpr uint32_t word_of(uint32_t entry, uint32_t word) {
+  return kEntries + entry * kIdEntryWords + word;
+}
+
+// The form in `entry`, as far as it is not continued in another.
+inline IdForm form_of(const commit::CellImage& image, uint32_t entry) {
+  const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
+  IdForm form{};
+  form.words[0] = image.value[word_of(entry, kIdLow)];
+  form.words[1] = image.value[word_of(entry, kIdHigh)];
+  form.kind = (answer >> 9) & 7;
+  form.bytes = (answer >> 3) & 63;
+  form.is_undated = answer & kUndated;
+  return form;
+}
+inline void take_rest(const commit::CellImage& image, uint32_t rest, IdForm& form) {
+  form.words[2] = image.value[word_of(rest, kIdLow)];
+  form.words[3] = image.value[word_of(rest, kIdHigh)];
+  form.words[4] = image.value[word_of(rest, kIdContent)];
+}
+inline IdForm whole_form_of(const commit::CellImage& image, uint32_t entry, uint32_t entries) {
+  IdForm form = form_of(image, entry);
+  const uint64_t rest_1 = image.value[word_of(entry, kIdAnswer)] & kContinuationMask;
+  if (rest_1 != 0 && rest_1 <= entries) take_rest(image, static_cast<uint32_t>(rest_1) - 1, form);
+  return form;
+}
+
+// The date by which an entry is kept, or -1. A UUIDv7 that was sent without hyphens has one too, as
+// it may be sent again with them; but digits that were drawn at random say any date.
+inline int64_t date_of(IdForm form, int64_t latest_ms) {
+  const bool is_undated = std::exchange(form.is_undated, false);
+  const int64_t date = form.own_time_ms();
+  return is_undated && date > latest_ms ? -1 : date;
+}
+
+}  // namespace casbook::book

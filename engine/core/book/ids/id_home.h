@@ -1,0 +1,120 @@
+// The home of a payment id: the first bucket of its chain, in which nearly every id finds room.
+// Inline, so that the common payment has it compiled for one shape of buckets.
+#pragma once
+
+#include <algorithm>
+#include <bit>
+
+#include "base/hash.h"
+#include "book/ids/id_entry.h"
+#include "book/ids/payment_ids.h"
+
+namespace casbook::book {
+
+constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // its fraction, in 64 bits
+
+// Numbers that run lie in buckets that follow one another, so that a payer can fetch the next ones
+// ahead: one to a bucket, since several would fill buckets so unevenly that ids are refused. Runs
+// lie as far apart as can be (by the golden ratio), from a secret place for each stretch of them.
+inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) {
+  constexpr uint64_t kRunIds = 1024, kStretchIds = 4096 * kRunIds;
+  const uint64_t low = key.form.words[0];
+  const uint64_t stretch[2] = {low / kStretchIds, key.form.words[1]};
+  const uint64_t secret = base::hash_bytes(stretch, sizeof stretch, seed);
+  const uint64_t run = secret + low / kRunIds * kGoldenRatio;
+  // Each run is rotated in its buckets, or numbers in steps of a run would lie on a lattice.
+  const uint64_t home = base::reduce(run, buckets) + (low + (run * run >> 54)) % kRunIds;
+  key.home = home < buckets ? home : home % buckets;
+  key.hash = std::rotl((secret + low) * kGoldenRatio, 16);
+}
+
+// Fills the rest of a key whose form is known.
+[[gnu::always_inline]] inline void place_id(PaymentIds::Key& key, const commit::IdBucket& shape,
+                                            uint64_t buckets, uint64_t seed) {
+  if (shape.entries == commit::kIdEntriesMax && key.form.kind == kNumberKind) {
+    place_number(key, buckets, seed);
+  } else {
+    const uint64_t salt = seed + (uint64_t{key.form.kind} << 8 | key.form.bytes);
+    const uint64_t* const words = key.form.words.data();
+    // Three parts of one hash: the top chooses the home, the middle the chain, the end the print.
+    key.hash = key.form.is_long() ? base::hash_bytes(words, sizeof key.form.words, salt)
+                                  : base::hash_bytes(words, 2 * sizeof *words, salt);
+    key.home = base::reduce(key.hash, buckets);
+  }
+  // Neither a free entry's print nor a continuation's.
+  key.fingerprint = std::clamp<uint64_t>(key.hash & shape.print_mask(), 1, shape.print_mask() - 1);
+}
+
+// The entry that a new id gets, and what its bucket held at one moment.
+struct HomeRoom {
+  uint64_t version, prints, gone, gone_after;
+  uint32_t entry;  // at first: where the search for an expired one begins
+};
+
+struct IdClocks {
+  const Age& age;
+  int64_t now_ms;
+};
+
+// Tells a print that is equal by chance, as in one full bucket of 70, from the id itself.
+[[gnu::noinline]] inline bool has_id_words(commit::Cell& bucket, uint32_t entries,
+                                           const IdForm& id) {
+  for (uint32_t i = 0; i < entries; ++i)
+    if (bucket.word(word_of(i, kIdLow)).lo.load_relaxed() == id.words[0] &&
+        bucket.word(word_of(i, kIdHigh)).lo.load_relaxed() == id.words[1])
+      return true;
+  return false;
+}
+
+// Finds an entry that may be evicted by itself: it does not go on in another, and its date is not
+// in doubt. Raises GONE to that date.
+[[gnu::always_inline]] inline bool find_expired(commit::Cell& bucket, const commit::IdBucket& shape,
+                                                const Age& age, HomeRoom& room) {
+  const uint64_t horizon = age.horizon();
+  const auto next = [&](uint32_t entry) { return entry + 1 < shape.entries ? entry + 1 : 0; };
+  for (uint32_t left = shape.entries; left > 0; --left, room.entry = next(room.entry)) {
+    const commit::Word* const words = &bucket.word(word_of(room.entry, 0));
+    if (words[kIdAnswer].hi.load_relaxed() > horizon) continue;
+    const uint64_t answer = words[kIdAnswer].lo.load_relaxed();
+    // The answer of a continuation is 0.
+    if (answer == 0 || answer & (kContinuationMask | kUndated)) continue;
+    const auto kind = static_cast<uint8_t>(answer >> 9 & 7);
+    if (kind == kNumberKind) return true;
+    const IdForm form{.words = {words[kIdLow].lo.load_relaxed(), words[kIdHigh].lo.load_relaxed()},
+                      .kind = kind};
+    const int64_t date = form.own_time_ms();
+    if (date >= age.horizon_date_ms()) continue;
+    if (date >= 0) room.gone_after = std::max(room.gone, static_cast<uint64_t>(date));
+    return true;
+  }
+  return false;
+}
+
+// Finds room for a new id of up to 16 bytes. False: its home is locked, may hold the id or have
+// evicted it, has no entry that is free or expired, or an id went past it; or the id is dated
+// ahead.
+[[gnu::always_inline]] inline bool find_room_at_home(commit::Cell& bucket,
+                                                     const commit::IdBucket& shape,
+                                                     const PaymentIds::Key& key,
+                                                     const IdClocks& clocks, HomeRoom& room) {
+  room.version = bucket.state.load_acquire();  // [release]
+  room.prints = bucket.word(kSummary).lo.load_relaxed();
+  room.gone = room.gone_after = bucket.word(kGone).lo.load_relaxed();
+  if (commit::is_reference(room.version) || bucket.word(kOver).lo.load_relaxed() != 0) [[unlikely]]
+    return false;
+  if (shape.has(room.prints, key.fingerprint)) [[unlikely]] {
+    if (has_id_words(bucket, shape.entries, key.form)) return false;
+  }
+  const int64_t own = key.form.kind == kNumberKind ? -1 : key.form.own_time_ms();
+  if (own >= 0 && (static_cast<uint64_t>(own) <= room.gone ||
+                   own > clocks.now_ms + kFutureToleranceMs)) [[unlikely]]
+    return false;
+  if (shape.has(room.prints, 0))
+    room.entry = shape.first_free(room.prints);
+  else if (!find_expired(bucket, shape, clocks.age, room))
+    return false;
+  base::acquire_fence();  // [lock]
+  return bucket.state.load_relaxed() == room.version;
+}
+
+}  // namespace casbook::book

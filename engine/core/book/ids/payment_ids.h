@@ -1,0 +1,160 @@
+// Payment ids: exactly once.
+//
+// An id is looked up and inserted in the same commit as its payment: its bucket's version is part
+// of the write set. An id has a chain of up to 8 buckets; a look-up goes past bucket k only where
+// OVER(k) is set.
+//
+//   OVER(b) = 0   => no id that went past b lives further on
+//   GONE(b)       >= the date of every dated id evicted from b, or that went past before OVER(b)
+//   was
+//                    cleared
+//
+// An id is evicted when its commit is older than the window by age (age.h), a dated one also only
+// when its own date is. A dated id that is not newer than GONE of a bucket that it has to read is
+// refused, whatever any clock says: it executes at most once, for ever. An id without a date keeps
+// the promise for the window.
+#pragma once
+
+#include <optional>
+
+#include <casbook/types.h>
+
+#include "book/ids/age.h"
+#include "book/ids/id_form.h"
+#include "book/layout.h"
+#include "commit/read.h"
+#include "commit/write_set.h"
+#include "log/log_writer.h"
+
+namespace casbook::book {
+
+// In place of an answer, while the payee's group is being asked: crossings.h.
+constexpr auto kCrossing = static_cast<uint8_t>(Code::outcome_unknown);
+
+// What stands under an id: 0 for executed, else the number of a recorded refusal.
+struct IdAnswer {
+  uint8_t code = 0;
+  int64_t time_ms = 0;
+  uint64_t position = 0;
+  uint64_t content = 0;
+};
+IdAnswer answer_of(const commit::CellImage& bucket, uint32_t entry);
+
+// In a cluster the content of an entry says a slot, if it stands after the position `placed`.
+constexpr uint32_t kContentSlotShift = 50;
+constexpr uint32_t slot_in_content(uint64_t content) { return content >> kContentSlotShift; }
+struct IdScope {
+  uint32_t slot;
+  uint64_t placed;
+  bool is_inverse = false;  // any slot but that one
+};
+
+struct IdPlan {
+  // `raced`: a bucket changed between two looks at it; plan again.
+  enum class Kind { fresh, found, too_old, from_future, window_full, raced } kind;
+  IdAnswer answer;  // of `found`
+};
+
+class PaymentIds {
+ public:
+  PaymentIds(const commit::Store& store, const Tables& tables);
+
+  // Where an id lives: computed once per payment.
+  struct Key {
+    uint64_t hash, home, fingerprint;
+    IdForm form;
+    bool is_apart_in_older;  // release 0.1 kept what was sent under another key, make_older_key()'s
+  };
+  void make_key(const PaymentId& id, Key& key) const;
+  void make_older_key(const ExternalId& stored, Key& key) const;
+  // The rest of a key whose form is known.
+  void hash_form(Key& key) const;
+  // The k-th bucket of its chain, below kIdChainMax.
+  Unit bucket(const Key& key, uint32_t k) const;
+
+  // Looks the id up; where it is new, adds its insertion to `set` as far as the answer is not
+  // needed (guards, OVER), and remembers where the entry goes for insert().
+  IdPlan plan(commit::Executor& executor, const Key& key, int64_t now_ms, commit::WriteSet& set) {
+    return plan_common(key, now_ms) ? IdPlan{IdPlan::Kind::fresh, {}}
+                                    : plan_slow(executor, key, now_ms, set);
+  }
+  // The same in buckets as `earlier` will leave them: for several ids in one commit.
+  IdPlan plan_behind(const commit::WriteSet& earlier, commit::Executor& executor, const Key& key,
+                     int64_t now_ms, commit::WriteSet& set) {
+    earlier_ = &earlier;
+    const IdPlan planned = plan_slow(executor, key, now_ms, set);
+    earlier_ = nullptr;
+    return planned;
+  }
+  // Adds the entry itself: the answer `code` and the content hash.
+  void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) const;
+
+  // Adds an answer to `set` that was given elsewhere, or earlier: in place of the one that the id
+  // has in that slot, else beside those of other slots, and whatever its date. Returns fresh, raced
+  // or window_full.
+  IdPlan::Kind put(commit::Executor& executor, const Key& key, uint64_t placed,
+                   const IdAnswer& answer, commit::WriteSet& set);
+
+  // Without a session; writes nothing.
+  std::optional<IdAnswer> find_in_slot(const Key& key, IdScope scope) const;
+  std::optional<IdAnswer> find(const PaymentId& id) const;
+  std::optional<IdAnswer> find(const Key& key) const;
+  // Whether an entry stands under a form in which only release 0.1 keeps it. Looks at all of them.
+  bool has_older_forms() const;
+
+  // Before each plan(): what may be evicted depends on it.
+  void keep_age(log::LogWriter& writer, int64_t now_ms) { age_.keep(writer, now_ms); }
+  // Everything committed up to this position is older than the window.
+  bool has_expired(uint64_t position) const { return position <= age_.horizon(); }
+  // The entry that the last id got in its home. The next number of a run most often gets the same.
+  uint32_t last_entry() const { return last_entry_; }
+  void note_entry(uint32_t entry) { last_entry_ = entry; }
+  const Age& age() const { return age_; }
+
+  // What is wrong in the bucket at `unit`, whose image this is; empty: nothing.
+  std::string first_damage(const commit::CellImage& bucket, Unit unit) const;
+
+  // Entries in use and room, for status. Scans all buckets.
+  struct Fill {
+    uint64_t entries_used, entries_total;
+  };
+  Fill fill() const;
+
+ private:
+  struct Location {
+    uint32_t k, entry;
+  };
+  std::optional<Location> locate(const Key& key, IdScope scope, commit::CellImage& image) const;
+  bool is_from_future(int64_t own_ms, int64_t now_ms) const;
+  int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
+  bool plan_common(const Key& key, int64_t now_ms);
+  void put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
+                 uint64_t answer, uint64_t content) const;
+  IdPlan plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
+                   commit::WriteSet& set);
+
+  const commit::Store& store_;
+  const Tables& tables_;
+  uint64_t seed_;
+  const commit::IdBucket bucket_;
+  const uint64_t continuation_;  // the print of an entry that goes on from another
+  uint32_t last_entry_ = 0;
+  Age age_;
+
+  const commit::WriteSet* earlier_ = nullptr;  // within plan_behind()
+  bool takes_any_ = false;                     // within put()
+  // The buckets of the id that is planned, as read.
+  commit::CellImage heads_[kIdChainMax];
+  // Where the planned entry goes.
+  struct Target {
+    Unit unit;
+    uint64_t version;
+    uint32_t entry, continuation;
+    const IdForm* form;  // of the key that was planned with
+    uint64_t old_summary, old_gone, old_over;
+    uint64_t summary, gone;
+    bool clears_over;
+  } target_;
+};
+
+}  // namespace casbook::book

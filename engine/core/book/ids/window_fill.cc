@@ -1,0 +1,83 @@
+#include "book/ids/window_fill.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/clock.h"
+#include "book/ids/payment_ids.h"
+
+namespace casbook::book {
+
+namespace {
+
+constexpr uint64_t kSampledBuckets = 8192;
+constexpr size_t kRecentIds = 1000;  // which tell how fast payments come
+constexpr size_t kRecentIdsMin = 20;
+
+struct SampledId {
+  int64_t time_ms;
+  uint64_t weight;
+};
+
+uint64_t weight_of(const std::vector<SampledId>& ids) {
+  uint64_t sum = 0;
+  for (const SampledId& id : ids) sum += id.weight;
+  return sum;
+}
+
+// Plain looks: an id that changes meanwhile is counted or not.
+void add_ids_of(commit::Cell& bucket, const commit::IdBucket& shape, uint64_t horizon,
+                std::vector<SampledId>& found) {
+  const uint64_t summary = bucket.word(kSummary).lo.load_relaxed();
+  for (uint32_t i = 0; i < shape.entries; ++i) {
+    const uint64_t print = shape.print_at(summary, i);
+    if (print == 0 || print == shape.print_mask()) continue;
+    const commit::Word& word = bucket.word(kEntries + i * kIdEntryWords + kIdAnswer);
+    const uint64_t answer = word.lo.load_relaxed();
+    const bool is_long = answer & 7;
+    if (word.hi.load_relaxed() > horizon)
+      found.push_back({answer_time(answer), is_long ? kLongIdWeight : 1});
+  }
+}
+
+// What the newest ids added, a millisecond. 0: there are too few to tell.
+double recent_weight_per_ms(std::vector<SampledId> ids) {
+  if (ids.size() < kRecentIdsMin) return 0;
+  const size_t recent = std::min(kRecentIds, ids.size());
+  std::nth_element(ids.begin(), ids.begin() + static_cast<ptrdiff_t>(recent - 1), ids.end(),
+                   [](const SampledId& a, const SampledId& b) { return a.time_ms > b.time_ms; });
+  const int64_t span_ms = base::wall_clock_ms() - ids[recent - 1].time_ms;
+  ids.resize(recent);
+  return static_cast<double>(weight_of(ids)) / static_cast<double>(std::max<int64_t>(span_ms, 1));
+}
+
+// Down to what an estimate can say, and a reader takes in: "37h", not "134217728ms".
+std::chrono::milliseconds rounded(double ms) {
+  int64_t unit_ms = 1;
+  for (const int64_t larger_ms : {1000, 60'000, 3'600'000})
+    if (ms >= 10 * static_cast<double>(larger_ms)) unit_ms = larger_ms;
+  return std::chrono::milliseconds(static_cast<int64_t>(ms) / unit_ms * unit_ms);
+}
+
+}  // namespace
+
+WindowFill estimate_window_fill(const commit::Store& store) {
+  const Tables tables(store);
+  const uint64_t horizon = Age(store, tables).peek_horizon();
+  const uint64_t buckets = std::min(kSampledBuckets, tables.payment_buckets());
+  std::vector<SampledId> found;
+  // From all over the table: numbers lie in runs.
+  for (uint64_t b = 0; b < buckets; ++b)
+    add_ids_of(store.cell(tables.payments(b * tables.payment_buckets() / buckets)),
+               tables.id_bucket(), horizon, found);
+  const arena::Geometry& geometry = store.mapping().geometry();
+  const double share_of_one = static_cast<double>(tables.payment_buckets()) /
+                              static_cast<double>(buckets * geometry.payments);
+  WindowFill fill{.share = share_of_one * static_cast<double>(weight_of(found))};
+  const double per_ms = share_of_one * recent_weight_per_ms(std::move(found));
+  if (per_ms * static_cast<double>(geometry.window_ms) > 1)
+    fill.full_in = rounded(std::max(1 - fill.share, 0.0) / per_ms);
+  return fill;
+}
+
+}  // namespace casbook::book

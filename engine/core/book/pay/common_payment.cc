@@ -1,0 +1,257 @@
+#include "book/pay/common_payment.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "book/ids/id_home.h"
+#include "log/payment_commit.h"
+
+namespace casbook::book {
+
+using base::FaultPoint;
+using base::Mutant;
+using commit::Cell;
+using commit::kUnitBytes;
+
+namespace {
+
+constexpr uint32_t kDenseShape = 1;
+
+constexpr uint64_t bucket_bytes(uint32_t shape) {
+  return commit::units_of(commit::kIdBuckets[shape].words) * kUnitBytes;
+}
+
+[[gnu::always_inline]] inline void prefetch_lines(const std::byte* first, uint64_t count) {
+#pragma GCC unroll 8
+  for (uint64_t i = 0; i < count; ++i) base::prefetch_for_write(first + i * kUnitBytes);
+}
+
+// Tells the compiler which way is rare: after thirty checks it would take the payment itself for
+// that.
+[[gnu::noinline, gnu::cold]] CommonPayer::Paid leave_to_general_path() {
+  return CommonPayer::Paid::not_common;
+}
+
+// As PaymentContent::hash().
+[[gnu::always_inline]] inline uint64_t hash_pair(const Payment& payment) {
+  const auto word = [&](size_t i) {
+    const Posting& posting = payment.postings()[i];
+    return uint64_t{posting.account.index} * 2 + static_cast<uint64_t>(posting.side);
+  };
+  const auto amount = static_cast<uint64_t>(payment.postings()[0].amount);
+  const uint64_t content[commit::kPaymentContentWords] = {
+      payment.user_data()[0], payment.user_data()[1], word(0), amount, word(1), amount};
+  return base::hash_bytes(content, sizeof content, payment.code());
+}
+
+}  // namespace
+
+[[gnu::always_inline]] inline void CommonPayer::prefetch_home(uint64_t index, uint64_t bytes) {
+  constexpr uint64_t kStepMax = 8, kAhead = 4;  // payers that share a counter skip numbers
+  const std::byte* const home = buckets_ + index * bytes;
+  const uint64_t step = index - std::exchange(last_home_, index);
+  // Which entry the id gets is not known yet, but in a run.
+  if (step > kStepMax) return prefetch_lines(home, bytes / kUnitBytes);
+  const std::byte* const entry = home + kUnitBytes + ids_.last_entry() * kUnitBytes;
+  base::prefetch_for_write(home);
+  base::prefetch_for_write(entry);
+  base::prefetch_for_write(home + kAhead * step * bytes);
+  base::prefetch_for_write(entry + kAhead * step * bytes);
+}
+
+// The address of a handle that is none does no harm.
+[[gnu::flatten]] void CommonPayer::prefetch(const Payment& payment, Key& key) {
+  base::prefetch_for_write(accounts_ + payment.postings()[0].account.index * kUnitBytes);
+  base::prefetch_for_write(accounts_ + payment.postings()[1].account.index * kUnitBytes);
+  const ExternalId& id = payment.id().value;
+  if (id.kind() == ExternalId::Kind::text || id.size() != 16 || payment.posting_count() != 2 ||
+      !is_dense_) [[unlikely]]
+    return prefetch_slow(payment, key);
+  key.is_apart_in_older = base::OlderIds::had_blanks(id);
+  key.form = {.words = {id.words()[0], id.words()[1]},
+              .kind = static_cast<uint8_t>(id.kind()),
+              .bytes = 16};
+  place_id(key, commit::kIdBuckets[kDenseShape], bucket_count_, seed_);
+  prefetch_home(key.home, bucket_bytes(kDenseShape));
+}
+
+[[gnu::noinline]] void CommonPayer::prefetch_slow(const Payment& payment, Key& key) {
+  for (uint32_t i = 2; i < std::min(payment.posting_count(), kPostingsMax); ++i)
+    base::prefetch_for_write(accounts_ + payment.postings()[i].account.index * kUnitBytes);
+  ids_.make_key(payment.id(), key);
+  prefetch_home(key.home, bucket_bytes(is_dense_));
+}
+
+[[gnu::always_inline]] inline bool CommonPayer::is_common(const Payment& payment,
+                                                          const Key& key) const {
+  const Posting& one = payment.postings()[0];
+  const Posting& other = payment.postings()[1];
+  return payment.posting_count() == 2 && payment.reference().empty() && one.amount > 0 &&
+         one.amount == other.amount &&
+         static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
+         one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
+         one.account.index < account_count_ && other.account.index < account_count_ &&
+         // The id as it is shown is the id as it is compared.
+         key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
+         !key.form.is_long() && !key.is_apart_in_older && base::tuning.begin_slow == 0;
+}
+
+// Judges a limit that stands in the profile. A change of it writes the hot cell too, so that cell's
+// version vouches for what is read here.
+[[gnu::noinline]] bool CommonPayer::keeps_limit(uint32_t account, ProfileWord which,
+                                                int64_t after) const {
+  const auto limit = static_cast<int64_t>(
+      commit::read_word(store_, writer_.executor(), tables_.profile(account), which).value);
+  return which == kMinAvailable ? after >= limit : after <= limit;
+}
+
+// Plans what needs none of the cache lines that are on their way.
+[[gnu::always_inline]] inline bool CommonPayer::plan_head(const Payment& payment, const Key& key,
+                                                          int64_t now_ms) {
+  commit::PaymentWords& words = run_.words;
+  // Of an id that is shown as it is compared; such a one is never undated.
+  words.answer = pack_answer(now_ms, 0, {.kind = key.form.kind, .bytes = key.form.bytes}, 0);
+  words.id[0] = key.form.words[0], words.id[1] = key.form.words[1];
+  words.amount = static_cast<uint64_t>(payment.postings()[0].amount);
+  words.user_data[0] = payment.user_data()[0], words.user_data[1] = payment.user_data()[1];
+  words.places = key.home, words.token = 0;
+  run_.lease = nullptr;
+  run_.content = hash_pair(payment);
+  if (!store_.mapping().name().holds(now_ms)) return false;
+  // Before the gate is read: a tick is a commit, and may be one of a later term.
+  ids_.keep_age(writer_, now_ms);
+  const uint64_t gate = store_.control().gate.load_acquire();  // [gate]
+  words.head = payment.code() | gate >> 1 << 32 | key.fingerprint << 47 |
+               static_cast<uint64_t>(payment.postings()[0].side) << 63;
+  return gate & 1 && store_.is_leading();
+}
+
+// Looks at the token; the commit checks it under the lock.
+[[gnu::always_inline]] inline bool CommonPayer::plan_lease(const Payment& payment,
+                                                           const Guard& guard) {
+  const commit::PaidCells& cells = store_.paid_cells();
+  const uint64_t index = (guard.unit - cells.first_lease) / commit::units_of(kCellWordsMax);
+  if (payment.guard_count() != 1 || index >= cells.leases || guard.word_version == 0) return false;
+  Cell& lease = store_.cell(cells.lease(index));
+  const commit::Word& holder = lease.word(commit::kPaidHolder);
+  // [word] Acquire: version before value. A later value has another version, which the commit
+  // finds.
+  if (holder.hi.load_acquire() != guard.word_version || holder.lo.load_relaxed() == 0) return false;
+  if (base::mutated(Mutant::guard_skipped)) return true;
+  run_.lease = &lease;
+  run_.words.places |= (index + 1) << commit::kBucketBits;
+  run_.words.token = guard.word_version;
+  return true;
+}
+
+// Reads an account that another commit has locked, helping that one.
+[[gnu::noinline, gnu::cold]] CommonPayer::AccountRest CommonPayer::read_account_slow(
+    Side side, uint32_t account) {
+  const auto hot = commit::read_cell<3>(store_, writer_.executor(), tables_.account(account));
+  run_.words.version[static_cast<size_t>(side)] = hot.version;
+  run_.words.before[static_cast<size_t>(side)] = hot.value[kAvailable];
+  return {hot.value[kHeld], hot.value[kTraits]};
+}
+
+[[gnu::always_inline]] inline bool CommonPayer::plan_account(Side side, const Account& account) {
+  const auto i = static_cast<size_t>(side);
+  Cell& cell = *reinterpret_cast<Cell*>(accounts_ + account.index * kUnitBytes);
+  run_.account[i] = &cell;
+  const uint64_t version = run_.words.version[i] = cell.state.load_acquire();  // [release]
+  run_.words.before[i] = cell.word(kAvailable).lo.load_relaxed();
+  AccountRest rest{.held = side == Side::credit ? cell.word(kHeld).lo.load_relaxed() : 0,
+                   .traits = cell.word(kTraits).lo.load_relaxed()};
+  base::acquire_fence();  // [lock]
+  if (commit::is_reference(version) || cell.state.load_relaxed() != version)
+    rest = read_account_slow(side, account.index);
+  const uint64_t traits = rest.traits;
+  const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
+  // Apart: the ledger of a handle may be any number.
+  if ((traits & kLedgerMask) != account.ledger ||
+      (traits & (kOpened | kClosed | kNamed | frozen)) != kOpened)
+    return false;
+  const auto before = static_cast<int64_t>(run_.words.before[i]);
+  const auto amount = static_cast<int64_t>(run_.words.amount);
+  int64_t after = 0;
+  if (side == Side::credit ? __builtin_add_overflow(before, amount, &after)
+                           : __builtin_sub_overflow(before, amount, &after))
+    return false;
+  run_.after[i] = static_cast<uint64_t>(after);
+  if (side == Side::credit) {
+    int64_t total = 0;
+    if (__builtin_add_overflow(after, static_cast<int64_t>(rest.held), &total)) return false;
+    return !(traits & kHasMax) || keeps_limit(account.index, kMaxAvailable, after);
+  }
+  if (traits & kMinIsZero) return after >= 0;
+  return !(traits & kHasMin) || keeps_limit(account.index, kMinAvailable, after);
+}
+
+[[gnu::always_inline]] inline bool CommonPayer::plan_id(const commit::IdBucket& shape,
+                                                        const Key& key, int64_t now_ms) {
+  Cell& bucket =
+      *reinterpret_cast<Cell*>(buckets_ + key.home * commit::units_of(shape.words) * kUnitBytes);
+  HomeRoom room{.entry = ids_.last_entry()};
+  if (!find_room_at_home(bucket, shape, key, {ids_.age(), now_ms}, room)) return false;
+  commit::Word* const entry = &bucket.word(kEntries) + size_t{room.entry} * kIdEntryWords;
+  ids_.note_entry(room.entry);
+  run_.bucket = &bucket, run_.entry = entry;
+  run_.prints = shape.with_print(room.prints, room.entry, key.fingerprint);
+  commit::PaymentWords& words = run_.words;
+  words.accounts |= uint64_t{room.entry} << 2 * commit::kAccountBits;
+  words.bucket_version = room.version, words.prints = room.prints;
+  words.gone[0] = room.gone, words.gone[1] = room.gone_after;
+  // Relaxed: they are of the bucket's version, or the commit fails.
+#pragma GCC unroll 4
+  for (uint32_t i = 0; i < kIdEntryWords; ++i) words.former[i] = entry[i].lo.load_relaxed();
+  return true;
+}
+
+// All that it calls is compiled into it: a payment is mostly this function.
+template <uint32_t kShape>
+[[gnu::flatten, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_in(CommonPayer& self,
+                                                                     const Payment& payment,
+                                                                     const Guard* guard,
+                                                                     const Key& key,
+                                                                     Receipt& receipt) {
+  if (!self.is_common(payment, key)) return leave_to_general_path();
+  const int64_t now_ms = base::wall_clock_ms();
+  if (!self.plan_head(payment, key, now_ms) || (guard && !self.plan_lease(payment, *guard)))
+    return leave_to_general_path();
+  const auto debit = static_cast<size_t>(payment.postings()[0].side), credit = debit ^ 1;
+  const Account &from = payment.postings()[debit].account, &to = payment.postings()[credit].account;
+  commit::PaymentRun& run = self.run_;
+  run.words.accounts = from.index | uint64_t{to.index} << commit::kAccountBits;
+  if (!self.plan_account(Side::debit, from) || !self.plan_account(Side::credit, to) ||
+      !self.plan_id(commit::kIdBuckets[kShape], key, now_ms))
+    return leave_to_general_path();
+  base::fault_point(FaultPoint::payment_planned);
+  log::LogWriter& writer = self.writer_;
+  uint64_t reference = 0;
+  commit::PaymentRecord* const record = writer.begin_payment(reference);
+  if (!record) return leave_to_general_path();
+  const uint64_t position = writer.commit_payment(run, *record, reference);
+  if (position == 0) return Paid::lost;
+  base::fault_point(FaultPoint::payment_committed);
+  receipt.position = {position};
+  receipt.time_ms = now_ms;
+  receipt.balances_known = true;
+  receipt.balance_count = 2;
+  receipt.available[debit] = static_cast<Amount>(run.after[0]);
+  receipt.available[credit] = static_cast<Amount>(run.after[1]);
+  return Paid::yes;
+}
+
+CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentIds& ids)
+    : writer_(writer),
+      store_(writer.store()),
+      tables_(tables),
+      ids_(ids),
+      accounts_(reinterpret_cast<std::byte*>(&store_.cell(tables.account(0)))),
+      buckets_(reinterpret_cast<std::byte*>(&store_.cell(tables.payments(0)))),
+      account_count_(store_.has_payment_records() ? tables.account_count() : 0),
+      bucket_count_(tables.payment_buckets()),
+      seed_(store_.mapping().geometry().hash_seed),
+      is_dense_(store_.mapping().geometry().id_buckets == kDenseShape),
+      try_pay_(is_dense_ ? try_pay_in<kDenseShape> : try_pay_in<0>) {}
+
+}  // namespace casbook::book

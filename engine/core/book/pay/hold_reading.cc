@@ -1,0 +1,161 @@
+#include "book/pay/hold_reading.h"
+
+#include <map>
+
+#include "base/quote.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/reading.h"
+#include "book/pay/holds.h"
+
+namespace casbook::book {
+
+namespace {
+
+const char* look_at_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
+  const HoldTable table(store, tables);
+  const HoldCell cell = table.read(index);
+  if (cell.state() > kSpentState) return "has a state that there is not";
+  if (cell.state() == kSpentState) return nullptr;
+  if (table.find(HoldKey::of(cell)).index != index) return "is not found by its id";
+  if (!cell.is_open()) return nullptr;
+  if (cell.account() >= tables.account_count()) return "is of an account that there is not";
+  const auto links_of = [&](uint32_t neighbour) {
+    return neighbour == 0 ? commit::peek_word(store, tables.profile(cell.account()), kHolds).value
+                          : table.read(neighbour).image.value[kHoldLinks];
+  };
+  const bool is_linked =
+      (links_of(cell.older()) & UINT32_MAX) == index && links_of(cell.newer()) >> 32 == index;
+  const bool has_changed = table.read(index).image.version != cell.image.version;
+  return is_linked || has_changed ? nullptr : "is not among the holds of its account";
+}
+
+// Describes holds for a reader. A hold is shown as due only when no restart can make it valid
+// again.
+class ShownHolds {
+ public:
+  ShownHolds(const commit::Store& store, const Tables& tables) : table_(store, tables) {
+    const Age age(store, tables);
+    age_ms_ = age.peek_ms();
+    durable_age_ms_ = age.durable_ms();
+  }
+
+  HoldInfo describe(const HoldCell& cell) const {
+    HoldInfo info = table_.describe(cell, age_ms_);
+    if (cell.is_due(age_ms_) && !cell.is_due(durable_age_ms_))
+      info.remaining = std::chrono::milliseconds(1);
+    return info;
+  }
+
+ private:
+  const HoldTable table_;
+  int64_t age_ms_ = 0, durable_age_ms_ = 0;
+};
+
+}  // namespace
+
+Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id) {
+  const HoldTable table(store, tables);
+  const HoldCell cell = table.find(HoldKey::of_hold(id));
+  if (cell.index == 0) return hold_missing(id);
+  // One that arrives is as it was when it was copied.
+  if (auto served = read_balance(store, tables, {cell.account(), 0});
+      !served && served.error().code == Code::slot_moved)
+    return served.error();
+  return ShownHolds(store, tables).describe(cell);
+}
+
+Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,
+                                         std::optional<Account> account) {
+  const HoldTable table(store, tables);
+  const ShownHolds shown(store, tables);
+  std::vector<HoldInfo> holds;
+  const auto add = [&](const HoldCell& cell) {
+    if (cell.is_open()) holds.push_back(shown.describe(cell));
+    return true;
+  };
+  if (account) {
+    if (auto open = read_balance(store, tables, *account); !open) return open.error();
+    if (!table.visit_open(account->index, add)) return Code::damaged;
+    return holds;
+  }
+  table.visit_all(add);
+  std::sort(holds.begin(), holds.end(),
+            [](const HoldInfo& a, const HoldInfo& b) { return a.placed < b.placed; });
+  return holds;
+}
+
+bool has_hold_due_since_tick(const commit::Store& store, const Tables& tables, uint32_t first,
+                             uint32_t count) {
+  const HoldTable table(store, tables);
+  const Age age(store, tables);
+  const int64_t ticked_ms = age.ticked_ms();
+  const int64_t age_ms = age.peek_ms();
+  const uint64_t end = std::min<uint64_t>(uint64_t{first} + count, table.count());
+  for (uint32_t index = std::max(first, 1u); index < end; ++index) {
+    // Relaxed: a hint, which saves reading the cell. A stale value is noticed by the next search.
+    const auto due_ms =
+        static_cast<int64_t>(store.cell(tables.hold(index)).word(kHoldDue).lo.load_relaxed());
+    if (due_ms > ticked_ms && due_ms <= age_ms && table.read(index).is_due(age_ms)) return true;
+  }
+  return false;
+}
+
+HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
+  const HoldTable table(store, tables);
+  const uint64_t horizon = Age(store, tables).peek_horizon();
+  HoldCounts counts;
+  table.visit_all([&](const HoldCell& cell) {
+    counts.open += cell.is_open(), counts.used += !table.is_free(cell, horizon);
+    return true;
+  });
+  return counts;
+}
+
+uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables) {
+  const HoldTable table(store, tables);
+  if (table.count() <= 1) return 0;
+  const uint64_t horizon = Age(store, tables).peek_horizon();
+  const uint32_t sampled = std::min(table.count() - 1, 4096u);
+  uint64_t used = 0;
+  for (uint32_t i = 1; i <= sampled; ++i) used += !table.is_free(table.read(i), horizon);
+  return used * (table.count() - 1) / sampled;
+}
+
+Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,
+                         const BookSnapshot& book, AuditReport& report) {
+  std::map<uint32_t, WideAmount> unexplained;
+  for (const AccountBalance& line : book.accounts)
+    if (line.held != 0) unexplained[line.account.index] = line.held;
+  bool is_used = false;
+  HoldTable(store, tables).visit_all([&](const HoldCell&) { return !(is_used = true); });
+  if (is_used && book.position.value != 0) {
+    constexpr uint32_t kWords = kHoldAmount + 1;
+    const log::UnitRange range{tables.hold(0), tables.hold_cells(), commit::units_of(kHoldWords)};
+    const auto taken = log::take_snapshot_at(store, range, kWords, book.position);
+    if (!taken) return taken.error();
+    HoldCell cell{};
+    for (uint64_t i = 1; i < range.count; ++i) {
+      std::copy_n(&taken->values[i * kWords], kWords, cell.image.value);
+      if (!cell.is_open()) continue;
+      unexplained[cell.account()] -= cell.amount();
+      ++report.holds;
+    }
+  }
+  for (const auto& [account, amount] : unexplained)
+    if (amount != 0 && report.problems.size() < kProblemsMax)
+      report.problems.push_back("account " + base::quoted(accounts.id_at(account).text()) +
+                                " has not held the sum of its open holds");
+  return {};
+}
+
+void check_holds(const commit::Store& store, const Tables& tables, base::Findings& findings) {
+  HoldTable(store, tables).visit_all([&](const HoldCell& cell) {
+    findings.check([&] {
+      const char* const wrong = look_at_hold(store, tables, cell.index);
+      return wrong ? "hold cell " + std::to_string(cell.index) + " " + wrong : std::string();
+    });
+    return !findings.is_full();
+  });
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,36 @@
+// Reading holds: for users, the status, the audit and fsck. Writes nothing.
+#pragma once
+
+#include <casbook/audit.h>
+
+#include "base/findings.h"
+#include "book/accounts/accounts.h"
+#include "book/accounts/hold_table.h"
+
+namespace casbook::book {
+
+// As Book::hold() and Book::holds().
+Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id);
+Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,
+                                         std::optional<Account> account);
+
+// Returns whether one of `count` cells from `first` on has a hold that fell due after the last
+// tick.
+bool has_hold_due_since_tick(const commit::Store& store, const Tables& tables, uint32_t first,
+                             uint32_t count);
+
+struct HoldCounts {
+  uint64_t open = 0, used = 0;
+};
+HoldCounts count_holds(const commit::Store& store, const Tables& tables);
+// Returns HoldCounts::used by the first 4096 cells, which a hash fills as it does all.
+uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables);
+
+// Proves that at the position of `book` each account has held the sum of its open holds.
+// Errors: overrun, damaged.
+Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,
+                         const BookSnapshot& book, AuditReport& report);
+// Checks that each cell is found by its key, and each open hold by its neighbours.
+void check_holds(const commit::Store& store, const Tables& tables, base::Findings& findings);
+
+}  // namespace casbook::book

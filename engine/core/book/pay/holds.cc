@@ -1,0 +1,211 @@
+#include "book/pay/holds.h"
+
+#include "base/error.h"
+#include "book/accounts/accounts.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/slot_check.h"
+#include "log/log_reader.h"
+
+namespace casbook::book {
+
+using base::Mutant;
+using commit::Outcome;
+using commit::WriteSet;
+
+void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const {
+  const uint64_t version = base::mutated(Mutant::hold_read_late)
+                               ? table_.read(cell.index).image.version
+                               : cell.image.version;
+  set.amend(tables_.hold(cell.index), word, version, value, cell.image.value[word]);
+}
+
+Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home,
+                                  Room room) {
+  for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
+    const HoldCell cell = table_.read(table_.probe(key, k));
+    if (room == Room::of_crossings && cell.index % 8 == 0) continue;
+    // Else a hold whose money nobody needs would keep its cell for ever.
+    if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
+    if (!table_.is_free(cell, age_.horizon())) continue;
+    const auto planned = set.entries_of(tables_.hold(cell.index));
+    if (!planned.empty() && planned.front().word() == kHoldInfo) continue;
+    commit::CellImage reached = home.image;
+    commit::overlay(set, tables_.hold(home.index), reached);
+    put(set, home, kReach, std::max(reached.value[kReach], k + 1));
+    for (uint32_t word = 0; word < kReach; ++word)
+      if (cell.image.value[word] != 0) put(set, cell, word, 0);
+    return cell;
+  }
+  return base::error_of(Code::book_full, "holds and refunds: casbook resize --holds gives more");
+}
+
+uint32_t Holds::relink(WriteSet& set, uint32_t account, uint32_t index, Link link,
+                       uint32_t to) const {
+  if (index >= table_.count()) return 0;  // damage, which fsck names
+  const Unit unit = index == 0 ? tables_.profile(account) : tables_.hold(index);
+  const uint32_t word = index == 0 ? uint32_t{kHolds} : uint32_t{kHoldLinks};
+  commit::CellImage image;
+  commit::read_cell(writer_.store(), writer_.executor(), unit, word + 1, image);
+  commit::overlay(set, unit, image);
+  const uint64_t links = image.value[word], shift = link == Link::older ? 32 : 0;
+  set.amend(unit, word, image.version,
+            (links & ~(uint64_t{UINT32_MAX} << shift)) | uint64_t{to} << shift, links);
+  return static_cast<uint32_t>(links >> shift);
+}
+
+uint64_t Holds::due_after(std::chrono::milliseconds ttl) const {
+  if (ttl == kHoldForever) return kNeverDue;
+  // The hold was due in the group that it comes from, so no restart may make it valid here.
+  if (ttl.count() <= 0) return static_cast<uint64_t>(std::min(age_.durable_ms(), age_.now_ms()));
+  return static_cast<uint64_t>(age_.now_ms() + ttl.count() + 1);  // one more: age is rounded down
+}
+
+void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) const {
+  const ExternalId& id = hold.payment.id().value;
+  const Posting& debit = hold.payment.postings()[0];
+  const uint32_t account = debit.account.index;
+  const uint32_t newest = relink(set, account, 0, Link::older, cell.index);
+  relink(set, account, newest, Link::newer, cell.index);
+  put(set, cell, kHoldInfo, hold_info(HoldState::open, id, account, hold.payee_group));
+  put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount));
+  put(set, cell, kHoldLinks, uint64_t{newest} << 32);
+  put(set, cell, kHoldDue, due_after(hold.ttl));
+  put(set, cell, kHoldContent, hold.content);
+  if (hold.payment.code() != 0) put(set, cell, kHoldCode, hold.payment.code());
+  put(set, cell, kHoldPlacedMs, static_cast<uint64_t>(hold.date_ms));
+  for (uint32_t i = 0; i < id.words().size(); ++i)
+    if (id.words()[i] != 0) put(set, cell, kHoldKey + i, id.words()[i]);
+}
+
+void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const {
+  relink(set, hold.account(), hold.older(), Link::newer, hold.newer());
+  relink(set, hold.account(), hold.newer(), Link::older, hold.older());
+  put(set, hold, kHoldInfo, hold.image.value[kHoldInfo] >> 8 << 8 | static_cast<uint64_t>(state));
+  put(set, hold, kHoldEndedMs, static_cast<uint64_t>(date_ms));
+}
+
+// The account is taken at any version, and no limit binds: the money was its own all the time.
+void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) const {
+  const int64_t date_ms = base::wall_clock_ms();
+  const bool is_void = state == HoldState::voided;
+  set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
+  set.add(tables_.account(hold.account()), kAvailable, hold.amount(), INT64_MIN, INT64_MAX);
+  set.add(tables_.account(hold.account()), kHeld, -hold.amount(), 0, INT64_MAX);
+  add_end(set, hold, state, date_ms);
+  Payment back(hold.id());
+  back.credit({hold.account(), 0}, hold.amount());
+  back.code(static_cast<uint32_t>(hold.image.value[kHoldCode]));
+  PaymentContent content;
+  content.take(back);
+  note_payment(set, back, content, 0, is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry);
+}
+
+Result<void> Holds::check_return(const HoldCell& hold) const {
+  const uint64_t available =
+      commit::peek_word(writer_.store(), tables_.account(hold.account()), kAvailable).value;
+  Result<void> fits = judge_return(hold, static_cast<Amount>(available));
+  // If another session has ended the hold meanwhile, its money was counted twice.
+  if (!fits && table_.read(hold.index).image.version != hold.image.version) return {};
+  return fits;
+}
+
+Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
+  if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
+  SlotCheck slots(writer_.store(), tables_);
+  slots.begin();
+  if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();
+  WriteSet set;
+  add_return(set, hold, state);
+  slots.add_in_any_book(set);
+  base::fault_point(base::FaultPoint::payment_planned);
+  const Outcome outcome = writer_.commit(set).outcome;
+  if (outcome == Outcome::conflict) return false;
+  if (outcome == Outcome::refused) {
+    if (auto fits = check_return(hold); !fits) return fits.error();
+    return Code::amount_overflow;
+  }
+  if (outcome != Outcome::committed) return failure_of(writer_.store(), outcome);
+  base::fault_point(base::FaultPoint::payment_committed);
+  return true;
+}
+
+Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
+  // Progress: another round follows a commit on the account's holds, this one's or another's.
+  for (bool has_ended_it = false;;) {
+    const HoldCell hold = table_.find(HoldKey::of_hold(id));
+    const Result<void> allowed = judge_void(hold, id);
+    // That it was captured is this group's to say only while it serves the account.
+    if (!allowed && allowed.error().code != Code::hold_ended) return allowed.error();
+    SlotCheck slots(writer_.store(), tables_);
+    slots.begin();
+    const auto admitted = slots.admit_account(hold.account());
+    if (!admitted && !has_ended_it) return admitted.error();
+    if (table_.read(hold.index).image.version != hold.image.version) continue;
+    if (!allowed) return allowed.error();
+    if (!hold.is_open()) return table_.describe(hold, 0);
+    const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
+    if (!ended) return ended.error();
+    has_ended_it = *ended;
+  }
+}
+
+Result<bool> Holds::expire_first_due(uint32_t account) {
+  if (table_.count() == 0 || account >= tables_.account_count()) return false;
+  const int64_t age_ms = age_.now_ms();
+  HoldCell due{};
+  // Two references: a std::function holds them without allocating.
+  const bool is_sound = table_.visit_open(account, [&age_ms, &due](const HoldCell& hold) {
+    if (hold.is_due(age_ms)) due = hold;
+    return due.index == 0;
+  });
+  if (!is_sound) return Code::damaged;
+  if (due.index == 0) return false;
+  const auto ended = try_end(due, HoldState::expired);
+  return ended ? Result<bool>(true) : ended;
+}
+
+Result<uint64_t> Holds::expire_all_due() {
+  const int64_t age_ms = age_.now_ms();
+  uint64_t count = 0;
+  Result<bool> ended = false;
+  std::optional<Error> stuck;
+  table_.visit_all([&](HoldCell hold) {
+    for (; hold.is_due(age_ms); hold = table_.read(hold.index)) {  // as in void_hold()
+      ended = try_end(hold, HoldState::expired);
+      if (!ended && is_slot_refusal(ended.error())) {
+        ended = false;  // the group that serves the account expires it
+        break;
+      }
+      if (!ended && ended.error().code == Code::amount_overflow) {
+        stuck = ended.error();
+        ended = false;
+        break;
+      }
+      if (!ended) return false;
+      count += *ended;
+    }
+    return true;
+  });
+  if (!ended) return ended.error();
+  if (stuck) return *stuck;
+  return count;
+}
+
+Result<void> Holds::forget_refunds(Position before) {
+  if (table_.count() == 0) return {};
+  if (before.value > log::last_position(writer_.store()).value + 1)
+    return base::bad_argument("position: it lies after the end of the log");
+  // Progress: a conflict means that another session raised the floor.
+  for (;;) {
+    const HoldCell head = table_.read(0);
+    if (head.image.value[kRefundFloor] >= before.value) return {};
+    WriteSet set;
+    set.describe(commit::Kind::forget_refunds, base::wall_clock_ms());
+    put(set, head, kRefundFloor, before.value);
+    const Outcome outcome = writer_.commit(set).outcome;
+    if (outcome == Outcome::committed) return {};
+    if (outcome != Outcome::conflict) return failure_of(writer_.store(), outcome);
+  }
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,73 @@
+// Changing the table of holds: what a payment's commit adds for a hold, and void and expiry.
+//
+// LINEARIZATION POINT of each: the claim of its one commit. Capture, void and expiry write the
+// hold's kHoldInfo at the version at which they read it open, so one of them wins.
+// Crash windows: those of any commit, between payment_planned and payment_committed.
+#pragma once
+
+#include "book/ids/age.h"
+#include "book/pay/money_rules.h"
+
+namespace casbook::book {
+
+// A hold to be placed.
+struct NewHold {
+  const Payment& payment;
+  std::chrono::milliseconds ttl;
+  uint64_t content;
+  int64_t date_ms;
+  uint32_t payee_group = 0;  // of a payment across groups
+};
+
+// Payments to other groups leave an eighth of the table. Else two groups that are full of them had
+// no room for each other's decisions, and none would ever end.
+enum class Room { all, of_crossings };
+
+class Holds {
+ public:
+  Holds(log::LogWriter& writer, const Tables& tables, const Age& age)
+      : writer_(writer),
+        tables_(tables),
+        age_(age),
+        table_(writer.store(), tables, &writer.executor()) {}
+
+  const HoldTable& table() const { return table_; }
+  bool is_due(const HoldCell& hold) const { return hold.is_due(age_.now_ms()); }
+
+  // These five add to `set` and commit nothing of it.
+  void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
+  // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
+  // is taken. Errors: book_full.
+  Result<HoldCell> take_cell(commit::WriteSet& set, const HoldKey& key, const HoldCell& home,
+                             Room room = Room::all);
+  void add_open(commit::WriteSet& set, const HoldCell& cell, const NewHold& hold) const;
+  void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
+  // Ends it, gives its money back, and describes the commit.
+  void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state) const;
+
+  // As Session::void_hold().
+  Result<HoldInfo> void_hold(const PaymentId& id);
+  // Tries once to void or expire a hold that was read open; false: another commit came first.
+  // Errors: those of failure_of(); those of judge_return(); slot_moved, slot_moving.
+  Result<bool> try_end(const HoldCell& hold, HoldState state);
+  // Tries to expire the oldest hold of an account that is due; false: there is none.
+  Result<bool> expire_first_due(uint32_t account);
+  // A hold that fails judge_return() is skipped. Its error is returned after all others have ended.
+  Result<uint64_t> expire_all_due();
+  Result<void> forget_refunds(Position before);
+
+ private:
+  Result<void> check_return(const HoldCell& hold) const;
+  uint64_t due_after(std::chrono::milliseconds ttl) const;
+  enum class Link { older, newer };
+  // Sets one link of a member of an account's ring, and returns what it was.
+  uint32_t relink(commit::WriteSet& set, uint32_t account, uint32_t index, Link link,
+                  uint32_t to) const;
+
+  log::LogWriter& writer_;
+  const Tables& tables_;
+  const Age& age_;
+  HoldTable table_;
+};
+
+}  // namespace casbook::book

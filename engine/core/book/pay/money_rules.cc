@@ -1,0 +1,135 @@
+#include "book/pay/money_rules.h"
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/quote.h"
+
+namespace casbook::book {
+
+namespace {
+
+Error hold_ended(const HoldCell& hold) {
+  return {.code = Code::hold_ended,
+          .position = hold.image.word_version[kHoldInfo],
+          .time_ms = static_cast<int64_t>(hold.image.value[kHoldEndedMs]),
+          .detail = hold_state_name(static_cast<HoldState>(hold.state()))};
+}
+
+Error hold_is_crossing() {
+  return base::bad_argument("hold: expected none of a payment across groups, which ends by itself");
+}
+
+}  // namespace
+
+Error hold_missing(const PaymentId& id) {
+  return base::error_of(Code::hold_missing, "hold " + base::quoted(id.value.text()));
+}
+
+Amount add_held_bound(commit::WriteSet& set, Unit account, Amount available_after, Amount held) {
+  const WideAmount space = WideAmount{INT64_MAX} - available_after - held;
+  CASBOOK_ASSERT(space >= 0);
+  const WideAmount held_max = std::clamp<WideAmount>(held + space / 2, 0, INT64_MAX);
+  // A denial holds while the word is outside its range, and writes nothing.
+  if (held_max < INT64_MAX)
+    set.deny(account, kHeld, 0, static_cast<Amount>(held_max + 1), INT64_MAX);
+  return static_cast<Amount>(INT64_MAX - held_max);
+}
+
+WideAmount step_of(const Payment& payment, uint32_t account, const HeldChange& hold) {
+  return net_of(postings_of(payment), account) + (account == hold.account ? hold.released : 0);
+}
+
+bool is_first_of_account(const Payment& payment, uint32_t posting) {
+  const auto postings = postings_of(payment);
+  return std::none_of(postings.begin(), postings.begin() + posting, [&](const Posting& other) {
+    return other.account.index == postings[posting].account.index;
+  });
+}
+
+Code RunningAccount::advance(uint32_t account, const Payment& payment, const HeldChange& hold) {
+  const WideAmount step = step_of(payment, account, hold);
+  moved += step;
+  const HeldChange own = account == hold.account ? hold : HeldChange{};
+  const AccountMove move{
+      .account = account, .step = step, .moved = moved, .held = own.held, .released = own.released};
+  if (const Code code = judge_move(*this, payment, move); code != Code{}) return code;
+  if (base::mutated(base::Mutant::list_bounds_of_last)) least = INT64_MIN;
+  least = std::max(least, (move.is_debit() ? min : INT64_MIN) - moved);
+  most = std::min(most, (move.is_credit() ? max : INT64_MAX) - moved);
+  if (move.is_credit()) moved_peak = std::max(moved_peak.value_or(moved), moved);
+  return {};
+}
+
+Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> answers,
+                                     bool is_placed) {
+  const auto known = std::ranges::find_if(answers, &std::optional<IdAnswer>::has_value);
+  CASBOOK_ASSERT(known != answers.end());
+  const IdAnswer& first = **known;
+  // Ids that have come from another group have its date, and positions of this one.
+  const auto is_linked = [&](const std::optional<IdAnswer>& answer) {
+    return answer &&
+           (is_placed ? answer->time_ms == first.time_ms : answer->position == first.position);
+  };
+  if (std::ranges::all_of(answers, is_linked)) return {};
+  return Error{.code = Code::payment_conflict,
+               .position = first.position,
+               .time_ms = first.time_ms,
+               .detail = "differs in: the payments that it is linked with",
+               .payment = static_cast<uint32_t>(known - answers.begin())};
+}
+
+IdAnswer answer_of_hold(const HoldCell& hold) {
+  return {.time_ms = static_cast<int64_t>(hold.image.value[kHoldPlacedMs]),
+          .position = hold.image.word_version[kHoldAmount],
+          .content = hold.image.value[kHoldContent]};
+}
+
+bool is_same_older_hold(const SlotHead& slots, const HoldCell& hold, const Payment& payment,
+                        uint64_t placed_content) {
+  const bool has_moved_here =
+      slots.is_placed() && hold.image.word_version[kHoldAmount] > slots.placed;
+  const bool is_older =
+      slot_in_content(hold.image.value[kHoldContent]) != slot_in_content(placed_content);
+  const Posting& debit = payment.postings()[0];
+  return has_moved_here && is_older && hold.account() == debit.account.index &&
+         hold.amount() == debit.amount && hold.image.value[kHoldCode] == payment.code();
+}
+
+HeldChange change_of_hold(const Payment& hold) {
+  CASBOOK_ASSERT(hold.posting_count() == 1);
+  return {.account = hold.postings()[0].account.index, .held = hold.postings()[0].amount};
+}
+
+Result<HeldChange> judge_capture(const HoldCell& hold, const PaymentId& id,
+                                 const Payment& payment) {
+  if (hold.index == 0) return hold_missing(id);
+  if (!hold.is_open()) return hold_ended(hold);
+  if (hold.payee_group() != 0) return hold_is_crossing();
+  const WideAmount captured = -net_of(postings_of(payment), hold.account());
+  // With a credit, more than is held could pass through an account that is frozen.
+  if (captured <= 0 || is_frozen_for(payment, hold.account(), kCreditsFrozen))
+    return base::bad_argument("capture: expected a debit of the hold's account, and no credit");
+  if (captured > hold.amount())
+    return base::error_of(Code::hold_exceeded,
+                          std::to_string(hold.amount()) + " minor units are held");
+  return HeldChange{.account = hold.account(), .released = hold.amount()};
+}
+
+Result<void> judge_void(const HoldCell& hold, const PaymentId& id) {
+  if (hold.index == 0) return hold_missing(id);
+  if (hold.payee_group() != 0) return hold_is_crossing();
+  if (static_cast<HoldState>(hold.state()) == HoldState::captured) return hold_ended(hold);
+  return {};
+}
+
+Result<void> judge_return(const HoldCell& hold, Amount available) {
+  const WideAmount excess = WideAmount{available} + hold.amount() - INT64_MAX;
+  if (excess <= 0) return {};
+  return base::error_of(Code::amount_overflow,
+                        "the money of hold " + base::quoted(hold.id().value.text()) +
+                            " does not fit into its account: first pay at least " +
+                            std::to_string(static_cast<Amount>(excess)) +
+                            " minor units out of that account");
+}
+
+}  // namespace casbook::book

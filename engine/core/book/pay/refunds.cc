@@ -1,0 +1,154 @@
+#include "book/pay/refunds.h"
+
+#include "base/error.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/reading.h"
+#include "book/accounts/slot_check.h"
+#include "book/pay/compound.h"
+#include "log/terms.h"
+
+namespace casbook::book {
+
+namespace {
+
+// Returns how many there are where none is the account's.
+uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
+  uint32_t i = 0;
+  while (i < postings.size() && postings[i].account.index != account) ++i;
+  return i;
+}
+
+Error not_made_here() {
+  return base::bad_argument("original: expected a payment or a capture that this book has made");
+}
+
+// Judges a payment whose id has left the window, so that only its position is left to check.
+Result<void> expect_in_history(const commit::Store& store, const PaymentInfo& given) {
+  if (given.position.value == 0 || given.position.lsn() >= log::log_end(store))
+    return not_made_here();
+  const log::Standing standing = log::standing_of(store, given.incarnation, given.position);
+  if (standing == log::Standing::held) return {};
+  if (standing == log::Standing::undone) return not_made_here();
+  return base::bad_argument(
+      "original: it has no incarnation, and is too old to tell whether a crash undid it; refund it "
+      "with casbook refund or through the gateway, which read the journal and the archive");
+}
+
+Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids,
+                               const Refund& refund) {
+  const PaymentInfo& given = *refund.original;
+  if (!(given.id == refund.of) || !given.record_held || given.posting_count > kPostingsMax)
+    return base::bad_argument("original: expected the payment of that id, with its postings");
+  Payment again(given.id);
+  again.code(given.code).user_data(given.user_data[0], given.user_data[1]);
+  again.reference(given.reference());
+  for (const Posting& posting : postings_of(given)) again.add(posting);
+  PaymentContent content;
+  content.take(again);
+  content.relate(given.kind, given.related, 0);
+  const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
+  const auto answer = ids.find(refund.of);
+  // A copy that came after the window and was refused says nothing about the payment itself.
+  const bool is_late_duplicate = answer && answer->code != 0 && answer->code != kCrossing &&
+                                 answer->position > given.position.value;
+  if (!answer || is_late_duplicate) return expect_in_history(store, given);
+  if (answer->position == given.position.value && answer->code == 0 &&
+      (answer->content == content.hash() || answer->content == placed))
+    return {};
+  return not_made_here();
+}
+
+// Payers of two groups have used the id, and a move has brought them together.
+bool is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
+  const SlotHead head = SlotTable(store).head();
+  if (!head.is_placed()) return false;
+  PaymentIds::Key key;
+  ids.make_key(id, key);
+  const auto first = ids.find(key);
+  if (!first) return false;
+  const uint32_t slot =
+      first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
+  return ids.find_in_slot(key, {slot, head.placed, true}).has_value();
+}
+
+Error exceeded(WideAmount left) {
+  return base::error_of(Code::refund_exceeded,
+                        std::to_string(static_cast<Amount>(left)) + " minor units are left");
+}
+
+Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
+                           const Refunded& refunded, Payment& payment) {
+  uint32_t accounts = 0;
+  for (uint32_t i = 0; i < paid.size(); ++i) {
+    const WideAmount net = net_of(paid, paid[i].account.index);
+    if (net == 0 || first_posting_of(paid, paid[i].account.index) != i) continue;
+    ++accounts;
+    const Amount amount =
+        refund.amount.value_or(static_cast<Amount>((net < 0 ? -net : net) - refunded[i]));
+    if (amount > 0) payment.add({paid[i].account, net < 0 ? Side::credit : Side::debit, amount});
+  }
+  if (refund.amount && accounts > 2)
+    return base::bad_argument("amount: the payment has more than two accounts; expected postings");
+  return payment.posting_count() == 0 ? exceeded(0) : Result<void>();
+}
+
+}  // namespace
+
+Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
+                                  const PaymentIds& ids, const Refund& refund) {
+  if (is_ambiguous(store, ids, refund.of))
+    return base::bad_argument("refund: payers of two slots have used that id; pay it back");
+  Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
+  const bool is_in_ring = found && found->record_held;
+  if (refund.original && !(is_in_ring && found->position == refund.original->position)) {
+    if (auto same = compare_with_book(store, ids, refund); !same) return same.error();
+    found = *refund.original;
+    add_ledgers(store, tables, *found);
+  }
+  if (!found) return found;
+  if (auto refundable = check_refundable(*found); !refundable) return refundable.error();
+  return found;
+}
+
+Result<void> check_refundable(const PaymentInfo& original) {
+  if (!original.executed) return base::bad_argument("refund: that payment was refused");
+  if (!original.record_held) return base::error_of(Code::overrun, "of the payment to be refunded");
+  if (original.kind != PaymentKind::payment && original.kind != PaymentKind::capture)
+    return base::bad_argument(std::string("refund: expected a payment or a capture, not a ") +
+                              payment_kind_name(original.kind));
+  return {};
+}
+
+Refunded refunded_in(const HoldCell& cell) {
+  Refunded refunded{};
+  for (uint32_t i = 0; cell.index != 0 && i < refunded.size(); ++i)
+    refunded[i] = static_cast<Amount>(cell.image.value[kRefunded + i]);
+  return refunded;
+}
+
+Error refunds_forgotten() {
+  return base::error_of(Code::payment_too_old, "what was refunded of that payment is forgotten");
+}
+
+Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payment& payment,
+                        Refunded& refunded) {
+  const auto paid = postings_of(original);
+  if (payment.posting_count() == 0)
+    if (auto filled = fill_postings(paid, refund, refunded, payment); !filled) return filled;
+  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+    const Posting& back = payment.postings()[i];
+    const uint32_t at = first_posting_of(paid, back.account.index);
+    const WideAmount net = net_of(paid, back.account.index);
+    const WideAmount moved = back.side == Side::debit ? net : -net;
+    if (moved <= 0)
+      return at_posting(
+          base::bad_argument("refund: expected an account of the payment, on its other side"),
+          payment, i);
+    const WideAmount left = std::min<WideAmount>(moved, INT64_MAX) - refunded[at];
+    if (back.amount > left) return at_posting(exceeded(left), payment, i);
+    refunded[at] += back.amount;
+  }
+  return check_postings(payment);  // they may come from the caller's original
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,111 @@
+#include "book/pay/running_balances.h"
+
+#include "commit/read.h"
+
+namespace casbook::book {
+
+RunningBalances::Leg& RunningBalances::leg_of(uint32_t account) {
+  for (Leg& leg : std::span(legs_, count_))
+    if (leg.account == account) return leg;
+  const Leg before = legs_[count_];
+  const bool is_known = count_ < known_ && before.account == account;
+  Leg& leg = legs_[count_++] = {};
+  leg.account = account;
+  known_ = std::max(known_, count_);
+  if (account < tables_.account_count()) read(leg);
+  leg.is_busy = (is_known && (before.is_busy || before.version != leg.version)) ||
+                base::tuning.begin_slow != 0;
+  return leg;
+}
+
+// A change of the limits writes the traits too, so their version vouches for the profile.
+void RunningBalances::read(Leg& leg) const {
+  const commit::Store& store = writer_.store();
+  const auto hot = commit::read_cell<3>(store, writer_.executor(), tables_.account(leg.account));
+  leg.version = hot.version;
+  leg.traits = hot.value[kTraits], leg.traits_version = hot.word_version[kTraits];
+  leg.available = static_cast<Amount>(hot.value[kAvailable]);
+  leg.held = static_cast<Amount>(hot.value[kHeld]);
+  const auto limit = [&](uint32_t word) {
+    return static_cast<Amount>(
+        commit::read_word(store, writer_.executor(), tables_.profile(leg.account), word).value);
+  };
+  leg.min = leg.traits & kMinIsZero ? 0 : leg.traits & kHasMin ? limit(kMinAvailable) : INT64_MIN;
+  leg.max = leg.traits & kHasMax ? limit(kMaxAvailable) : INT64_MAX;
+}
+
+Verdict RunningBalances::judge(std::span<const Payment> payments, const HeldChange& hold) {
+  hold_ = hold;
+  count_ = 0;
+  const Verdict verdict =
+      judge_in_turn(payments, hold, [this](uint32_t account) -> Leg& { return leg_of(account); });
+  if (verdict.code != Code{})
+    refused_ = &leg_of(payments[verdict.payment].postings()[verdict.posting].account.index);
+  return verdict;
+}
+
+void RunningBalances::add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const {
+  const Unit unit = tables_.account(leg.account);
+  WideAmount most = leg.most;
+  if (leg.moved_peak) {
+    CASBOOK_ASSERT(held == 0);  // neither a hold nor a capture credits the held account
+    const auto peak = static_cast<Amount>(leg.available + *leg.moved_peak);
+    most = std::min(most, add_held_bound(set, unit, peak, leg.held) - *leg.moved_peak);
+  }
+  set.add(unit, kAvailable, static_cast<Amount>(leg.moved),
+          static_cast<Amount>(leg.least + leg.moved), static_cast<Amount>(most + leg.moved));
+  if (held != 0) set.add(unit, kHeld, held, 0, INT64_MAX);
+  set.check(unit, kTraits, leg.traits_version);
+}
+
+void RunningBalances::add_changes(commit::WriteSet& set) const {
+  uint32_t left = entries();
+  for (const Leg& leg : std::span(legs_, count_)) {
+    const Unit unit = tables_.account(leg.account);
+    const Amount held = leg.account == hold_.account ? hold_.held - hold_.released : 0;
+    const auto put = [&](uint32_t word, Amount before, WideAmount change) {
+      set.set(unit, word, leg.version, static_cast<uint64_t>(before + change),
+              static_cast<uint64_t>(before));
+    };
+    if (leg.is_busy && set.has_room(left + (leg.moved_peak ? 2 : 1), 0)) {
+      add_busy(set, leg, held);
+    } else {
+      put(kAvailable, leg.available, leg.moved);
+      if (held != 0) put(kHeld, leg.held, held);
+    }
+    --left;
+  }
+}
+
+void RunningBalances::add_refusal(commit::WriteSet& set, Code code) const {
+  const Unit unit = tables_.account(refused_->account);
+  const auto moved = static_cast<Amount>(refused_->moved);
+  if (code == Code::insufficient_available)
+    set.deny(unit, kAvailable, moved, refused_->min, INT64_MAX);
+  if (code == Code::ceiling_exceeded) set.deny(unit, kAvailable, moved, INT64_MIN, refused_->max);
+  set.check(unit, kTraits, refused_->traits_version);
+}
+
+void RunningBalances::fill(std::span<const Payment> payments, const commit::WriteSet& set,
+                           const commit::CommitResult& result, std::span<Receipt> receipts) {
+  for (Leg& leg : std::span(legs_, count_)) {
+    const commit::EntryValue& entry = set.entries_of(tables_.account(leg.account)).front();
+    if (entry.mode() != commit::Mode::add) continue;
+    const auto index = static_cast<uint32_t>(&entry - set.entries().data());
+    leg.available = static_cast<Amount>(writer_.agreed_value(result, index));
+  }
+  for (size_t p = 0; p < payments.size(); ++p) {
+    Receipt& receipt = receipts[p] = {.position = {result.position},
+                                      .time_ms = static_cast<int64_t>(set.time_ms()),
+                                      .balances_known = true,
+                                      .balance_count = payments[p].posting_count()};
+    for (uint32_t i = 0; i < receipt.balance_count; ++i) {
+      Leg& leg = leg_of(payments[p].postings()[i].account.index);
+      if (is_first_of_account(payments[p], i))
+        leg.available += static_cast<Amount>(step_of(payments[p], leg.account, hold_));
+      receipt.available[i] = leg.available;
+    }
+  }
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,50 @@
+// The accounts of one commit, moved by one payment after the other and judged after each.
+//
+// An account is written at the version that was read. One that has changed between two attempts is
+// busy: its money is added at any version, within the bounds that keep every step of the commit
+// inside its limits. So payments of others do not starve a long list.
+#pragma once
+
+#include "book/accounts/payment_record.h"
+#include "book/pay/money_rules.h"
+#include "log/log_writer.h"
+
+namespace casbook::book {
+
+class RunningBalances {
+ public:
+  RunningBalances(log::LogWriter& writer, const Tables& tables)
+      : writer_(writer), tables_(tables) {}
+
+  // Forgets which accounts were busy.
+  void clear() { known_ = 0; }
+  // Reads the accounts, and judges the payments up to the first that is refused.
+  Verdict judge(std::span<const Payment> payments, const HeldChange& hold);
+  // Returns how many entries the next two add at least.
+  uint32_t entries() const { return count_ + 1; }
+  void add_changes(commit::WriteSet& set) const;
+  // Adds what makes the commit fail unless the refusal is true at its position.
+  void add_refusal(commit::WriteSet& set, Code code) const;
+  // Fills in what was available after each payment, once `set` is committed.
+  void fill(std::span<const Payment> payments, const commit::WriteSet& set,
+            const commit::CommitResult& result, std::span<Receipt> receipts);
+
+ private:
+  struct Leg : RunningAccount {
+    uint32_t account = 0;
+    bool is_busy = false;
+    uint64_t version = 0, traits_version = 0;
+  };
+  Leg& leg_of(uint32_t account);
+  void read(Leg& leg) const;
+  void add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const;
+
+  log::LogWriter& writer_;
+  const Tables& tables_;
+  HeldChange hold_;
+  Leg legs_[kLinkedPostingsMax];
+  uint32_t count_ = 0, known_ = 0;  // read in this attempt; in any of this request
+  const Leg* refused_ = nullptr;
+};
+
+}  // namespace casbook::book

@@ -1,0 +1,42 @@
+#include "book/pay/transit.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+
+namespace casbook::book {
+
+Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint32_t ledger) {
+  const Accounts accounts(writer.store(), tables);
+  const auto info = accounts.ledger_at(ledger);
+  if (!info) return info.error();
+  const auto id = AccountId::parse(std::string(kTransitPrefix) + info->name);
+  if (!id) return id.error();
+  auto account = accounts.find(*id);
+  if (!account)
+    account = accounts.open(writer, *id, {.ledger = info->name}, base::wall_clock_ms(),
+                            kNamed | kTransit);
+  if (!account) return account;
+  if (commit::peek_word(writer.store(), tables.account(account->index), kTraits).value & kTransit)
+    return account;
+  return base::error_of(Code::account_exists, id->value.text() + " is needed for the cluster");
+}
+
+void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change) {
+  set.add(tables.account(transit.index), kAvailable, change, INT64_MIN, INT64_MAX);
+}
+
+bool can_take(const commit::Store& store, const Tables& tables, Account transit, Amount change) {
+  const uint64_t now = commit::peek_word(store, tables.account(transit.index), kAvailable).value;
+  Amount after = 0;
+  return !__builtin_add_overflow(static_cast<Amount>(now), change, &after);
+}
+
+void describe_payment(commit::WriteSet& set, const Payment& payment, PaymentKind kind) {
+  PaymentContent content;
+  content.take(payment);
+  set.describe(kind == PaymentKind::hold ? commit::Kind::hold : commit::Kind::payment,
+               base::wall_clock_ms());
+  note_payment(set, payment, content, 0, kind, payment.id());
+}
+
+}  // namespace casbook::book

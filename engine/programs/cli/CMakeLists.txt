@@ -1,0 +1,42 @@
+# The command `casbook`, and for the tests one with fault points.
+
+find_package(CLI11 REQUIRED)
+pkg_check_modules(file_formats REQUIRED IMPORTED_TARGET expat zlib)
+if(NOT CASBOOK_SANITIZE)
+  pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
+endif()
+set(command_libraries CLI11::CLI11 PkgConfig::file_formats nlohmann_json::nlohmann_json)
+
+casbook_list_files(command_sources ${programs} cc cli)
+# These see the probes of base/probe.h, so each command has its own. The others are compiled once.
+set(probed_sources levels.cc
+  apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc apply/apply_worker.cc
+  apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc
+  commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
+  commands/journal_commands.cc commands/serve_command.cc)
+list(TRANSFORM probed_sources PREPEND cli/)
+list(REMOVE_ITEM command_sources ${probed_sources})
+
+add_library(casbook_cli_objects OBJECT)
+casbook_add_sources(casbook_cli_objects ${programs} 32 ${command_sources})
+casbook_compile_unprobed(casbook_cli_objects)
+target_include_directories(casbook_cli_objects
+  PRIVATE ${PROJECT_SOURCE_DIR}/engine/storage ${PROJECT_SOURCE_DIR}/engine/replication)
+target_link_libraries(casbook_cli_objects PRIVATE ${command_libraries})
+
+function(add_command target library)
+  add_executable(${target} $<TARGET_OBJECTS:casbook_cli_objects>)
+  casbook_add_sources(${target} ${programs} 16 ${probed_sources})
+  target_link_libraries(${target}
+    PRIVATE casbook_gateway_core ${library} ${command_libraries} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
+endfunction()
+
+add_command(casbook_cli casbook_daemon)
+set_target_properties(casbook_cli PROPERTIES
+  OUTPUT_NAME casbook RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+if(CASBOOK_TESTS)
+  add_command(casbook_cli_instrumented casbook_daemon_instrumented)
+  target_compile_options(casbook_cli_instrumented PRIVATE -O1 -g1)  # tests strike it, none times it
+  set_target_properties(casbook_cli_instrumented PROPERTIES
+    OUTPUT_NAME casbook-instrumented RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()

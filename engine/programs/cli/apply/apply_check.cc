@@ -1,0 +1,209 @@
+#include "cli/apply/apply_check.h"
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "book/accounts/accounts.h"
+#include "book/pay/pay.h"
+#include "cli/apply/dry_book.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
+class Forecaster {
+ public:
+  Forecaster(const Plan& plan, const Book& book, DryBook& dry)
+      : plan_(plan),
+        book_(book),
+        core_(BookAccess::core_of(book)),
+        slots_(core_->store, core_->tables),
+        dry_(dry),
+        ids_(plan.rows) {
+    slots_.begin();
+    forecast_.to_pay.resize(plan.ledgers.size());
+  }
+
+  Result<Forecast> run(RejectsFile& rejects) {
+    for (SpoolReader steps(plan_.steps.file(), 0, plan_.steps.bytes()); !steps.is_at_end();) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      step_.decode(*bytes);
+      if (step_.worker == Step::kRejected)
+        forecast_.summary.add_unpaid(plan_, step_, {}, rejects);
+      else if (auto counted = count_step(rejects); !counted)
+        return counted.error();
+    }
+    return forecast_;
+  }
+
+ private:
+  Result<void> count_step(RejectsFile& rejects) {
+    const auto find = [this](const AccountId& id) { return dry_.find_account(id); };
+    if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
+      return made;
+    is_duplicate_ = false;
+    const auto is_new = answer();
+    const size_t rows = step_.rows.size();
+    forecast_.duplicates += is_duplicate_ ? rows : 0;
+    if (!is_new) {
+      const Error& error = is_new.error();
+      // format_older is about the row: it asks for what the book's format lacks.
+      if (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older)
+        return error;
+      forecast_.summary.add_unpaid(
+          plan_, step_, base::error_of(error.code, describe_refusal(error, requests_)), rejects);
+      return {};
+    }
+    (*is_new ? forecast_.summary.executed : forecast_.summary.replayed) += rows;
+    for (const Request& request : requests_)
+      for (const Posting& posting :
+           std::span(request.payment.postings()).first(request.payment.posting_count()))
+        if (*is_new && posting.side == Side::credit)
+          forecast_.to_pay[posting.account.ledger] += posting.amount;
+    return {};
+  }
+
+  // Returns whether the step is executed now, and not replayed.
+  Result<bool> answer() {
+    const Request& first = requests_[0];
+    if (first.kind > PaymentKind::hold) return dry_.void_hold(first.payment.id());
+    std::vector<Payment> payments;
+    payments.reserve(requests_.size());
+    for (const Request& each : requests_)
+      payments.push_back(with_remote_accounts(book_, each).payment);
+    const Refund refund{.of = first.related, .amount = first.amount};
+    const book::Compound request{.kind = first.kind,
+                                 .payments = payments,
+                                 .related = first.related,
+                                 .ttl = first.ttl,
+                                 .refund = first.kind == PaymentKind::refund ? &refund : nullptr};
+    std::vector<std::optional<book::IdAnswer>> answers;
+    for (size_t p = 0; p < payments.size(); ++p) {
+      const auto known = find_answer(request, p);
+      if (!known) return known.error();
+      answers.push_back(*known);
+    }
+    if (auto sound = check_request(request); !sound) return sound.error();
+    if (std::ranges::any_of(answers, &std::optional<book::IdAnswer>::has_value)) {
+      if (auto replayed = replay(request, answers); !replayed) return replayed.error();
+      return false;
+    }
+    const Result<void> executed = dry_.execute(request);
+    if (auto kept = keep_answers(request, executed); !kept) return kept.error();
+    if (!executed) return executed.error();
+    return true;
+  }
+
+  Result<void> check_request(const book::Compound& request) const {
+    const bool is_single = request.is_list() && request.payments.size() == 1;
+    auto sound =
+        is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
+    if (!sound || core_->store.has_later_room()) return sound;
+    if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
+    if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");
+    return {};
+  }
+
+  // Returns what the id was answered with, by the book or further up in the file.
+  Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t payment) {
+    const PaymentId& id = request.payments[payment].id();
+    const auto above = ids_.find(key_of(id));
+    if (!above) return above.error();
+    is_duplicate_ |= above->has_value();
+    if (*above && (**above)[1] != kNotKept) {
+      const auto [content, code, line] = **above;
+      return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
+                                          .time_ms = -static_cast<int64_t>(line),
+                                          .position = kLinePosition + line,
+                                          .content = content});
+    }
+    if (!*above)
+      if (auto kept = ids_.put(key_of(id), {0, kNotKept, 0}); !kept) return kept.error();
+    return find_in_book(request, payment);
+  }
+
+  Result<std::optional<book::IdAnswer>> find_in_book(const book::Compound& request, size_t index) {
+    const Payment& payment = request.payments[index];
+    const auto hold =
+        request.kind == PaymentKind::hold ? dry_.find_hold(payment.id()) : Result(book::HoldCell{});
+    if (!hold) return hold.error();
+    auto answer = core_->ids.find(payment.id());
+    if (hold->index != 0) answer = book::answer_of_hold(*hold);
+    if (!answer || !slots_.is_placed()) return answer;
+    const uint64_t content = book::content_of(request, index);
+    const uint64_t placed =
+        book::placed_content(core_->store, core_->tables, payment, book::relation_of(request));
+    if (hold->index != 0 && book::is_same_older_hold(slots_.head(), *hold, payment, placed))
+      answer->content = content;
+    book::PaymentIds::Key key;
+    core_->ids.make_key(payment.id(), key);
+    return std::optional(slots_.recognise(core_->ids, key, *answer, content, placed));
+  }
+
+  // Returns the first refusal in order of precedence that the ids keep.
+  Result<void> replay(const book::Compound& request,
+                      std::span<const std::optional<book::IdAnswer>> answers) const {
+    Result<void> first = book::check_answered_together(answers, slots_.is_placed());
+    if (!first) return first;
+    for (size_t p = 0; p < answers.size(); ++p) {
+      const auto replayed = replay_one(request, p, *answers[p]);
+      if (!replayed && (first || replayed.error().code < first.error().code))
+        first = request.at_payment(replayed.error(), p);
+    }
+    return first;
+  }
+
+  Result<Receipt> replay_one(const book::Compound& request, size_t payment,
+                             const book::IdAnswer& answer) const {
+    const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
+                                 request.kind, request.related};
+    if (answer.position < kLinePosition) {
+      if (auto comparable = slots_.check_comparable(sent.payment, answer); !comparable)
+        return comparable.error();
+      return book::answer_again(core_->store, core_->tables, sent, answer);
+    }
+    if (answer.content != sent.content)
+      return base::error_of(Code::payment_conflict,
+                            "differs from line " + std::to_string(answer.position - kLinePosition));
+    if (answer.code != 0) return static_cast<Code>(answer.code);
+    return Receipt{};
+  }
+
+  Result<void> keep_answers(const book::Compound& request, const Result<void>& executed) {
+    if (!executed && !executed.error().recorded) return {};
+    book::Verdict verdict;
+    if (!executed) verdict = {executed.error().code, executed.error().payment.value_or(0)};
+    for (size_t p = 0; p < request.payments.size(); ++p) {
+      const SpoolMap::Value answer{book::content_of(request, p),
+                                   static_cast<uint64_t>(verdict.answer_of(p)), step_.rows[0].line};
+      if (auto kept = ids_.put(key_of(request.payments[p].id()), answer); !kept) return kept;
+    }
+    return {};
+  }
+
+  // A step of the file is answered at this position plus its line, above all positions of a book.
+  static constexpr uint64_t kLinePosition = uint64_t{1} << 63;
+  static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
+
+  const Plan& plan_;
+  const Book& book_;
+  const std::shared_ptr<const api::Core> core_;
+  book::SlotCheck slots_;
+  DryBook& dry_;
+  SpoolMap ids_;  // {content, code or kNotKept, line}
+  Forecast forecast_;
+  Step step_;
+  std::vector<Request> requests_;
+  bool is_duplicate_ = false;
+};
+
+}  // namespace
+
+Result<Forecast> forecast(const Plan& plan, const Book& book, PaymentFinder& finder,
+                          std::span<const AccountOptions> opening, RejectsFile& rejects) {
+  DryBook dry(plan, book, finder, opening);
+  return Forecaster(plan, book, dry).run(rejects);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,20 @@
+// apply --check: what the book would answer if the steps were sent in file order and no other
+// process paid. Only reads. It does not foresee a book that gets full, nor ids that are too old.
+#pragma once
+
+#include "cli/apply/apply_summary.h"
+#include "cli/sums.h"
+
+namespace casbook::cli {
+
+struct Forecast {
+  ApplySummary summary;
+  uint64_t duplicates = 0;  // rows whose id stands further up in the file
+  std::vector<Sum> to_pay;  // by place in Plan::ledgers
+};
+
+// `opening`: the options of new accounts by ledger; empty: none are opened.
+Result<Forecast> forecast(const Plan& plan, const Book& book, PaymentFinder& finder,
+                          std::span<const AccountOptions> opening, RejectsFile& rejects);
+
+}  // namespace casbook::cli

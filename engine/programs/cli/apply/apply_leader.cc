@@ -1,0 +1,60 @@
+#include "cli/apply/apply_leader.h"
+
+#include <thread>
+
+#include "journal/configuration_file.h"
+#include "journal/directory_storage.h"
+#include "raft/configuration.h"
+
+namespace casbook::cli {
+
+namespace {
+
+bool does_another_lead(const ClusterStatus& cluster) {
+  return cluster.leader != 0 && cluster.leader != cluster.node;
+}
+
+// Only the journal has the addresses of the members, and not every user may read it.
+raft::Configuration read_kept_members(const std::string& directory) {
+  const auto storage = journal::DirectoryStorage::observe(directory);
+  if (!storage) return {};
+  const auto kept = journal::read_configuration(**storage);
+  if (!kept) return {};
+  const auto members = raft::decode_configuration(kept->body);
+  return members ? *members : raft::Configuration{};
+}
+
+}  // namespace
+
+bool await_leading(const Book& book, std::chrono::steady_clock::time_point until) {
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+    const ClusterStatus cluster = book.activity().cluster;
+    if (!cluster.clustered || cluster.leads) return true;
+    if (does_another_lead(cluster) || std::chrono::steady_clock::now() >= until) return false;
+  }
+}
+
+std::string explain_leader(const std::string& book, const std::string& directory) {
+  const auto observed = Book::observe(book, directory);
+  const BookStatus status = observed ? observed->status() : BookStatus{};
+  const ClusterStatus& cluster = status.cluster;
+  if (!cluster.clustered)
+    return "the disk did not confirm them in time (daemon: " + status.journal.state +
+           "): apply the same file again";
+  if (cluster.leads) return "no majority answered in time: apply the same file again";
+  if (does_another_lead(cluster))
+    return "node " + std::to_string(cluster.leader) + " at " + cluster.leader_address +
+           " leads: apply the same file there";
+  const raft::Configuration members = read_kept_members(status.journal.directory);
+  std::string others;
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.is_self) continue;
+    others += (others.empty() ? "node " : " or node ") + std::to_string(node.id);
+    if (const raft::Server* member = members.find(node.id)) others += " at " + member->address;
+  }
+  return "no leader is known here (daemon: " + status.journal.state + "): ask " +
+         (others.empty() ? "another host" : others) +
+         " by casbook cluster status, and apply the same file on the leader";
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,226 @@
+#include "cli/apply/apply_plan.h"
+
+#include "base/error.h"
+#include "base/hash.h"
+#include "base/quote.h"
+#include "cli/apply/account_names.h"
+#include "cli/apply/apply_rows.h"
+#include "cli/apply/changed_ids.h"
+#include "cli/apply/formats/pain.h"
+
+namespace casbook::cli {
+
+namespace {
+
+class Planner {
+ public:
+  Planner(Plan& plan, const PlanOptions& options, const Book& book)
+      : plan_(plan),
+        header_(plan.form.header),
+        options_(options),
+        book_(book),
+        judge_(plan, options.file, book),
+        account_names_(plan, options, book),
+        changed_ids_(book) {}
+
+  Result<void> take(const CsvRecord& record) {
+    if (plan_.rows++ == 0)
+      has_steps_ = header_.has(&OrderText::link_id) || header_.has(&OrderText::postings) ||
+                   header_.has(&OrderText::payment_kind);
+    const auto fields = judge_.check_fields(record);
+    if (has_steps_)
+      if (auto begun = find_step(record, !fields); !begun) return begun;
+    PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
+    judge_.settle_amount(row);
+    if (fields) {
+      judge_.take_stored_readings(row);
+      if (auto resolved = account_names_.resolve(row); !resolved) return resolved;
+    }
+    const auto order = fields ? judge_.read(row) : fields.error();
+    if (order) {
+      if (auto single = expect_one_use(*order, row); !single) return single;
+      note(*order, row);
+    } else {
+      row.reject = order.error().code, row.detail = order.error().detail;
+      spoil(row.reject,
+            "it goes together with line " + std::to_string(row.line) + ", which is rejected");
+    }
+    if (auto sound = judge_.check_file(); !sound) return sound;
+    if (step_.rows.size() > kLinkedPostingsMax)
+      spoil(Code::bad_argument, "link id: expected at most 64 postings in a list");
+    const bool is_complete = !is_list_ && order && order->postings == step_.rows.size();
+    if (is_complete) key_.clear();
+    return key_.empty() || fault_ ? put_step() : Result<void>();
+  }
+
+  Result<void> finish() {
+    if (auto put = put_step(); !put) return put;
+    for (const PainBatch& batch : plan_.form.batches)
+      plan_.message_tags.insert(tag_of_message(batch.message_id));
+    if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
+    if (is_book_full_ && options_.opens_accounts)
+      return base::error_of(
+          Code::book_full,
+          "the file names more new accounts than the " + std::to_string(*room_) +
+              " that the book has room for: casbook resize gives it more. Nothing is paid");
+    return plan_.steps.flush();
+  }
+
+ private:
+  void spoil(Code code, std::string why) {
+    if (!fault_) fault_ = base::error_of(code, std::move(why));
+  }
+
+  // Ends the step unless the row belongs to it. A row whose fields cannot be told apart may belong
+  // to the list before it, or to the one behind: neither is sent.
+  Result<void> find_step(const CsvRecord& record, bool is_broken) {
+    if (is_broken) {
+      broken_line_ = record.line;
+      return {};
+    }
+    const uint64_t broken_line = std::exchange(broken_line_, 0);
+    const OrderText text = header_.text_of(record.fields);
+    const bool is_list = !text.link_id.empty();
+    const std::string_view key = is_list                 ? text.link_id
+                                 : text.postings.empty() ? ""
+                                                         : text.payment_id;
+    if (key == key_ && is_list == is_list_) return {};
+    if (auto put = put_step(); !put) return put;
+    key_ = key, is_list_ = is_list, fault_.reset();
+    if (!is_list) return {};
+    if (broken_line != 0)
+      spoil(Code::bad_argument,
+            "it may go together with line " + std::to_string(broken_line) + ", which is rejected");
+    const auto is_new = lists_.insert(key);
+    if (!is_new) return is_new.error();
+    if (*is_new) return {};
+    return base::bad_argument("line " + std::to_string(record.line) +
+                              ": expected the rows of link id " + base::quoted(key) +
+                              " to follow one another. Nothing is paid");
+  }
+
+  // A book pays an id again after its window, and exports both payments. This book would replay
+  // the second one or refuse it.
+  Result<void> expect_one_use(const Order& order, const PlannedRow& row) {
+    if (!header_.is_export || order.kind > PaymentKind::hold) return {};
+    uint64_t commit = 0;
+    for (size_t i = 0; i < header_.columns.size() && i < row.fields.size(); ++i)
+      if (header_.columns[i].name == "position" || header_.columns[i].name == "booked_at")
+        commit = base::hash_bytes(row.fields[i].data(), row.fields[i].size(), commit);
+    const std::string id = order.id.value.canonical().text();
+    const auto first = exported_ids_.find(id);
+    if (!first) return first.error();
+    if (!first->has_value()) return exported_ids_.put(id, {commit, row.line});
+    const auto [first_commit, first_line, unused] = **first;
+    if (first_commit == commit) return {};
+    return base::bad_argument("line " + std::to_string(row.line) + ": the payment in line " +
+                              std::to_string(first_line) + " also has the id " + base::quoted(id) +
+                              ", but was booked at another position. Nothing is paid. Give one of "
+                              "the two another id, also where related_id refers to it");
+  }
+
+  void note(const Order& order, const PlannedRow& row) {
+    if (header_.is_of_rejects && header_.has_transfer_keys() && order.user_data[1] != 0)
+      plan_.message_tags.insert(order.user_data[0]);
+    step_.worker = has_steps_ ? 0
+                              : static_cast<uint32_t>(base::reduce(HashOfId()(order.debit->value),
+                                                                   plan_.shares.size()));
+    if (!options_.ids_as_written) changed_ids_.add(row.line, order);
+    if (!options_.opens_accounts && !options_.only_checks) return;
+    for (const auto* account : {&order.debit, &order.credit})
+      if (*account) named_.push_back({**account, row.ledger});
+  }
+
+  void note_new_accounts() {
+    for (const PlannedAccount& account : named_) {
+      if (plan_.new_account_places.contains(account.id.value) || book_.find_account(account.id))
+        continue;
+      if (!room_) {
+        const BookStatus status = book_.status();
+        room_ = status.accounts_max - status.accounts;
+        if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
+      }
+      is_book_full_ |= plan_.new_accounts.size() == *room_;
+      if (plan_.new_accounts.size() == *room_) continue;
+      plan_.new_account_places[account.id.value] = static_cast<uint32_t>(plan_.new_accounts.size());
+      plan_.new_accounts.push_back(account);
+    }
+  }
+
+  // A fault stays for the rows of the step that are still to come.
+  Result<void> put_step() {
+    if (step_.rows.empty()) return {};
+    if (has_steps_ && !fault_) {
+      const auto made = make_requests(
+          step_, header_, plan_.ledgers, [](const AccountId&) { return Account{}; }, requests_);
+      if (!made) fault_ = made.error();
+    }
+    if (fault_) {
+      step_.worker = Step::kRejected;
+      for (PlannedRow& row : step_.rows)
+        if (row.reject == Code{}) row.reject = fault_->code, row.detail = fault_->detail;
+    } else {
+      plan_.shares[step_.worker] += step_.rows.size();
+      note_new_accounts();
+    }
+    step_.encode(bytes_);
+    step_.rows.clear(), named_.clear();
+    if (key_.empty()) fault_.reset();
+    return plan_.steps.add(bytes_);
+  }
+
+  Plan& plan_;
+  const FileHeader& header_;
+  const PlanOptions& options_;
+  const Book& book_;
+  RowJudge judge_;
+  AccountNames account_names_;
+  ChangedIds changed_ids_;
+  SpoolMap lists_, exported_ids_;
+  bool has_steps_ = false, is_book_full_ = false;
+  std::optional<uint64_t> room_;  // for accounts
+  uint64_t broken_line_ = 0;
+
+  // The step in the making.
+  Step step_;
+  std::string key_;  // its link id, or the payment id of its postings; empty: it has one row
+  bool is_list_ = false;
+  std::optional<Error> fault_;
+  std::vector<PlannedAccount> named_;
+  std::vector<Request> requests_;
+  std::string bytes_;
+};
+
+}  // namespace
+
+size_t HashOfId::operator()(const ExternalId& id) const {
+  const ExternalId form = id.canonical();
+  return base::hash_bytes(form.words().data(), sizeof(form.words()),
+                          static_cast<uint64_t>(form.kind()));
+}
+
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book) {
+  Plan plan;
+  plan.ledgers = book.ledgers();
+  plan.in_ledger.resize(plan.ledgers.size());
+  plan.shares.resize(options.workers);
+  Planner planner(plan, options, book);
+  const auto read = read_payment_file(
+      path, options.file, plan.form, [&](const CsvRecord& record) { return planner.take(record); });
+  if (!read) return read.error();
+  if (auto finished = planner.finish(); !finished) return finished.error();
+  return plan;
+}
+
+Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit) {
+  Step step;
+  for (SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes()); !steps.is_at_end();) {
+    const auto bytes = steps.next();
+    if (!bytes) return bytes.error();
+    step.decode(*bytes);
+    if (auto visited = visit(step); !visited) return visited;
+  }
+  return {};
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,63 @@
+// What `apply` is to do: the rows of the file as steps, and who sends which.
+#pragma once
+
+#include <unordered_map>
+#include <unordered_set>
+
+#include "cli/apply/apply_step.h"
+#include "cli/apply/formats/payment_file.h"
+#include "cli/apply/formats/spool.h"
+
+namespace casbook::cli {
+
+// An account that a row names and the book lacks.
+struct PlannedAccount {
+  AccountId id;
+  uint32_t ledger = 0;  // of the first row that names it: place in Plan::ledgers
+};
+
+struct HashOfId {
+  size_t operator()(const ExternalId& id) const;
+};
+
+// What the file has of one ledger: the rows that name it, those that cannot be sent too.
+struct LedgerRows {
+  uint64_t rows = 0;
+  Amount total = 0;  // stays at its largest value when the sum exceeds it
+};
+
+// Made before the workers are forked, and only read from then on. What grows with the file is in
+// the spool; the new accounts are bounded by the room in the book.
+struct Plan {
+  FileForm form;
+  std::vector<LedgerInfo> ledgers;
+  std::vector<LedgerRows> in_ledger;  // by place in `ledgers`
+  std::vector<PlannedAccount> new_accounts;
+  std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
+  Spool steps;                   // in file order
+  std::vector<uint64_t> shares;  // rows of each worker
+  uint64_t rows = 0;
+  uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
+  std::unordered_set<uint64_t> message_tags;  // of a pain.001 or its rejects: files/pain.h
+  std::vector<std::string> warnings;          // a few, for stderr
+};
+
+struct PlanOptions {
+  FileOptions file;
+  uint64_t workers = 1;
+  bool opens_accounts = false, only_checks = false, ids_as_written = false;
+};
+
+// Rows are dealt by debit account, so that each payer's rows are sent in their order; rows of
+// different payers overtake one another. One worker gets all of a file with holds, refunds, lists
+// or several postings.
+//
+// Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
+// RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
+// has two payments with one id; book_full.
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book);
+
+// Calls `visit` for each step in file order, until it fails. Errors: also io_error.
+Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);
+
+}  // namespace casbook::cli

@@ -1,0 +1,196 @@
+#include "cli/apply/apply_rows.h"
+
+#include <algorithm>
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/apply/account_names.h"
+#include "cli/apply/formats/local_forms.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr std::string_view kCutRow =
+    "the file ends in this row and may be cut; if the row is whole, put a line end behind it (in "
+    "the rejects file: empty this cell)";
+constexpr size_t kDetailColumn = 3;
+
+std::pair<char, size_t> find_decimals(std::string_view amount) {
+  const char mark = find_decimal_mark(amount);
+  return {mark, mark ? amount.size() - amount.find(mark) - 1 : 0};
+}
+
+bool is_free_text(const FileHeader& header, size_t place) {
+  return place < header.columns.size() &&
+         (!header.columns[place].part || header.columns[place].part == &OrderText::reference);
+}
+
+}  // namespace
+
+size_t RowJudge::find_ledger(std::string_view name) const {
+  return static_cast<size_t>(std::ranges::find(plan_.ledgers, name, &LedgerInfo::name) -
+                             plan_.ledgers.begin());
+}
+
+// Of a row that ends with the file: nothing can be missing behind its last field.
+bool RowJudge::is_whole(const CsvRecord& record) const {
+  if (record.fields.size() < header_.columns.size()) return false;
+  const OrderPart last = header_.columns.back().part;
+  if (!last || record.fields.size() > header_.columns.size()) return true;
+  const OrderText text = header_.text_of(record.fields);
+  if (last == &OrderText::status) return !text.status.empty();  // a part of one is not payable
+  if (last == &OrderText::debit_bank) return !needs_bank(text.debit_account);
+  if (last == &OrderText::credit_bank) return !needs_bank(text.credit_account);
+  const size_t ledger = find_ledger(text.ledger);
+  if (ledger == plan_.ledgers.size()) return false;
+  if (last == &OrderText::amount)
+    return decimals_[ledger].second > 0 && decimals_[ledger] == find_decimals(text.amount);
+  const auto is_longer = [&](const LedgerInfo& other) {
+    return other.name.size() > text.ledger.size() && other.name.starts_with(text.ledger);
+  };
+  return last == &OrderText::ledger && plan_.in_ledger[ledger].rows > 0 &&
+         std::ranges::none_of(plan_.ledgers, is_longer);
+}
+
+// Empty fields may follow, as many as in the header or the first row. A separator too many may
+// also stand inside the row, as in 1,480.25, and push an empty last field out: so the last named
+// one must not be a column that may be empty.
+bool RowJudge::has_right_width(const CsvRecord& record) {
+  const size_t width = record.fields.size(), named = header_.count_named();
+  if (first_width_ == 0) first_width_ = width;
+  if (width <= named) return width == named;
+  for (size_t i = named; i < width; ++i)
+    if (!trim_blanks(record.fields[i]).empty()) return false;
+  if (width == header_.columns.size()) return true;
+  const size_t ledger = header_.find(&OrderText::ledger);
+  if (ledger + 1 == named) return true;
+  // The ledger, which has to be one, vouches for the columns before it.
+  const auto is_safe = [&](OrderPart part) {
+    return header_.find(part) < ledger || header_.find(part) + 1 == named;
+  };
+  return width == first_width_ && is_safe(&OrderText::amount) && is_safe(&OrderText::payment_id) &&
+         is_safe(&OrderText::debit_account) && is_safe(&OrderText::credit_account);
+}
+
+Result<void> RowJudge::check_fields(const CsvRecord& record) {
+  const bool may_be_cut = !record.has_line_end && !is_whole(record);
+  // Stays when no row follows.
+  plan_.cut_line = may_be_cut || record.fields.size() < header_.count_named() ? record.line : 0;
+  const bool was_cut = header_.is_of_rejects && record.fields.size() > kDetailColumn &&
+                       record.fields[kDetailColumn] == kCutRow;
+  if (may_be_cut || was_cut) return base::bad_argument(std::string(kCutRow));
+  if (record.problem) return base::bad_argument(record.problem);
+  for (const size_t place : record.stray_quotes)
+    if (!is_free_text(header_, place))
+      return base::bad_argument("a quote inside a field that is not quoted");
+  if (has_right_width(record)) return {};
+  return base::bad_argument("expected " + std::to_string(header_.count_named()) + " fields, got " +
+                            std::to_string(record.fields.size()));
+}
+
+// A payment that the book has under another reading of the same bytes must not be paid again.
+void RowJudge::take_stored_readings(PlannedRow& row) {
+  if (!plan_.form.code_page || !header_.has(&OrderText::amount)) return;
+  for (const OrderPart part :
+       {&OrderText::payment_id, &OrderText::debit_account, &OrderText::credit_account}) {
+    const auto is_stored = [&](const std::string& text) {
+      const auto id = ExternalId::parse(text);
+      if (!id) return false;
+      return part == &OrderText::payment_id ? static_cast<bool>(book_.lookup({*id}))
+                                            : static_cast<bool>(book_.find_account({*id}));
+    };
+    std::string& field = row.fields[header_.find(part)];
+    if (std::ranges::all_of(field, [](unsigned char c) { return c < 0x80; }) || is_stored(field))
+      continue;
+    auto readings = plan_.form.code_page->list_other_readings(field);
+    // The caller has said what the name is: another reading of it is another's account.
+    if (part != &OrderText::payment_id && !options_.encoding.empty()) readings.resize(1);
+    if (const auto stored = std::ranges::find_if(readings, is_stored); stored != readings.end())
+      field = *stored;
+  }
+}
+
+void RowJudge::settle_amount(PlannedRow& row) {
+  const size_t place = header_.find(&OrderText::amount);
+  if (place >= row.fields.size()) return;
+  const std::string_view amount = trim_blanks(row.fields[place]);
+  const char said = plan_.form.decimal_mark, found = find_decimal_mark(amount);
+  if (!has_two_readings(amount)) {
+    const bool is_grouped_by_points = found == 0 && amount.find('.') != amount.npos;
+    has_decimal_comma_ |=
+        (found == ',' || is_grouped_by_points) && to_plain_amount(amount, found, 0) != amount;
+  } else if (said) {
+    row.fields[place] =
+        found == said ? std::string(amount) + "0" : to_plain_amount(amount, said, 0);
+  } else if (first_ambiguous_.empty() && (found == '.' || plan_.form.separator != ',')) {
+    first_ambiguous_ = "line " + std::to_string(row.line) + ": " + explain_two_readings(amount);
+  }
+}
+
+// Between commas a point is a decimal point, unless another amount of the file says otherwise.
+Result<void> RowJudge::check_file() const {
+  if (first_ambiguous_.empty() || (plan_.form.separator == ',' && !has_decimal_comma_)) return {};
+  return base::bad_argument(first_ambiguous_ + ". Nothing is paid");
+}
+
+Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
+  LedgerRows& sums = plan_.in_ledger[row.ledger];
+  const uint32_t scale = plan_.ledgers[row.ledger].scale;
+  const Decimals found = find_decimals(text.amount);
+  Decimals& above = decimals_[row.ledger];
+  above = sums.rows++ == 0 || found == above ? found : Decimals{};
+  if ((found.first == ',' || scale == 0) && has_two_readings(text.amount))
+    return base::bad_argument(explain_two_readings(text.amount));
+  row.amount = to_plain_amount(text.amount, found.first, scale);
+  const auto amount = parse_amount(row.amount, scale);
+  const bool is_other_side = !text.postings.empty() && text.debit_account.empty();
+  if (amount && !is_other_side && __builtin_add_overflow(sums.total, *amount, &sums.total))
+    sums.total = INT64_MAX;
+  return {};
+}
+
+// A date that needed --dates stands in the rejects file as it was understood.
+Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
+  if (!header_.has(part)) return std::string();
+  std::string& field = row.fields[header_.find(part)];
+  if (part == &OrderText::time && header_.date_beside_time && trim_blanks(field).find(':') <= 2)
+    field = std::string(trim_blanks(row.fields[*header_.date_beside_time]))
+                .append(" ")
+                .append(trim_blanks(field));
+  auto time = to_iso_time(trim_blanks(field), options_.dates);
+  if (time && !parse_time(*time)) return std::string(trim_blanks(field));
+  if (time && !options_.dates.empty()) field = *time;
+  return time;
+}
+
+// The id of a transfer of a pain.001 may have been another transfer's: see pain_matching.h.
+bool RowJudge::is_paid(const Order& order) const {
+  if (!plan_.form.batches.empty() || header_.has_transfer_keys()) return false;
+  const auto known = book_.lookup(order.id);
+  return known && known->executed && order.kind <= PaymentKind::hold;
+}
+
+Result<Order> RowJudge::read(PlannedRow& row) {
+  if (!header_.has(&OrderText::amount))
+    return base::bad_argument(
+        "this rejects file has only the ids: correct the file that it came from");
+  const auto time = read_time(&OrderText::time, row),
+             due = read_time(&OrderText::execution_date, row);
+  OrderText text = header_.text_of(row.fields);
+  row.ledger = static_cast<uint32_t>(find_ledger(text.ledger));
+  if (row.ledger == plan_.ledgers.size())
+    return base::error_of(Code::ledger_missing, "ledger " + base::quoted(text.ledger));
+  if (auto read = read_amount(text, row); !read) return read.error();
+  if (!time || !due) return (time ? due : time).error();
+  row.time = *time;
+  text.amount = row.amount, text.time = row.time;
+  auto order = parse_order(text, plan_.ledgers[row.ledger]);
+  if (!order) return order;
+  // A row that is paid must not be listed as unpaid: it could be paid again after the window.
+  if (auto is_due = due_rows_.check(row, *due); !is_due && !is_paid(*order)) return is_due.error();
+  return order;
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,56 @@
+// Whether a row of a file can be sent, and what it says.
+//
+// A last row that may be cut is a reject: one with fewer fields, and one without a line end, unless
+// its last field is not read, or is an amount with as many decimals as those above, at least one,
+// or a ledger that stands above and that no longer name of a ledger begins with.
+#pragma once
+
+#include "cli/apply/apply_plan.h"
+#include "cli/apply/due_rows.h"
+
+namespace casbook::cli {
+
+class RowJudge {
+ public:
+  // Counts rows and totals in the plan.
+  RowJudge(Plan& plan, const FileOptions& options, const Book& book)
+      : plan_(plan),
+        header_(plan.form.header),
+        options_(options),
+        book_(book),
+        due_rows_(plan, options),
+        decimals_(plan.ledgers.size()) {}
+
+  // Returns what keeps its fields from being told apart, or from being whole.
+  Result<void> check_fields(const CsvRecord& record);
+  // Rewrites ids that the book has under another reading of the file's code page.
+  void take_stored_readings(PlannedRow& row);
+  // Fills ledger, amount and time of the row. The order points into it.
+  Result<Order> read(PlannedRow& row);
+  // Rewrites the amount of a row where a rejects file would read it otherwise.
+  void settle_amount(PlannedRow& row);
+  // bad_argument: an amount so far has two readings, which refuses the whole file.
+  Result<void> check_file() const;
+
+ private:
+  using Decimals = std::pair<char, size_t>;  // mark and count; {}: none
+
+  size_t find_ledger(std::string_view name) const;
+  bool is_whole(const CsvRecord& record) const;
+  bool has_right_width(const CsvRecord& record);
+  bool is_paid(const Order& order) const;
+  Result<void> read_amount(const OrderText& text, PlannedRow& row);
+  Result<std::string> read_time(OrderPart part, PlannedRow& row) const;
+
+  Plan& plan_;
+  const FileHeader& header_;
+  const FileOptions& options_;
+  const Book& book_;
+  DueRows due_rows_;
+  std::vector<Decimals> decimals_;  // of every amount of a ledger; {} also when they differ
+  size_t first_width_ = 0;
+  bool has_decimal_comma_ = false;
+  std::string first_ambiguous_;
+};
+
+}  // namespace casbook::cli

@@ -1,0 +1,133 @@
+#include "cli/apply/apply_step.h"
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+
+#include "base/error.h"
+#include "cli/sums.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// Seven bits to a byte.
+void put_count(std::string& bytes, uint64_t count) {
+  for (; count >= 0x80; count >>= 7) bytes += static_cast<char>(count | 0x80);
+  bytes += static_cast<char>(count);
+}
+
+uint64_t take_count(std::string_view& bytes) {
+  uint64_t count = 0;
+  for (uint64_t shift = 0, byte = 0x80; byte >= 0x80; shift += 7, bytes.remove_prefix(1)) {
+    byte = static_cast<unsigned char>(bytes[0]);
+    count |= (byte & 0x7f) << shift;
+  }
+  return count;
+}
+
+void put_text(std::string& bytes, std::string_view text) {
+  put_count(bytes, text.size());
+  bytes += text;
+}
+
+void take_text(std::string_view& bytes, std::string& text) {
+  const uint64_t size = take_count(bytes);
+  text = bytes.substr(0, size);
+  bytes.remove_prefix(size);
+}
+
+bool is_balanced(const Payment& payment) {
+  std::map<uint32_t, Sum> sums;
+  for (const Posting& posting : std::span(payment.postings()).first(payment.posting_count()))
+    sums[posting.account.ledger] += posting.side == Side::debit ? -posting.amount : posting.amount;
+  return std::ranges::all_of(sums, [](const auto& sum) { return sum.second == 0; });
+}
+
+bool is_part_of(const Order& order, const Request& request) {
+  const Payment& payment = request.payment;
+  return order.id == payment.id() && order.kind == request.kind &&
+         order.related == request.related && order.code == payment.code() &&
+         order.user_data == payment.user_data() && order.reference == payment.reference();
+}
+
+}  // namespace
+
+OrderText PlannedRow::text(const FileHeader& header) const {
+  OrderText all = header.text_of(fields);
+  all.amount = amount, all.time = time;
+  return all;
+}
+
+void Step::encode(std::string& bytes) const {
+  bytes.clear();
+  put_count(bytes, worker), put_count(bytes, rows.size());
+  for (const PlannedRow& row : rows) {
+    put_count(bytes, row.line), put_count(bytes, row.ledger);
+    put_count(bytes, static_cast<uint64_t>(row.reject)), put_count(bytes, row.fields.size());
+    for (const std::string& field : row.fields) put_text(bytes, field);
+    for (const std::string* text : {&row.amount, &row.time, &row.detail}) put_text(bytes, *text);
+  }
+}
+
+void Step::decode(std::string_view bytes) {
+  worker = static_cast<uint32_t>(take_count(bytes));
+  rows.resize(take_count(bytes));
+  for (PlannedRow& row : rows) {
+    row.line = take_count(bytes), row.ledger = static_cast<uint32_t>(take_count(bytes));
+    row.reject = static_cast<Code>(take_count(bytes)), row.fields.resize(take_count(bytes));
+    for (std::string& field : row.fields) take_text(bytes, field);
+    for (std::string* text : {&row.amount, &row.time, &row.detail}) take_text(bytes, *text);
+  }
+}
+
+uint32_t Step::worker_of(std::string_view bytes) {
+  return static_cast<uint32_t>(take_count(bytes));
+}
+
+Result<void> make_requests(const Step& step, const FileHeader& header,
+                           std::span<const LedgerInfo> ledgers, const FindAccount& find,
+                           std::vector<Request>& requests) {
+  const auto not_whole = [] {
+    return base::bad_argument(
+        "postings: expected so many rows in a row, with the same id, code, "
+        "time and reference");
+  };
+  requests.clear();
+  uint32_t open = 0, all = 0;  // postings: that the last payment is to have, unless it has them
+  for (const PlannedRow& row : step.rows) {
+    const auto order = parse_order(row.text(header), ledgers[row.ledger]);
+    if (!order) return order.error();
+    if (open != 0 && (order->postings != open || !is_part_of(*order, requests.back())))
+      return not_whole();
+    if (open == 0 && std::ranges::any_of(requests, [&](const Request& one) {
+          return one.payment.id() == order->id;
+        }))
+      return base::bad_argument("payment id: expected each once in a list");
+    if (open == 0) requests.push_back(request_of(*order));
+    Payment& payment = requests.back().payment;
+    if (auto added = add_postings(*order, ledgers[row.ledger], find, requests.back()); !added)
+      return added;
+    all += order->postings ? 1 : 2;
+    open = payment.posting_count() < order->postings ? order->postings : 0;
+    if (open == 0 && order->postings != 0 && !is_balanced(payment))
+      return base::bad_argument("postings: expected debits and credits to balance in each ledger");
+  }
+  if (open != 0) return not_whole();
+  if (all > kLinkedPostingsMax)
+    return base::bad_argument("link id: expected at most 64 postings in a list");
+  return {};
+}
+
+std::string describe_refusal(const Error& error, std::span<const Request> requests) {
+  const Payment& payment = requests[error.payment.value_or(0)].payment;
+  std::string detail = error.detail;
+  if (error.code == Code::account_missing && error.posting)
+    detail =
+        payment.postings()[*error.posting].side == Side::debit ? "debit account" : "credit account";
+  if (requests.size() == 1) return detail;
+  return "payment " + payment.id().value.text() +
+         " of its list: " + (detail.empty() ? code_text(error.code) : detail);
+}
+
+}  // namespace casbook::cli

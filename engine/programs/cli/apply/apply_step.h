@@ -1,0 +1,40 @@
+// A step of `apply`: the rows that are one commit. Most often one; else the postings of a payment,
+// or a list of linked payments.
+#pragma once
+
+#include "cli/apply/formats/columns.h"
+
+namespace casbook::cli {
+
+struct PlannedRow {
+  uint64_t line = 0;
+  std::vector<std::string> fields;  // as in the file
+  std::string amount, time;         // in the form that orders take
+  uint32_t ledger = 0;              // place in Plan::ledgers
+  Code reject{};                    // why it is not sent, if so
+  std::string detail;
+
+  OrderText text(const FileHeader& header) const;
+};
+
+struct Step {
+  static constexpr uint32_t kRejected = UINT32_MAX;
+
+  uint32_t worker = kRejected;
+  std::vector<PlannedRow> rows;
+
+  // For a spool, which only this run reads.
+  void encode(std::string& bytes) const;
+  void decode(std::string_view bytes);
+  static uint32_t worker_of(std::string_view bytes);
+};
+
+// Makes the payments of a step. bad_argument: postings that are missing, differ or do not balance;
+// too many of them.
+Result<void> make_requests(const Step& step, const FileHeader& header,
+                           std::span<const LedgerInfo> ledgers, const FindAccount& find,
+                           std::vector<Request>& requests);
+// Words a refusal for the rejects file: of which payment of a list, of which account.
+std::string describe_refusal(const Error& error, std::span<const Request> requests);
+
+}  // namespace casbook::cli

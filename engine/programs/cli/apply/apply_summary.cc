@@ -1,0 +1,103 @@
+#include "cli/apply/apply_summary.h"
+
+#include <cstring>
+
+#include "cli/apply/apply_board.h"
+
+namespace casbook::cli {
+
+namespace {
+
+Error why_left(const Plan& plan, const ApplyBoard& board, const std::string& leader) {
+  if (leader.empty())
+    return {.code = Code::outcome_unknown, .detail = "not answered: send the same id again"};
+  for (size_t i = 0; i < plan.shares.size(); ++i)
+    if (board.workers[i].has_sent.load_relaxed())
+      return {.code = Code::outcome_unknown, .detail = leader};
+  return {.code = Code::not_leader, .detail = leader};
+}
+
+// The refusals of one worker, in the order of its steps.
+class RefusalReader {
+ public:
+  RefusalReader(const ScratchFile& file, uint64_t bytes) : reader_(file, 0, bytes) {}
+
+  // Returns null for a step that was paid.
+  Result<const Error*> find(uint64_t step_end) {
+    if (head_.step_end < step_end && !reader_.is_at_end()) {
+      const auto item = reader_.next();
+      if (!item) return item.error();
+      std::memcpy(&head_, item->data(), sizeof head_);
+      error_ = {.code = static_cast<Code>(head_.code),
+                .detail = std::string(item->substr(sizeof head_))};
+    }
+    return head_.step_end == step_end ? &std::as_const(error_) : nullptr;
+  }
+
+ private:
+  SpoolReader reader_;
+  RefusalHead head_{};
+  Error error_{};
+};
+
+}  // namespace
+
+ExitCode ApplySummary::exit_code() const {
+  if (unanswered > 0) return ExitCode::outcome_unknown;
+  return refused + rejected > 0 ? ExitCode::refused : ExitCode::done;
+}
+
+void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& why,
+                              RejectsFile& rejects) {
+  constexpr size_t kReasonsShown = 5;
+  const bool is_reject = step.worker == Step::kRejected;
+  (is_reject                           ? rejected
+   : why.code == Code::outcome_unknown ? unanswered
+                                       : refused) += step.rows.size();
+  for (const PlannedRow& row : step.rows) {
+    const Error error = is_reject ? Error{.code = row.reject, .detail = row.detail} : why;
+    ++reasons[code_name(error.code)];
+    rejects.add(plan.form.header, row, error);
+    // The command says once what holds for all rows that were left.
+    if (first_reasons.size() < kReasonsShown && error.code != Code::outcome_unknown &&
+        error.code != Code::not_leader)
+      first_reasons.push_back("line " + std::to_string(row.line) + ": " + code_name(error.code) +
+                              ": " + (error.detail.empty() ? code_text(error.code) : error.detail));
+  }
+}
+
+Json ApplySummary::json(const Plan& plan) const {
+  return {{"rows", plan.rows},         {"executed", executed}, {"replayed", replayed},
+          {"refused", refused},        {"rejected", rejected}, {"unanswered", unanswered},
+          {"cut", plan.cut_line != 0}, {"reasons", reasons}};
+}
+
+Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
+                            RejectsFile& rejects) {
+  const Error left = why_left(plan, board, leader);
+  ApplySummary summary;
+  std::vector<RefusalReader> refusals;
+  for (size_t i = 0; i < plan.shares.size(); ++i) {
+    const ShareProgress progress = board.workers[i].progress();
+    summary.executed += progress.executed, summary.replayed += progress.replayed;
+    summary.position = std::max(summary.position, progress.position);
+    refusals.emplace_back(board.refusals[i], progress.refusal_bytes);
+  }
+  Step step;
+  SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes());
+  while (!steps.is_at_end() && summary.executed + summary.replayed + summary.unpaid() < plan.rows) {
+    const auto bytes = steps.next();
+    if (!bytes) return bytes.error();
+    const uint32_t worker = Step::worker_of(*bytes);
+    const bool is_answered =
+        worker != Step::kRejected && steps.offset() <= board.workers[worker].progress().offset;
+    const auto why = is_answered ? refusals[worker].find(steps.offset()) : &left;
+    if (!why) return why.error();
+    if (!*why) continue;
+    step.decode(*bytes);
+    summary.add_unpaid(plan, step, **why, rejects);
+  }
+  return summary;
+}
+
+}  // namespace casbook::cli

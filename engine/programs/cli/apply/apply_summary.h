@@ -1,0 +1,37 @@
+// How an `apply` ended, or would: what became of the rows.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "cli/apply/apply_plan.h"
+#include "cli/apply/rejects_file.h"
+#include "shared/exit_code.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+struct ApplyBoard;
+
+struct ApplySummary {
+  uint64_t executed = 0, replayed = 0;
+  uint64_t refused = 0;     // by the book
+  uint64_t rejected = 0;    // never sent: the row itself is wrong
+  uint64_t unanswered = 0;  // not sent, or sent by a worker that died: send the file again
+  Position position;        // the latest answer of the book
+  std::map<std::string, uint64_t> reasons;  // of all but executed and replayed, by code
+  std::vector<std::string> first_reasons;   // for the screen
+
+  // Counts the rows of a step that moved no money, and lists them. A reject has its own `why`.
+  void add_unpaid(const Plan& plan, const Step& step, const Error& why, RejectsFile& rejects);
+  uint64_t unpaid() const { return refused + rejected + unanswered; }
+  ExitCode exit_code() const;
+  Json json(const Plan& plan) const;
+};
+
+// Counts, and writes a line of the rejects file for each row that moved no money, in file order.
+// `leader`: who leads, if rows were left for that. They are refused where no row at all was sent.
+Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
+                            RejectsFile& rejects);
+
+}  // namespace casbook::cli

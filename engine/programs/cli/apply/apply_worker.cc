@@ -1,0 +1,200 @@
+#include "cli/apply/apply_worker.h"
+
+#include <chrono>
+#include <thread>
+
+#include <casbook/session.h>
+
+#include "cli/apply/apply_leader.h"
+#include "shared/exit_code.h"
+
+namespace casbook::cli {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+// A follower that holds the ring is waited for, but not for ever: past that, in one worker, rows
+// are refused with `backpressure`.
+constexpr milliseconds kBackpressureWaitMax{10'000};
+constexpr milliseconds kBackpressurePause{1};
+
+constexpr size_t kUnconfirmedStepsMax = 4096;
+
+enum class Answer { executed, replayed, refused };
+
+// An answer counts only when it has reached the level. In a cluster the default is a majority,
+// because the next leader may lack it otherwise.
+struct UnconfirmedStep {
+  uint64_t end, rows;  // end: in the spool
+  Position position;   // {}: there is nothing to wait for
+  Answer answer;
+  Code code{};
+  std::string detail{};
+};
+
+bool is_of_a_change_of_leader(Code code) {
+  return code == Code::not_leader || code == Code::undone || code == Code::outcome_unknown;
+}
+
+class Worker {
+ public:
+  Worker(const ApplySetting& setting, uint32_t worker, const Book& book, Session session)
+      : plan_(setting.plan),
+        board_(setting.board),
+        mine_(setting.board.workers[worker]),
+        worker_(worker),
+        patience_(setting.patience),
+        chosen_level_(setting.level),
+        book_(book),
+        session_(std::move(session)),
+        finder_(book, setting.book, setting.directory),
+        sender_(book, session_, finder_) {}
+
+  // Progress: each round confirms a row, or uses up patience.
+  Result<void> run() {
+    for (;; std::this_thread::sleep_for(kBackpressurePause)) {
+      level_ = chosen_level_.value_or(book_.activity().cluster.clustered ? Level::quorum
+                                                                         : Level::memory);
+      auto done = send_share();
+      if (auto confirmed = confirm(); done) done = std::move(confirmed);
+      if (done || !is_of_a_change_of_leader(done.error().code)) return done;
+      if (steady_clock::now() >= deadline() || !await_leading(book_, deadline())) {
+        board_.control[0].lost_leader.store_relaxed(1);
+        return {};
+      }
+    }
+  }
+
+ private:
+  Result<void> send_share() {
+    SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
+    while (!steps.is_at_end() && !board_.control[0].stopping.load_relaxed()) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      if (Step::worker_of(*bytes) != worker_) continue;
+      step_.decode(*bytes);
+      if (auto sent = send(steps.offset()); !sent) return sent;
+      if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
+      if (auto confirmed = confirm(); !confirmed) return confirmed;
+    }
+    return {};
+  }
+
+  Result<void> send(uint64_t end) {
+    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
+    if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
+      return made;
+    if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
+    const auto receipt = pay();
+    const size_t rows = step_.rows.size();
+    if (receipt)
+      return note(
+          {end, rows, receipt->position, receipt->replayed ? Answer::replayed : Answer::executed});
+    const Error& error = receipt.error();
+    // format_older is about the row: it asks for what the book's format lacks.
+    if (is_of_a_change_of_leader(error.code) ||
+        (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older))
+      return error;
+    return note({end,
+                 rows,
+                 {error.position},
+                 Answer::refused,
+                 error.code,
+                 describe_refusal(error, requests_)});
+  }
+
+  Result<void> note(UnconfirmedStep&& step) {
+    mine_.has_sent.store_relaxed(1);
+    if (level_ == Level::memory) return put(step);
+    unconfirmed_.push_back(std::move(step));
+    return {};
+  }
+
+  Result<void> put(const UnconfirmedStep& step) {
+    ShareProgress progress = mine_.progress();
+    progress.offset = step.end;
+    progress.position = std::max(progress.position, step.position);
+    if (step.answer == Answer::refused) {
+      const RefusalHead head{step.end, static_cast<uint64_t>(step.code)};
+      std::string item;
+      Spool::frame(std::string(reinterpret_cast<const char*>(&head), sizeof head) + step.detail,
+                   item);
+      auto written =
+          board_.refusals[worker_].write(progress.refusal_bytes, std::as_bytes(std::span(item)));
+      if (!written) return written;
+      progress.refusal_bytes += item.size(), progress.refused += step.rows;
+    } else {
+      (step.answer == Answer::executed ? progress.executed : progress.replayed) += step.rows;
+    }
+    mine_.note(progress);
+    deadline_.reset();
+    return {};
+  }
+
+  // Puts the answers that reach the level on the board. The other rows are as if never sent.
+  Result<void> confirm() {
+    for (const UnconfirmedStep& step : std::exchange(unconfirmed_, {})) {
+      // An answer that is replayed may be of a term that wait() no longer knows.
+      if (step.position > durable_before_) {
+        const auto left = std::chrono::ceil<milliseconds>(deadline() - steady_clock::now());
+        if (auto reached = book_.wait(step.position, level_, left); !reached) return reached;
+      }
+      if (auto noted = put(step); !noted) return noted;
+    }
+    return {};
+  }
+
+  // Returns when patience ends: it runs from the first wait after the last answer.
+  steady_clock::time_point deadline() {
+    if (!deadline_) deadline_ = steady_clock::now() + patience_;
+    return *deadline_;
+  }
+
+  Result<Receipt> pay() {
+    for (;;) {
+      auto receipt = requests_.size() == 1 ? sender_.send(requests_[0]) : pay_list();
+      const bool is_held_up = !receipt && receipt.error().code == Code::backpressure;
+      if (!is_held_up || waited_ >= kBackpressureWaitMax) return receipt;
+      std::this_thread::sleep_for(kBackpressurePause);
+      waited_ += kBackpressurePause;
+    }
+  }
+
+  Result<Receipt> pay_list() {
+    const auto receipts = sender_.send_linked(requests_);
+    if (!receipts) return receipts.error();
+    return receipts->front();
+  }
+
+  const Plan& plan_;
+  const ApplyBoard& board_;
+  WorkerBoard& mine_;
+  const uint32_t worker_;
+  const milliseconds patience_;
+  const std::optional<Level> chosen_level_;
+  const Book& book_;
+  Session session_;
+  PaymentFinder finder_;
+  Sender sender_;
+  Step step_;
+  std::vector<Request> requests_;
+  milliseconds waited_{0};
+  Level level_ = Level::memory;
+  std::vector<UnconfirmedStep> unconfirmed_;
+  Position durable_before_{};  // the first of them was sent
+  std::optional<steady_clock::time_point> deadline_;
+};
+
+}  // namespace
+
+Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker) {
+  auto book = Book::attach(setting.book, setting.directory);
+  if (!book) return book.error();
+  auto session = book->open_session();
+  if (!session) return session.error();
+  return Worker(setting, worker, *book, std::move(*session)).run();
+}
+
+}  // namespace casbook::cli

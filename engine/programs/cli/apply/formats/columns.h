@@ -1,0 +1,54 @@
+// Which column of a file is which part of an order.
+#pragma once
+
+#include "cli/order.h"
+
+namespace casbook::cli {
+
+using OrderPart = std::string_view OrderText::*;
+
+// What a rejects file begins with.
+constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "detail", "final"};
+
+// Ends the heading of a column that the caller chose not to read.
+constexpr std::string_view kNotRead = " (not read)";
+// The column in which a pain.001 and its rejects have the user data: files/pain.h.
+constexpr std::string_view kTransferKeyColumn = "transfer_key";
+
+struct FileColumn {
+  std::string name;          // under which it is read the same way without --column
+  OrderPart part = nullptr;  // null: not read
+};
+
+struct FileHeader {
+  std::vector<FileColumn> columns;
+  std::optional<size_t> date_beside_time;  // read where the time is one of day
+  // Columns that may say that a row is not to be paid now, though their headings leave it open.
+  std::vector<size_t> possible_due_dates, possible_statuses;
+  bool is_of_rejects = false;
+  bool is_export = false;   // or the rejects of one
+  bool is_escaped = false;  // casbook wrote it: shared/csv_cell.h
+
+  // Returns the number of columns if there is no such.
+  size_t find(OrderPart part) const;
+  bool has(OrderPart part) const { return find(part) < columns.size(); }
+  bool has_transfer_keys() const {
+    return has(&OrderText::user_data) &&
+           columns[find(&OrderText::user_data)].name == kTransferKeyColumn;
+  }
+  // Returns the number of columns without those at the end that have no name.
+  size_t count_named() const;
+  OrderText text_of(std::span<const std::string> fields) const;
+};
+
+// `chosen`: each COLUMN=HEADING of --column. bad_argument: a column is missing, or two may be it.
+Result<FileHeader> parse_header(std::span<const std::string> headings,
+                                std::span<const std::string> chosen);
+// Counts the needed columns that these headings name.
+size_t count_needed_columns(std::span<const std::string> headings,
+                            std::span<const std::string> chosen);
+constexpr size_t kNeededColumns = 5;
+// Returns the lines of the help: each column, and its other names.
+std::string describe_columns();
+
+}  // namespace casbook::cli

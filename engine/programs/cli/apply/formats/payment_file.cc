@@ -1,0 +1,190 @@
+#include "cli/apply/formats/payment_file.h"
+
+#include <algorithm>
+
+#include "base/error.h"
+#include "base/visible_text.h"
+#include "cli/apply/formats/foreign.h"
+#include "cli/apply/formats/pain.h"
+#include "shared/csv_cell.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr size_t kTitleLinesMax = 50;
+constexpr size_t kTitleBytesMax = 32 << 10;  // with the header
+constexpr size_t kRowBytesMax = 1 << 20;
+constexpr const char* kExpectedHeader =
+    "expected the columns payment_id, debit_account, credit_account, amount, ledger";
+
+class TableReader {
+ public:
+  TableReader(InputFile& input, const FileOptions& options, FileForm& form)
+      : input_(input), options_(options), form_(form) {}
+
+  Result<void> read(const RowSink& sink) {
+    if (auto found = read_header(); !found) return found;
+    const bool lacks_keys = try_add_key_columns(form_.header);
+    TransferKeys keys;
+    CsvRecord record;
+    // Progress: each round takes a row or reads a piece.
+    while (!input_.text().empty() || !input_.is_at_end()) {
+      const size_t bytes = read_record(input_.text(), dialect_, record);
+      record.line = line_;
+      if (bytes > kRowBytesMax || (record.is_in_quotes && input_.is_at_end()))
+        return refuse_line(
+            line_,
+            record.is_in_quotes
+                ? "a quote is opened and never closed: the file is cut, or a quote is missing"
+                : "expected a row of at most 1 MiB");
+      if (!record.has_line_end && !input_.is_at_end()) {
+        if (auto more = input_.read_more(); !more) return more;
+        continue;
+      }
+      decode(record);
+      take(bytes);
+      if (record.is_blank() || is_header_again(record)) continue;
+      if (is_other_header(record))
+        return refuse_line(record.line,
+                           "another header than the first: apply each part of the file by itself");
+      if (form_.header.is_escaped)
+        for (std::string& field : record.fields) field = unescape_cell(field);
+      if (lacks_keys)
+        if (auto added = add_key_fields(form_.header, keys, record); !added) return added;
+      if (auto taken = sink(record); !taken) return taken;
+    }
+    return {};
+  }
+
+ private:
+  static Error refuse_line(uint64_t line, const char* why) {
+    return base::bad_argument("line " + std::to_string(line) + ": " + why);
+  }
+
+  void take(size_t bytes) {
+    line_ += std::ranges::count(input_.text().substr(0, bytes), dialect_.line_end);
+    input_.take(bytes);
+  }
+
+  // Of files that were put together.
+  bool is_header_again(const CsvRecord& record) const {
+    return record.fields.size() == header_.fields.size() &&
+           record.fields[0].ends_with(header_.fields[0]) &&
+           std::equal(header_.fields.begin() + 1, header_.fields.end(), record.fields.begin() + 1);
+  }
+
+  // The rows below it may have payer and payee the other way round.
+  bool is_other_header(const CsvRecord& record) const {
+    const size_t amount = form_.header.find(&OrderText::amount);
+    if (amount < record.fields.size() &&
+        record.fields[amount].find_first_of("0123456789") != std::string::npos)
+      return false;
+    // Its first heading may be spoilt by a byte-order mark.
+    return count_needed_columns(record.fields, options_.columns) + 1 >= kNeededColumns;
+  }
+
+  void decode(CsvRecord& record) {
+    for (std::string& field : record.fields) {
+      if (base::is_utf8(field)) continue;
+      if (!form_.code_page) form_.code_page = CodePage::guess(input_.text());
+      if (auto text = form_.code_page->decode(field))
+        field = std::move(*text);
+      else
+        record.problem = "bytes that are no text in the file's code page: name it by --encoding";
+      if (form_.first_decoded.empty()) form_.first_decoded = field.substr(0, 64);
+    }
+  }
+
+  struct Candidate {
+    size_t columns = 0, begin = 0, end = 0;
+  };
+  // Finds the first line that names most of the needed columns, and its separator.
+  Candidate find_header(std::string_view head) {
+    const std::string separators =
+        head.starts_with("sep=") ? std::string(head.substr(4, 1)) + ",;\t|" : ",;\t|";
+    Candidate best;
+    CsvRecord record;
+    for (size_t line = 0, begin = 0; line < kTitleLinesMax && best.columns < kNeededColumns;
+         ++line) {
+      for (const char separator : separators) {
+        const size_t bytes =
+            read_record(head.substr(begin), {separator, dialect_.line_end}, record);
+        decode(record);
+        const size_t columns = count_needed_columns(record.fields, options_.columns);
+        if (columns <= best.columns) continue;
+        best = {columns, begin, begin + bytes};
+        header_ = record, dialect_.separator = separator;
+      }
+      begin = head.find(dialect_.line_end, begin) + 1;
+      if (begin == 0) break;
+    }
+    return best;
+  }
+
+  // A spreadsheet that was sorted with its header has payments above it.
+  Result<void> skip_titles(std::string_view titles) {
+    CsvRecord record;
+    for (size_t bytes = 0; !titles.empty(); titles.remove_prefix(bytes), take(bytes)) {
+      bytes = read_record(titles, dialect_, record);
+      const OrderText text = form_.header.text_of(record.fields);
+      if (!text.payment_id.empty() && !text.debit_account.empty() && !text.ledger.empty() &&
+          text.amount.find_first_of("0123456789") == 0)
+        return refuse_line(line_, "a payment stands above the header: put the header first");
+    }
+    return {};
+  }
+
+  Result<void> read_header() {
+    const std::string_view head = input_.text().substr(0, kTitleBytesMax);
+    if (head.find_first_not_of(" \r\n") == head.npos)
+      return base::bad_argument(std::string("header: the file is empty; ") + kExpectedHeader);
+    const size_t after_break = head.find_first_not_of('\r', head.find_first_of("\r\n"));
+    if (after_break != head.npos && head[after_break] != '\n') dialect_.line_end = '\r';
+    const Candidate found = find_header(head);
+    if (found.columns < kNeededColumns)
+      if (const std::string what = explain_foreign_file(input_.text()); !what.empty())
+        return base::bad_argument("FILE: " + what);
+    if (found.columns == 0)
+      return base::bad_argument(std::string("header: none is in the first 50 lines; ") +
+                                kExpectedHeader + ", or --column payment_id=HEADING for each");
+    auto header = parse_header(header_.fields, options_.columns);
+    if (!header)
+      return base::bad_argument(
+          header.error().detail +
+          (header_.has_line_end ? "" : " (the file ends in this line: it may be cut)"));
+    if (header_.is_in_quotes || found.end == kTitleBytesMax)
+      return base::bad_argument("header: it does not end: the file is cut, or a quote is missing");
+    form_.header = std::move(*header), form_.separator = dialect_.separator;
+    if (auto skipped = skip_titles(head.substr(0, found.begin)); !skipped) return skipped;
+    take(found.end - found.begin);
+    return {};
+  }
+
+  InputFile& input_;
+  const FileOptions& options_;
+  FileForm& form_;
+  CsvDialect dialect_;
+  CsvRecord header_;
+  uint64_t line_ = 1;
+};
+
+}  // namespace
+
+Result<void> read_payment_file(const std::string& path, FileOptions options, FileForm& form,
+                               const RowSink& sink) {
+  if (options.bank_codes == "ignore")
+    options.columns.insert(options.columns.end(), {"debit_bank=", "credit_bank="});
+  auto input = InputFile::open(path, options.encoding);
+  if (!input) return input.error();
+  const size_t first = input->text().find_first_not_of(" \t\r\n");
+  if (first != std::string::npos && input->text()[first] == '<') {
+    input->take(first);
+    return read_pain(*input, options, form, sink);
+  }
+  if (!options.encoding.empty()) form.code_page.emplace(options.encoding);
+  if (!options.decimal.empty()) form.decimal_mark = options.decimal == "comma" ? ',' : '.';
+  return TableReader(*input, options, form).read(sink);
+}
+
+}  // namespace casbook::cli

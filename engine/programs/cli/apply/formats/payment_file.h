@@ -1,0 +1,42 @@
+// A file of payments, whatever its form, as a header and rows of UTF-8. Memory does not grow with
+// it.
+#pragma once
+
+#include "cli/apply/formats/columns.h"
+#include "cli/apply/formats/csv.h"
+#include "cli/apply/formats/encoding.h"
+
+namespace casbook::cli {
+
+// What the caller says of the file. Empty: found out, or refused as ambiguous.
+struct FileOptions {
+  std::vector<std::string> columns;
+  std::string encoding, decimal, dates;
+  std::string bank_codes;  // "use" or "ignore"
+  std::vector<std::string> payable_statuses;
+};
+
+// A PmtInf element of a pain.001 that has transfers.
+struct PainBatch {
+  std::string message_id, id;
+  uint64_t transfers = 0;
+};
+
+struct FileForm {
+  FileHeader header;
+  char separator = ',';               // 0: it is XML
+  char decimal_mark = 0;              // where the caller or the format says it
+  std::optional<CodePage> code_page;  // named, or from the first field on that is no UTF-8
+  std::string first_decoded;          // that field
+  std::vector<PainBatch> batches;     // of a pain.001, in the order of its rows
+};
+
+// An error ends the reading.
+using RowSink = std::function<Result<void>(const CsvRecord&)>;
+
+// Fills `form`, and passes on each row that is not blank. Errors: io_error; bad_argument: the
+// file is of another kind, is being written, or its rows cannot be told apart.
+Result<void> read_payment_file(const std::string& path, FileOptions options, FileForm& form,
+                               const RowSink& sink);
+
+}  // namespace casbook::cli

@@ -1,0 +1,86 @@
+#include "cli/apply/known_ids.h"
+
+#include "api/core.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/slot_check.h"
+#include "book/ids/id_entry.h"
+#include "history/timeline.h"
+#include "log/log_reader.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// The table keeps a ULID as its 128 bits.
+ExternalId id_of_form(const book::IdForm& form) {
+  if (form.kind != book::kUlidKind)
+    return ExternalId::of_words(static_cast<ExternalId::Kind>(form.kind), form.bytes, form.words);
+  constexpr std::string_view kUlidDigits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+  __extension__ using Bits = unsigned __int128;
+  Bits bits = Bits{form.words[1]} << 64 | form.words[0];
+  std::string text(26, '0');
+  for (size_t i = text.size(); i-- > 0; bits >>= 5)
+    text[i] = kUlidDigits[static_cast<size_t>(bits & 31)];
+  return *ExternalId::parse(text);
+}
+
+}  // namespace
+
+Result<KnownIds> KnownIds::open(const std::string& book, const std::string& directory) {
+  auto core = api::open_core(directory, book, arena::Access::read_only);
+  if (!core) return core.error();
+  return KnownIds(std::move(*core));
+}
+
+std::vector<uint64_t> KnownIds::hash_contents(const Payment& payment) const {
+  book::PaymentContent content;
+  content.take(payment);
+  if (!book::SlotTable(core_->store).head().is_placed()) return {content.hash()};
+  return {content.hash(), book::placed_content(core_->store, core_->tables, payment)};
+}
+
+void KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
+  const commit::IdBucket& shape = core_->tables.id_bucket();
+  const uint64_t horizon = core_->ids.age().peek_horizon();
+  commit::CellImage bucket;
+  for (uint64_t index = 0; index < core_->tables.payment_buckets(); ++index) {
+    commit::peek_cell(core_->store, core_->tables.payments(index), shape.words, bucket);
+    for (uint32_t entry = 0; entry < shape.entries; ++entry) {
+      const uint64_t print = shape.print_at(bucket.value[book::kSummary], entry);
+      if (print == 0 || print == shape.print_mask()) continue;  // free, or the rest of a long id
+      const book::IdAnswer answer = book::answer_of(bucket, entry);
+      visit({.id = {id_of_form(book::whole_form_of(bucket, entry, shape.entries))},
+             .content = answer.content,
+             .position = {answer.position},
+             .time_ms = answer.time_ms,
+             .is_executed = answer.code == 0 || answer.code == book::kCrossing,
+             .is_in_window = answer.position > horizon});
+    }
+  }
+}
+
+Result<void> KnownIds::read_payments(Position from,
+                                     const std::function<void(const PaymentInfo&)>& visit) const {
+  const auto take = [&](const log::Record& record) {
+    for (const PaymentInfo& payment : book::read_payments(core_->tables, record))
+      if (payment.executed) visit(payment);
+    return true;
+  };
+  const uint64_t floor = log::log_floor(core_->store);
+  const uint64_t end = log::log_end(core_->store);
+  past::Timeline timeline(core_);
+  if (from != Position{} && from.lsn() < floor && timeline.open()) {
+    for (const past::Range& run : std::vector(timeline.runs())) {
+      const past::Range range{std::max(run.first, from.lsn()), std::min(run.last, end - 1)};
+      auto read = timeline.read(range, take);
+      if (!read && read.error().code != Code::past_missing) return read;
+    }
+    return {};
+  }
+  const auto record = std::make_unique<log::Record>();
+  for (uint64_t lsn = std::max(floor, from.lsn()); lsn < end; ++lsn)
+    if (log::fetch(core_->store, lsn, *record) == log::Fetch::got) take(*record);
+  return {};
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,111 @@
+#include "cli/apply/whole_file.h"
+
+#include <limits>
+#include <optional>
+
+#include "base/quote.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr const char* kNothingPaid =
+    ": the file is cut, or not the one that you mean. Nothing is paid";
+
+Error bad_expectation(const std::string& option, const std::string& why) {
+  return {.code = Code::bad_argument, .detail = option + ": " + why};
+}
+
+std::string plural(uint64_t count) {
+  return std::to_string(count) + (count == 1 ? " row" : " rows");
+}
+
+class Totals {
+ public:
+  explicit Totals(const Plan& plan) : plan_(plan), expected_(plan.ledgers.size()) {}
+
+  Result<void> take(const std::string& text) {
+    const size_t end_of_name = text.rfind('=');
+    const std::string amount = text.substr(end_of_name + 1);  // all of it when there is no name
+    const auto place =
+        end_of_name == text.npos ? find_only_ledger() : find_ledger(text.substr(0, end_of_name));
+    if (!place) return place.error();
+    const auto total = parse_signed_amount(amount, plan_.ledgers[*place].scale);
+    if (!total) return bad_expectation("--expect-total", total.error().detail);
+    if (expected_[*place])
+      return bad_expectation("--expect-total", "given twice for " + name_of(*place));
+    expected_[*place] = *total;
+    return {};
+  }
+  Result<void> compare() const {
+    for (size_t place = 0; place < expected_.size(); ++place) {
+      const LedgerRows& found = plan_.in_ledger[place];
+      if (!expected_[place] && found.rows > 0)
+        return bad_expectation("--expect-total", ask_for_each());
+      if (!expected_[place]) continue;
+      const bool is_beyond = found.total == std::numeric_limits<Amount>::max();
+      if (*expected_[place] == found.total && !is_beyond) continue;
+      return bad_expectation("--expect-total", "expected " + amount_in(place, *expected_[place]) +
+                                                   ", the file has " +
+                                                   (is_beyond ? "at least " : "") +
+                                                   amount_in(place, found.total) + kNothingPaid);
+    }
+    return {};
+  }
+
+ private:
+  Result<size_t> find_ledger(const std::string& name) const {
+    for (size_t place = 0; place < plan_.ledgers.size(); ++place)
+      if (name_of(place) == name) return place;
+    return bad_expectation("--expect-total", "the book has no ledger " + base::quoted(name));
+  }
+  // That of all rows; of a file without rows any will do.
+  Result<size_t> find_only_ledger() const {
+    std::optional<size_t> only;
+    for (size_t place = 0; place < plan_.ledgers.size(); ++place) {
+      if (plan_.in_ledger[place].rows == 0) continue;
+      if (only) return bad_expectation("--expect-total", ask_for_each());
+      only = place;
+    }
+    if (plan_.ledgers.empty()) return bad_expectation("--expect-total", "the book has no ledger");
+    return only.value_or(0);
+  }
+  std::string ask_for_each() const {
+    std::string names;
+    for (size_t place = 0; place < plan_.ledgers.size(); ++place)
+      if (plan_.in_ledger[place].rows > 0)
+        names += (names.empty() ? "" : " --expect-total ") + name_of(place) + "=AMOUNT";
+    return "expected a total for each ledger of the file: --expect-total " + names;
+  }
+  std::string amount_in(size_t place, Amount amount) const {
+    return format_amount(amount, plan_.ledgers[place].scale) + " " + name_of(place);
+  }
+  const std::string& name_of(size_t place) const { return plan_.ledgers[place].name; }
+
+  const Plan& plan_;
+  std::vector<std::optional<Amount>> expected_;  // by place in Plan::ledgers
+};
+
+}  // namespace
+
+Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
+  if (expected.rows == kAnyRows && expected.totals.empty()) return {};
+  if (expected.rows != kAnyRows && expected.rows != plan.rows)
+    return bad_expectation("--expect-rows", "expected " + plural(expected.rows) +
+                                                ", the file has " + std::to_string(plan.rows) +
+                                                kNothingPaid);
+  if (plan.cut_line != 0)
+    return Error{.code = Code::bad_argument, .detail = explain_cut(plan) + ". Nothing is paid"};
+  if (expected.totals.empty()) return {};
+  Totals totals(plan);
+  for (const std::string& text : expected.totals)
+    if (auto taken = totals.take(text); !taken) return taken;
+  return totals.compare();
+}
+
+std::string explain_cut(const Plan& plan) {
+  return "line " + std::to_string(plan.cut_line) +
+         ": the file seems to be cut in this row, and rows behind it may be missing";
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,28 @@
+// Whether the file of `apply` is whole: a transfer that breaks off leaves a shorter one.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/apply/apply_plan.h"
+
+namespace casbook::cli {
+
+constexpr uint64_t kAnyRows = UINT64_MAX;
+
+// What the sender says of the file.
+struct ExpectedFile {
+  uint64_t rows = kAnyRows;         // without the header
+  std::vector<std::string> totals;  // "7166.40", or "EUR=7166.40" for each ledger of several
+};
+
+// Before anything is paid. bad_argument, naming the option: another number of rows or another
+// total, a ledger of the file that no total is given for; and, when something is expected, a last
+// row that may be cut. Rows that cannot be sent count too.
+Result<void> check_whole(const Plan& plan, const ExpectedFile& expected);
+
+// What to tell of a file whose last row may be cut.
+std::string explain_cut(const Plan& plan);
+
+}  // namespace casbook::cli

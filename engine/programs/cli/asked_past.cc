@@ -1,0 +1,122 @@
+#include "cli/asked_past.h"
+
+#include <charconv>
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "shared/output.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+std::string check_time(const std::string& text) {
+  if (parse_time(text)) return "";
+  return "expected a day or a time, like 2026-03-01 or 2026-03-01T12:30+01:00, got " +
+         base::quoted(text);
+}
+
+std::optional<Position> parse_position(const std::string& text) {
+  Position position;
+  const auto [rest, failure] =
+      std::from_chars(text.data(), text.data() + text.size(), position.value);
+  if (failure != std::errc() || rest != text.data() + text.size()) return {};
+  return position;
+}
+
+void warn_of_tail(const past::Past& past, uint64_t last_lsn) {
+  if (past.has_undurable_tail() && last_lsn >= past.end().lsn())
+    print_error("the records behind position " + std::to_string(past.end().value) +
+                " are left out: they are not durable yet");
+}
+
+Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
+  if (at.before_ms) return past.find_cut(*at.before_ms);
+  const auto record = past.fetch(at.position);
+  if (!record) return record.error();
+  return at.position.lsn();
+}
+
+}  // namespace
+
+void add_period(CLI::App& command, AskedPeriod& period) {
+  const auto add = [&](const char* name, const auto& store, const char* purpose) {
+    command.add_option_function<std::string>(name, store, purpose)
+        ->type_name("DATE")
+        ->check(check_time, "", "");
+  };
+  const auto from = [&period](const std::string& text) { period.from_ms = parse_time(text); };
+  const auto to = [&period](const std::string& text) {
+    period.to_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 0);
+  };
+  add("--from", from, "The first day or moment; UTC unless it has a zone");
+  add("--to", to, "The last day, or the first moment that is left out");
+}
+
+Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
+  if (asked.from_ms && asked.to_ms && *asked.to_ms <= *asked.from_ms)
+    return base::bad_argument("--to: expected a later time than --from");
+  auto period = past.find_period(asked.from_ms, asked.to_ms);
+  if (!period) return explain_past(past, period.error());
+  if (!asked.from_ms && period->after != 0)
+    print_error("this begins behind a gap: " + describe_gaps(past));
+  warn_of_tail(past, period->until);
+  return period;
+}
+
+CLI::Option* add_moment(CLI::App& command, AskedMoment& moment) {
+  const auto store = [&moment](const std::string& text) {
+    if (const auto position = parse_position(text))
+      moment.position = *position;
+    else
+      moment.before_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 1);
+  };
+  const auto check = [](const std::string& text) -> std::string {
+    if (parse_position(text) || parse_time(text)) return "";
+    return "expected a position (a whole number), a day or a time like 2026-03-01T12:30Z, got " +
+           base::quoted(text);
+  };
+  return command
+      .add_option_function<std::string>("--at", store,
+                                        "As of a position, a time, or the end of a day (UTC)")
+      ->type_name("POSITION|DATE")
+      ->check(check, "", "");
+}
+
+Result<BookSnapshot> read_past_balances(const std::string& book, const Common& common,
+                                        std::span<const Account> accounts, const AskedMoment& at) {
+  auto past = past::Past::open(book, common.directory);
+  // A caller that may not read the journal learns of a position what the ring says.
+  if (!past && !at.before_ms) return base::error_of(Code::overrun, past.error().message());
+  if (!past) return past.error();
+  const auto lsn = find_lsn(*past, at);
+  if (lsn && at.before_ms) warn_of_tail(*past, *lsn);
+  auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
+  if (balances) return balances;
+  Error error = explain_past(*past, balances.error());
+  if (error.code == Code::past_missing && !at.before_ms) error.code = Code::overrun;
+  return error;
+}
+
+std::string describe_gaps(past::Past& past) {
+  std::string text;
+  for (const past::Gap& gap : past.list_gaps()) {
+    text += text.empty() ? "missing are the records " : ", and ";
+    text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
+    if (gap.before_ms) text += " from " + format_time(gap.before_ms);
+    if (gap.behind_ms) text += " until " + format_time(gap.behind_ms + 1);
+  }
+  if (text.empty()) return text;
+  if (past.book().activity().cluster.clustered)
+    return text + "; ask another host, or copy the files of its archive (journal.archive) here";
+  return text + "; a daemon with an archive keeps all records (casbook serve --archive)";
+}
+
+Error explain_past(past::Past& past, Error error) {
+  if (error.code != Code::past_missing) return error;
+  if (std::string gaps = describe_gaps(past); !gaps.empty()) error.detail = std::move(gaps);
+  return error;
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,19 @@
+// How large a book is and what it takes, for people.
+#pragma once
+
+#include <string>
+
+#include <casbook/book.h>
+
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+// "/dev/shm/casbook.shop, 79 MiB"
+std::string size_text(const BookStatus& status);
+// "100000 in 24h, 1.16 per second; with ids of more than 16 bytes 20000"
+std::string payments_text(const BookStatus& status);
+// The limits of a book that was just made.
+Json limits_of(const BookStatus& status, bool as_json);
+
+}  // namespace casbook::cli

@@ -1,0 +1,89 @@
+#include "cli/cluster_json.h"
+
+#include "arena/counters.h"
+#include "cli/names.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+Json time_json(int64_t ms) { return ms ? Json(format_time(ms)) : Json(nullptr); }
+
+Json nodes_json(const ClusterStatus& cluster) {
+  Json list = Json::array();
+  for (const NodeStatus& node : cluster.nodes)
+    list.push_back({{"node", node.id},
+                    {"self", node.is_self},
+                    {"leader", node.is_leader},
+                    {"role", node.role},
+                    {"received", std::to_string(node.received.value)},
+                    {"synced", std::to_string(node.synced.value)},
+                    {"heard", time_json(node.heard_ms)}});
+  return list;
+}
+
+Json network_json(const ClusterStatus& status) {
+  return {{"datagram_bytes", status.datagram_bytes},
+          {"unicast_fallback", status.unicast_fallback},
+          CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_JSON)};
+}
+
+std::string leader_text(const ClusterStatus& cluster) {
+  if (cluster.leader == 0) return "not known";
+  return "node " + std::to_string(cluster.leader) + " at " + cluster.leader_address + ", term " +
+         std::to_string(cluster.leader_term);
+}
+
+std::string node_text(const NodeStatus& node) {
+  const std::string role = node.role == "voter" ? "" : node.role + ", ";
+  return role + "received lsn " + std::to_string(node.received.lsn()) + ", synced lsn " +
+         std::to_string(node.synced.lsn()) +
+         (node.heard_ms ? ", heard " + format_time(node.heard_ms) : "") +
+         (node.is_leader ? ", leads" : "") + (node.is_self ? ", this one" : "");
+}
+
+}  // namespace
+
+Json cluster_json(const ClusterStatus& status) {
+  if (!status.clustered) return nullptr;
+  return {{"role", status.role},
+          {"leads", status.leads},
+          {"node", status.node},
+          {"leader", status.leader},
+          {"leader_address", status.leader_address},
+          {"leader_term", std::to_string(status.leader_term)},
+          {"quorum", std::to_string(status.quorum.value)},
+          {"durable", std::to_string(status.durable.value)},
+          {"lag", status.lag},
+          {"wait_p50_us", status.wait_p50_us},
+          {"wait_p99_us", status.wait_p99_us},
+          {"wait_max_us", status.wait_max_us},
+          {"diverged", std::to_string(status.diverged.value)},
+          {"digest", std::to_string(status.digest.value)},
+          {"nodes", nodes_json(status)},
+          {"network", network_json(status)},
+          CASBOOK_NODE_COUNTERS(CASBOOK_COUNTER_JSON)};
+}
+
+void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {
+  if (!cluster.clustered) {
+    object["cluster"] = "none: this host alone keeps the book";
+    return;
+  }
+  object["cluster"] = "node " + std::to_string(cluster.node) + ", " + cluster.role +
+                      (cluster.role == "leading" && !cluster.leads ? ", not confirmed now" : "");
+  object["leader"] = leader_text(cluster);
+  object["quorum"] =
+      position_text(cluster.quorum) + ", " + std::to_string(cluster.lag) + " records behind";
+  object["on_disks"] = position_text(cluster.durable);
+  if (cluster.diverged.value != 0)
+    object["diverged"] = "seen at " + position_text(cluster.diverged) +
+                         ": this book is another than the cluster's; see event book_diverged";
+  else if (cluster.digest.value != 0)
+    object["compared"] = "up to " + position_text(cluster.digest);
+  for (const NodeStatus& node : cluster.nodes)
+    object["node_" + std::to_string(node.id)] = node_text(node);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,233 @@
+// account open, show, set, freeze, unfreeze, close.
+#include "cli/answers.h"
+#include "cli/arguments.h"
+#include "cli/asked_to_write.h"
+#include "cli/balance_json.h"
+#include "cli/limits_text.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kOpenText{
+    "open", "Open an account",
+    "An id of 1 to 38 digits without a leading zero is a number, a UUID is a UUID, anything\n"
+    "else up to 40 bytes is text. Opening an account again with the same properties changes\n"
+    "nothing.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook account open demo bank --ledger CZK\n"
+    "  casbook account open demo alice --ledger CZK --min-available 0\n"
+    "  casbook account open demo bob --ledger CZK --min-available -500.00 --max-available 10000"};
+
+constexpr CommandText kShowText{"show", "Everything about one account",
+                                "Example:\n"
+                                "  casbook account show demo alice"};
+
+constexpr CommandText kSetText{"set", "Change the limits or the code of an account",
+                               "What is not given stays. Its id and its ledger cannot be changed.\n"
+                               "\n"
+                               "Examples:\n"
+                               "  casbook account set demo alice --min-available -500 --code 7\n"
+                               "  casbook account set demo alice --max-available none"};
+
+constexpr CommandText kFreezeText{
+    "freeze", "Refuse the debits of an account, its credits, or both",
+    "Both, unless one is named. Its open holds can still be captured and voided.\n"
+    "\n"
+    "Example:\n"
+    "  casbook account freeze demo alice --debits"};
+
+constexpr CommandText kUnfreezeText{
+    "unfreeze", "Take the debits of an account again, its credits, or both",
+    "A payment that was refused meanwhile keeps that answer: send it under a new id.\n"
+    "\n"
+    "Example:\n"
+    "  casbook account unfreeze demo alice"};
+
+constexpr CommandText kCloseText{
+    "close", "Close an account that is empty",
+    "Nothing can be paid from it or to it any more. Closing it again changes nothing.\n"
+    "\n"
+    "Example:\n"
+    "  casbook account close demo alice"};
+
+struct OpenArguments {
+  std::string book, account, ledger;
+  LimitsText limits;
+  uint64_t code = 0;
+};
+
+ExitCode open_account(const OpenArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  auto ledger = writer->book.find_ledger(arguments.ledger);
+  if (!ledger) return refuse(common, asked_to_write(writer->book, ledger.error()));
+  auto limits = parse_limits(arguments.limits, ledger->scale);
+  if (!limits) return refuse(common, limits.error());
+  if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
+  const AccountOptions options{
+      .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
+  auto account = writer->session.open_account(account_id(arguments.account), options);
+  if (!account) return refuse(common, account.error());
+  const Json object = {{"account", arguments.account}, {"ledger", arguments.ledger}};
+  print_object(object, common.json);
+  return ExitCode::done;
+}
+
+struct AccountArguments {
+  std::string book, account;
+};
+
+Json limit_json(std::optional<Amount> limit, uint32_t scale) {
+  return limit ? Json(format_amount(*limit, scale)) : Json();
+}
+
+Json describe(const AccountInfo& info, const Balance& balance) {
+  Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, balance);
+  object["min_available"] = limit_json(info.limits.min_available, info.scale);
+  object["max_available"] = limit_json(info.limits.max_available, info.scale);
+  object["code"] = info.code;
+  object["opened"] = format_time(info.opened_ms);
+  object["closed"] = info.closed;
+  object["frozen"] = frozen_json(info.frozen);
+  return object;
+}
+
+ExitCode show_account(const AccountArguments& arguments, const Common& common) {
+  auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  auto account = book->find_account(account_id(arguments.account));
+  if (!account) return refuse(common, account.error());
+  auto info = book->account_info(*account);
+  if (!info) return refuse(common, info.error());
+  auto balance = book->balance(*account);
+  if (!balance) return refuse(common, balance.error());
+  print_object(describe(*info, *balance), common.json);
+  return ExitCode::done;
+}
+
+struct ChangeArguments : AccountArguments {
+  LimitsText limits;
+  std::optional<uint64_t> code;
+  bool debits = false, credits = false;
+
+  // Returns the bits of Frozen that are meant.
+  int sides() const { return debits == credits ? 3 : debits ? 1 : 2; }
+};
+
+ExitCode change_account(const AccountArguments& arguments, const Common& common,
+                        const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto account = writer->book.find_account(account_id(arguments.account));
+  if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
+  const auto info = writer->book.account_info(*account);
+  const auto change = info ? plan(*info) : info.error();
+  if (!change) return refuse(common, change.error());
+  if (auto changed = writer->session.change_account(*account, *change); !changed)
+    return refuse(common, changed.error());
+  return show_account(arguments, common);
+}
+
+ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
+  const std::string &min = arguments.limits.min_available, &max = arguments.limits.max_available;
+  if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
+  if (!arguments.code && min.empty() && max.empty())
+    return refuse_usage(common, "expected --min-available, --max-available or --code");
+  return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
+    auto limits = parse_limits({min == "none" ? "" : min, max == "none" ? "" : max}, info.scale);
+    if (!limits) return limits.error();
+    if (min.empty()) limits->min_available = info.limits.min_available;
+    if (max.empty()) limits->max_available = info.limits.max_available;
+    AccountChange change{.code = arguments.code};
+    if (!min.empty() || !max.empty()) change.limits = *limits;
+    return change;
+  });
+}
+
+ExitCode freeze_account(const ChangeArguments& arguments, const Common& common) {
+  return change_account(arguments, common, [&](const AccountInfo& info) {
+    return AccountChange{
+        .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) | arguments.sides())};
+  });
+}
+
+ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common) {
+  return change_account(arguments, common, [&](const AccountInfo& info) {
+    return AccountChange{
+        .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) & ~arguments.sides())};
+  });
+}
+
+ExitCode close_account(const AccountArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  auto account = writer->book.find_account(account_id(arguments.account));
+  if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
+  if (auto closed = writer->session.close_account(*account); !closed)
+    return refuse(common, closed.error());
+  print_object({{"closed", arguments.account}}, common.json);
+  return ExitCode::done;
+}
+
+void add_open(Menu& menu, CLI::App& group) {
+  auto arguments = std::make_shared<OpenArguments>();
+  CLI::App& command = menu.command(group, kOpenText, [arguments](const Common& common) {
+    return open_account(*arguments, common);
+  });
+  add_book(command, arguments->book);
+  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  command.add_option("--ledger", arguments->ledger, "Its ledger, which must be open")
+      ->required()
+      ->type_name("LEDGER");
+  add_amount(command, "--min-available", arguments->limits.min_available,
+             "Debits go no lower; may be negative (no limit unless given)");
+  add_amount(command, "--max-available", arguments->limits.max_available,
+             "Credits go no higher (no limit unless given)");
+  add_whole_number(command, "--code", arguments->code, "For reconciliation: stored and shown");
+}
+
+template <class Run>
+void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run) {
+  auto arguments = std::make_shared<AccountArguments>();
+  CLI::App& command = menu.command(
+      group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
+  add_book(command, arguments->book);
+  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+}
+
+void add_changes(Menu& menu, CLI::App& group) {
+  auto arguments = std::make_shared<ChangeArguments>();
+  const auto add = [&](const CommandText& text, auto run) {
+    CLI::App& command = add_with_book(menu, group, text, arguments, run);
+    add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+    return &command;
+  };
+  CLI::App& set = *add(kSetText, set_account);
+  set.add_option("--min-available", arguments->limits.min_available, "Debits go no lower")
+      ->type_name("AMOUNT|none");
+  set.add_option("--max-available", arguments->limits.max_available, "Credits go no higher")
+      ->type_name("AMOUNT|none");
+  add_whole_number(set, "--code", arguments->code, "For reconciliation: stored and shown");
+  for (CLI::App* command :
+       {add(kFreezeText, freeze_account), add(kUnfreezeText, unfreeze_account)}) {
+    command->add_flag("--debits", arguments->debits, "Payments from it");
+    command->add_flag("--credits", arguments->credits, "Payments to it");
+  }
+}
+
+}  // namespace
+
+void add_account_commands(Menu& menu) {
+  CLI::App& group =
+      menu.group("account", "Accounts: open, show, list, set, freeze, unfreeze, close");
+  add_open(menu, group);
+  add_on_account(menu, group, kShowText, show_account);
+  add_account_list(menu, group);
+  add_changes(menu, group);
+  add_on_account(menu, group, kCloseText, close_account);
+}
+
+}  // namespace casbook::cli

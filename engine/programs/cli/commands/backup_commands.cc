@@ -1,0 +1,252 @@
+// checkpoint, backup, restore.
+#include <filesystem>
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/answers.h"
+#include "cli/arguments.h"
+#include "daemon/cluster/divergence.h"
+#include "history/archive.h"
+#include "journal/directory_storage.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+using journal::DirectoryStorage;
+using std::chrono::milliseconds;
+
+constexpr CommandText kCheckpointText{
+    "checkpoint", "Have the daemon take a checkpoint now",
+    "Recovery begins at the last one, and segments before it are removed. Payments go on. Ends\n"
+    "when it is on disk.\n"
+    "\n"
+    "Example:\n"
+    "  casbook checkpoint demo"};
+
+constexpr CommandText kBackupText{
+    "backup", "Copy a whole book, as it is now, while it is served",
+    "Takes a checkpoint, copies it to DIR, which must be new or empty, and reads the copy whole.\n"
+    "An archive goes with it, and comes back with casbook restore.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook backup demo /backup/demo-2026-11-26\n"
+    "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo"};
+
+constexpr CommandText kRestoreText{
+    "restore", "Make a journal from a backup",
+    "DIR must hold no journal. The book that is served from it has the state of the backup, and\n"
+    "begins a new incarnation: positions of the commits that the restore dropped are refused.\n"
+    "Remove or rename what is left of the former book in /dev/shm before it is served, or give\n"
+    "the restored one another name.\n"
+    "For a group, restore the same backup on every host, and serve with [cluster].\n"
+    "With --until, BACKUP is the directory of a journal, or a copy of it; the book is built in\n"
+    "memory for that. The DIR that it makes is a backup for further hosts.\n"
+    "--before-divergence does the same with the records that casbook journal divergence does not\n"
+    "list.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
+    "  casbook restore /backup/demo-2026-11-26 --dir /srv/audit --book audit\n"
+    "  casbook restore /var/lib/casbook/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z\n"
+    "  casbook serve --book demo --dir /var/lib/casbook/demo"};
+
+constexpr uint32_t kCopyTriesMax = 3;  // the daemon may remove the one that is copied
+
+struct BackupArguments {
+  std::string book, target;
+  milliseconds timeout = std::chrono::minutes(10);
+  bool without_archive = false;
+};
+
+Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
+  return {{"checkpoint", checkpoint.name},
+          {"position", std::to_string(checkpoint.position.value)},
+          {"bytes", checkpoint.bytes},
+          {"cells", checkpoint.cells},
+          {"records", checkpoint.records}};
+}
+
+Result<void> bring_archive(const std::string& from, const std::string& to, Position last) {
+  const auto copied = past::copy_history(from, to, last);
+  if (copied) return {};
+  if (!past::has_archive(from)) {
+    print_error("warning: the history in " + from + " was not copied: " + copied.error().message());
+    return {};
+  }
+  return base::error_of(copied.error().code, "the book is whole in " + to +
+                                                 ", its archive is not: " + copied.error().detail);
+}
+
+ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common) {
+  auto book = Book::attach(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  const auto position = book->request_checkpoint(arguments.timeout);
+  if (!position) return refuse(common, position.error());
+  print_object({{"book", arguments.book}, {"position", std::to_string(position->value)}},
+               common.json);
+  return ExitCode::done;
+}
+
+Result<journal::CheckpointInfo> back_up(const Book& book, Position at, const std::string& target) {
+  auto from = DirectoryStorage::observe(book.status().journal.directory);
+  if (!from) return from.error();
+  auto to = DirectoryStorage::open(target);
+  if (!to) return to.error();
+  return journal::back_up(**from, journal::checkpoint_name(at), **to);
+}
+
+ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
+  auto book = Book::attach(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  for (uint32_t tries = 1;; ++tries) {
+    const auto position = book->request_checkpoint(arguments.timeout);
+    if (!position) return refuse(common, position.error());
+    const auto copied = back_up(*book, *position, arguments.target);
+    if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
+    if (!copied) return refuse(common, copied.error());
+    const std::string directory = book->status().journal.directory;
+    if (!arguments.without_archive && past::has_archive(directory))
+      if (auto kept = bring_archive(directory, arguments.target, *position); !kept)
+        return refuse(common, kept.error());
+    print_object(checkpoint_json(*copied), common.json);
+    return ExitCode::done;
+  }
+}
+
+struct RestoreArguments {
+  std::string backup, directory, book, shm;
+  std::optional<std::string> until;
+  bool is_before_divergence = false;
+};
+
+Result<journal::CheckpointInfo> restore_sound_part(const journal::Storage& from,
+                                                   journal::Storage& to,
+                                                   const journal::RestoreRequest& request,
+                                                   const std::string& shm) {
+  const auto divergent = daemon::find_divergent_record(from, shm);
+  if (!divergent) return divergent.error();
+  if (*divergent) return daemon::restore_before(from, to, request, **divergent);
+  return base::bad_argument("--before-divergence: expected a journal with a divergent record; " +
+                            from.describe() + " has none");
+}
+
+Result<int64_t> read_until(const std::string& text, const journal::Storage& from) {
+  const auto time_ms = parse_time(text);
+  if (!time_ms)
+    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " +
+                              base::quoted(text));
+  const auto earliest_ms = daemon::find_earliest_time(from);
+  if (!earliest_ms) return earliest_ms.error();
+  if (*time_ms >= *earliest_ms) return *time_ms;
+  return base::bad_argument("--until: expected " + format_time(*earliest_ms) + " or later, where " +
+                            from.describe() + " begins");
+}
+
+void warn_of_missing_note(const Error& error) {
+  print_error(
+      "warning: this restore could not be noted beside --dir, so another restore of the "
+      "book may repeat its positions and fencing tokens: " +
+      error.message());
+}
+
+Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
+  std::error_code ignored;
+  const auto path = std::filesystem::absolute(arguments.backup, ignored);
+  const bool is_file = journal::checkpoint_position(path.filename().string()) &&
+                       std::filesystem::is_regular_file(path, ignored);
+  const auto from =
+      DirectoryStorage::observe(is_file ? path.parent_path().string() : arguments.backup);
+  if (!from) return from.error();
+  const auto until_ms = arguments.until ? read_until(*arguments.until, **from) : int64_t{0};
+  if (!until_ms) return until_ms.error();
+  const auto to = DirectoryStorage::open(arguments.directory);
+  if (!to) return to.error();
+  const journal::RestoreRequest request{.book = arguments.book,
+                                        .checkpoint = is_file ? path.filename().string() : "",
+                                        .on_note_failure = warn_of_missing_note};
+  const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
+    const auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
+    return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
+  };
+  const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;
+  if (arguments.is_before_divergence) {
+    const auto restored = restore_sound_part(**from, **to, request, shm);
+    return restored ? finish(*restored) : restored.error();
+  }
+  if (!arguments.until) {
+    const auto restored = journal::restore(**from, **to, request);
+    return restored ? finish(*restored) : restored.error();
+  }
+  const auto restored = daemon::restore_until(**from, **to, request, *until_ms, shm);
+  if (!restored) return restored.error();
+  auto said = finish(restored->checkpoint);
+  if (!said) return said;
+  (*said)["last_record"] =
+      restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
+  (*said)["source_ends_earlier"] = !restored->is_cut;
+  return said;
+}
+
+ExitCode restore_backup(const RestoreArguments& arguments, const Common& common) {
+  const auto restored = restore(arguments, common);
+  if (!restored) return refuse(common, restored.error());
+  print_object(*restored, common.json);
+  return ExitCode::done;
+}
+
+void add_restore(Menu& menu) {
+  auto arguments = std::make_shared<RestoreArguments>();
+  CLI::App& command = menu.plain_command(
+      menu.root(), kRestoreText,
+      [arguments](const Common& common) { return restore_backup(*arguments, common); });
+  command.add_option("BACKUP", arguments->backup, "Directory of the backup, or the file in it")
+      ->required()
+      ->type_name("");
+  command.add_option("--dir", arguments->directory, "Directory of the journal to be made")
+      ->required()
+      ->type_name("DIR");
+  command.add_option("--book", arguments->book, "Another name for the book")->type_name("NAME");
+  command
+      .add_option_function<std::string>(
+          "--until", [arguments](const std::string& text) { arguments->until = text; },
+          "The book as it was then; UTC unless it has an offset")
+      ->type_name("TIME");
+  command
+      .add_flag("--before-divergence", arguments->is_before_divergence,
+                "The book as it was before the first record that was made from faulty memory")
+      ->excludes("--until");
+  command
+      .add_option("--shm", arguments->shm, "Where --until and --before-divergence build the book")
+      ->type_name("DIR")
+      ->default_str("/dev/shm");
+}
+
+void add_timeout(CLI::App& command, BackupArguments& arguments) {
+  add_duration(command, "--timeout", arguments.timeout, "How long to wait for the checkpoint")
+      ->default_str("10m");
+}
+
+}  // namespace
+
+void add_backup_commands(Menu& menu) {
+  auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& checkpoint = menu.command(
+      menu.root(), kCheckpointText,
+      [arguments](const Common& common) { return take_checkpoint(*arguments, common); });
+  add_book(checkpoint, arguments->book);
+  add_timeout(checkpoint, *arguments);
+  CLI::App& backup = menu.command(menu.root(), kBackupText, [arguments](const Common& common) {
+    return take_backup(*arguments, common);
+  });
+  add_book(backup, arguments->book);
+  backup.add_option("TARGET", arguments->target, "Directory for the backup")
+      ->required()
+      ->type_name("");
+  add_timeout(backup, *arguments);
+  backup.add_flag("--without-archive", arguments->without_archive, "The book alone, not its past");
+  add_restore(menu);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,198 @@
+// config show, get, set, unset, history.
+#include "base/error.h"
+#include "base/quote.h"
+#include "book/accounts/settings.h"
+#include "cli/answers.h"
+#include "cli/asked_past.h"
+#include "gateway/protocol/users.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kConfigShowText{"show", "The settings that are in force",
+                                      "Example:\n"
+                                      "  casbook config show demo"};
+
+constexpr CommandText kConfigGetText{
+    "get", "The value of one setting, for scripts",
+    "Exit code 1 where it is not set. With --json also the position for --if-position.\n"
+    "\n"
+    "Example:\n"
+    "  casbook config get demo rate.EUR.CZK"};
+
+constexpr CommandText kConfigSetText{
+    "set", "Change up to 16 settings by one commit",
+    "On the host that leads; ends when the change is as safe as the book can make it.\n"
+    "  rate.NAME                            a decimal number, for applications\n"
+    "  lease.ttl, lease.wait, lease.grace   times: the defaults of --ttl, --wait and --grace\n"
+    "  app.NAME                             any line of text\n"
+    "  gateway.user.NAME                    password and rights of a user of the gateway\n"
+    "Key and value have up to 232 bytes together.\n"
+    "\n"
+    "Example:\n"
+    "  casbook config set demo rate.EUR.CZK=24.315 rate.CZK.EUR=0.0411 lease.ttl=30s"};
+
+constexpr CommandText kConfigUnsetText{"unset", "Remove settings, or users of the gateway",
+                                       "Example:\n"
+                                       "  casbook config unset demo lease.ttl gateway.user.shop"};
+
+constexpr CommandText kConfigHistoryText{
+    "history", "The changes of settings, oldest first",
+    "The book keeps as many as its table has room for; --all adds those of journal and archive.\n"
+    "\n"
+    "Example:\n"
+    "  casbook config history demo rate.EUR.CZK"};
+
+struct ConfigArguments {
+  std::string book, key;
+  std::vector<std::string> words;
+  std::optional<uint64_t> if_position;
+  std::chrono::milliseconds timeout = std::chrono::seconds(10);
+  bool reads_past = false;
+};
+
+// Leaves out the hash of a user's password.
+std::string shown_value(std::string_view key, std::string_view value) {
+  constexpr std::string_view kSecret = "password=";
+  std::string shown(value);
+  if (!key.starts_with(gateway::kUserSettingPrefix)) return shown;
+  for (size_t at = shown.find(kSecret); at != shown.npos; at = shown.find(kSecret, at)) {
+    at += kSecret.size();
+    shown.replace(at, shown.find(' ', at) - at, "...");
+  }
+  return shown;
+}
+
+ExitCode print_settings(const std::vector<Setting>& settings, const Common& common) {
+  Table table({{"key"}, {"value"}, {"time"}, {"uid", Align::right}, {"position", Align::right}},
+              common.json);
+  for (const Setting& each : settings)
+    table.add({{"key", each.key},
+               {"value", each.value ? Json(shown_value(each.key, *each.value)) : Json()},
+               {"time", format_time(each.time_ms)},
+               {"uid", each.uid},
+               {"position", std::to_string(each.position.value)}});
+  table.finish();
+  return ExitCode::done;
+}
+
+Result<Settings> observe_settings(const ConfigArguments& arguments, const Common& common) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  return book ? book->settings() : book.error();
+}
+
+ExitCode show_settings(const ConfigArguments& arguments, const Common& common) {
+  const auto settings = observe_settings(arguments, common);
+  return settings ? print_settings(settings->in_force, common) : refuse(common, settings.error());
+}
+
+ExitCode get_setting(const ConfigArguments& arguments, const Common& common) {
+  const auto settings = observe_settings(arguments, common);
+  if (!settings) return refuse(common, settings.error());
+  const auto value = settings->find(arguments.key);
+  if (!value)
+    return refuse(common, base::error_of(Code::setting_missing, base::quoted(arguments.key)));
+  const Json object{{"key", arguments.key},
+                    {"value", *value},
+                    {"settings_position", std::to_string(settings->position.value)}};
+  print(common.json ? json_line(object) : plain_text(object["value"]) + "\n");
+  return ExitCode::done;
+}
+
+Result<void> add_past_settings(const ConfigArguments& arguments, const Common& common,
+                               std::vector<Setting>& history) {
+  auto past = past::Past::open(arguments.book, common.directory);
+  if (!past) return past.error();
+  const auto period = find_period(*past, {});
+  if (!period) return period.error();
+  std::erase_if(history, [&](const Setting& each) {
+    return each.position.lsn() > period->after && each.position.lsn() <= period->until;
+  });
+  auto read = past->read_records(*period, [&](const LogRecord& record) {
+    for (Setting& each : book::settings_in(record)) history.push_back(std::move(each));
+    return true;
+  });
+  std::ranges::stable_sort(history, {}, &Setting::position);
+  return read;
+}
+
+ExitCode show_setting_history(const ConfigArguments& arguments, const Common& common) {
+  auto settings = observe_settings(arguments, common);
+  if (!settings) return refuse(common, settings.error());
+  std::vector<Setting>& history = settings->history;
+  if (arguments.reads_past)
+    if (auto added = add_past_settings(arguments, common, history); !added)
+      return refuse(common, added.error());
+  if (!arguments.key.empty())
+    std::erase_if(history, [&](const Setting& each) { return each.key != arguments.key; });
+  return print_settings(history, common);
+}
+
+ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
+                         const std::vector<SettingChange>& changes) {
+  for (const auto& [key, value] : changes) {
+    if (!value || !key.starts_with(gateway::kUserSettingPrefix)) continue;
+    const auto user = gateway::parse_user(key.substr(gateway::kUserSettingPrefix.size()), *value);
+    if (!user) return refuse(common, user.error());
+  }
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  std::optional<Position> expected;
+  if (arguments.if_position) expected = Position{*arguments.if_position};
+  const Position before = writer->book.settings_position();
+  const auto position =
+      writer->session.configure(changes, {writer->book.best_level(), arguments.timeout}, expected);
+  if (!position) return refuse(common, position.error());
+  print_object({{"position", std::to_string(position->value)}}, common.json);
+  if (*position == before) print_error("nothing has changed: the settings were so already");
+  return ExitCode::done;
+}
+
+ExitCode set_settings(const ConfigArguments& arguments, const Common& common) {
+  const std::vector<std::string>& words = arguments.words;
+  if (words.size() == 2 && words[0].find('=') == std::string::npos)  // as Redis and git have it
+    return commit_settings(arguments, common, {{words[0], words[1]}});
+  std::vector<SettingChange> changes;
+  for (const std::string& word : words) {
+    const size_t sign = word.find('=');
+    if (sign == word.npos)
+      return refuse_usage(common, "SETTING " + base::quoted(word) + ": expected KEY=VALUE");
+    changes.push_back({word.substr(0, sign), word.substr(sign + 1)});
+  }
+  return commit_settings(arguments, common, changes);
+}
+
+ExitCode unset_settings(const ConfigArguments& arguments, const Common& common) {
+  std::vector<SettingChange> changes;
+  changes.reserve(arguments.words.size());
+  for (const std::string& key : arguments.words) changes.push_back({key});
+  return commit_settings(arguments, common, changes);
+}
+
+}  // namespace
+
+void add_config_commands(Menu& menu) {
+  auto arguments = std::make_shared<ConfigArguments>();
+  CLI::App& group = menu.group("config", "Settings in the book: rates, defaults of leases, users");
+  add_with_book(menu, group, kConfigShowText, arguments, show_settings);
+  CLI::App& get = add_with_book(menu, group, kConfigGetText, arguments, get_setting);
+  get.add_option("KEY", arguments->key, "Its key")->required()->type_name("");
+  CLI::App& set = add_with_book(menu, group, kConfigSetText, arguments, set_settings);
+  set.add_option("SETTING", arguments->words, "KEY=VALUE")->required()->type_name("");
+  CLI::App& unset = add_with_book(menu, group, kConfigUnsetText, arguments, unset_settings);
+  unset.add_option("KEY", arguments->words, "Its key")->required()->type_name("");
+  for (CLI::App* const command : {&set, &unset}) {
+    add_whole_number(*command, "--if-position", arguments->if_position,
+                     "Only if the last change of any setting is at this position");
+    add_duration(*command, "--timeout", arguments->timeout, "To become durable")
+        ->default_str("10s");
+  }
+  CLI::App& history =
+      add_with_book(menu, group, kConfigHistoryText, arguments, show_setting_history);
+  history.add_option("KEY", arguments->key, "Only of this key")->type_name("");
+  history.add_flag("--all", arguments->reads_past, "Read the whole past of the book too");
+}
+
+}  // namespace casbook::cli

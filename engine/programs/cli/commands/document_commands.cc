@@ -1,0 +1,52 @@
+// completion; and manual, with which the package makes its manual page.
+#include "cli/completion.h"
+#include "cli/manual_page.h"
+#include "cli/menu.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kCompletionText{
+    "completion", "Print what a shell needs to complete this command's words",
+    "The packages install it. Elsewhere, for the shell that runs:\n"
+    "\n"
+    "Examples:\n"
+    "  source <(casbook completion bash)\n"
+    "  source <(casbook completion zsh)\n"
+    "  casbook completion fish | source"};
+
+constexpr CommandText kManualText{"manual", "Print the manual page", ""};
+
+// The text is one document: there is no --json.
+CLI::App& add_document(Menu& menu, const CommandText& text, std::function<std::string()> make) {
+  CLI::App& command =
+      menu.plain_command(menu.root(), text, [make = std::move(make)](const Common&) {
+        print(make());
+        return ExitCode::done;
+      });
+  command.remove_option(command.get_option("--json"));
+  return command;
+}
+
+}  // namespace
+
+void add_document_commands(Menu& menu) {
+  const CLI::App& root = menu.root();
+  auto shell = std::make_shared<std::string>();
+  add_document(menu, kCompletionText,
+               [&root, shell] {
+                 return *shell == "bash"  ? complete_in_bash(root)
+                        : *shell == "zsh" ? complete_in_zsh(root)
+                                          : complete_in_fish(root);
+               })
+      .add_option("SHELL", *shell, "bash, zsh or fish")
+      ->required()
+      ->type_name("")
+      ->check(CLI::IsMember({"bash", "zsh", "fish"}).description(""));
+  // Not in help: `man casbook` shows it.
+  add_document(menu, kManualText, [&root] { return make_manual_page(root); }).group("");
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,160 @@
+// list, health: which books are here, and whether they work.
+#include <filesystem>
+#include <set>
+
+#include "api/admission.h"
+#include "base/error.h"
+#include "cli/answers.h"
+#include "cli/arguments.h"
+#include "daemon/runtime/troubles.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kListBooksText{"list", "The books of this host",
+                                     "Those in --dir, CASBOOK_DIR or /dev/shm.\n"
+                                     "\n"
+                                     "Example:\n"
+                                     "  casbook list --json"};
+
+constexpr CommandText kHealthText{
+    "health", "Whether a book works, as an exit code for scripts and probes",
+    "0: it takes payments, or follows a leader that does; warnings are named. 1: it does not, its\n"
+    "journal is not written, or its daemon reports an error. 3: it cannot be opened. This does\n"
+    "not look for damage: casbook fsck does.\n"
+    "\n"
+    "Example:\n"
+    "  casbook health demo"};
+
+struct Health {
+  std::vector<std::string> problems, warnings;
+};
+
+void judge_service(const BookStatus& status, Health& health) {
+  const ClusterStatus& cluster = status.cluster;
+  const bool follows =
+      cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
+  if (status.quarantined)
+    health.problems.emplace_back("the book is quarantined");
+  else if (!cluster.clustered && !status.open)
+    health.problems.emplace_back("the book is closed");
+  if (cluster.clustered && !cluster.leads && !follows)
+    health.problems.emplace_back("this host neither leads nor follows a leader");
+  if (status.journal.journaled && status.journal.state != "serving")
+    health.problems.push_back("the journal is not written (daemon: " + status.journal.state + ")");
+}
+
+void judge_room(const BookStatus& status, Health& health) {
+  constexpr double kNearlyFull = 0.9;
+  const auto is_nearly_full = [&](uint64_t used, uint64_t room) {
+    return room != 0 && static_cast<double>(used) >= kNearlyFull * static_cast<double>(room);
+  };
+  if (status.payments_fill >= 1)
+    health.problems.emplace_back("the window of payment ids is full: casbook resize");
+  else if (status.payments_fill >= kNearlyFull)
+    health.warnings.emplace_back("the window of payment ids is nearly full: casbook resize");
+  if (is_nearly_full(status.accounts, status.accounts_max))
+    health.warnings.emplace_back("little room is left for accounts: casbook resize");
+  if (is_nearly_full(status.holds_used, status.holds_max))
+    health.warnings.emplace_back("little room is left for holds and refunds: casbook resize");
+  for (const FollowerStatus& follower : status.followers) {
+    if (follower.policy != FullPolicy::refuse_payments) continue;
+    if (follower.lag * 2 >= status.records_max)
+      (follower.alive ? health.warnings : health.problems)
+          .push_back("follower " + follower.name + " holds most of the record ring");
+    else if (!follower.alive && health.problems.empty())
+      health.warnings.push_back("follower " + follower.name + " is gone: casbook unfollow");
+  }
+}
+
+// A daemon that is stopped by a signal, or whose disk hangs, still says that it serves.
+bool is_journal_stalled(const Book& book, const BookStatus& status) {
+  constexpr std::chrono::seconds kFlushIntervalMax{11};
+  if (!status.journal.journaled || status.journal.durable >= status.position) return false;
+  return !book.wait(status.position, Level::durable, kFlushIntervalMax) &&
+         book.durable_position() == status.journal.durable;
+}
+
+void judge_admission(const BookStatus& status, const Common& common, Health& health) {
+  const auto admitted = api::check_admitted(common.directory, status.name);
+  if (!admitted && admitted.error().code == Code::not_admitted)
+    health.problems.push_back(admitted.error().message());
+}
+
+Health judge_health(const BookStatus& status, const Common& common) {
+  Health health;
+  judge_service(status, health);
+  judge_admission(status, common, health);
+  judge_room(status, health);
+  for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))
+    (trouble.severity == daemon::Severity::error ? health.problems : health.warnings)
+        .push_back(trouble.name + ": " + trouble.text);
+  return health;
+}
+
+ExitCode show_health(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  if (!book) return refuse(common, book.error(), {{"book", name}, {"healthy", false}});
+  const BookStatus status = book->status();
+  Health health = judge_health(status, common);
+  if (health.problems.empty() && is_journal_stalled(*book, status))
+    health.problems.emplace_back("the journal is stalled");
+  print_object({{"book", name},
+                {"healthy", health.problems.empty()},
+                {"problems", health.problems},
+                {"warnings", health.warnings}},
+               common.json);
+  return health.problems.empty() ? ExitCode::done : ExitCode::refused;
+}
+
+Json describe_book(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  if (!book) return {{"book", name}, {"state", code_name(book.error().code)}};
+  const BookStatus status = book->status();
+  return {{"book", name},
+          {"state", status.quarantined         ? "quarantined"
+                    : status.cluster.clustered ? status.cluster.role
+                    : status.open              ? "open"
+                                               : "closed"},
+          {"accounts", status.accounts},
+          {"bytes", status.bytes},
+          {"daemon", status.journal.state},
+          {"journal", status.journal.directory}};
+}
+
+ExitCode list_books(const Common& common) {
+  constexpr std::string_view kPrefix = "casbook.";
+  std::set<std::string> names;
+  std::error_code failure, is_gone;
+  for (std::filesystem::directory_iterator entry(common.directory, failure), end;
+       !failure && entry != end; entry.increment(failure))
+    if (const std::string file = entry->path().filename();
+        file.starts_with(kPrefix) && entry->is_regular_file(is_gone))
+      names.insert(file.substr(kPrefix.size()));
+  if (failure)
+    return refuse(common,
+                  base::error_of(Code::io_error, common.directory + ": " + failure.message()));
+  Table table({{"book"},
+               {"state"},
+               {"accounts", Align::right},
+               {"bytes", Align::right},
+               {"daemon"},
+               {"journal"}},
+              common.json);
+  for (const std::string& name : names)
+    if (const Json book = describe_book(name, common); book["state"] != "bad_argument")
+      table.add(book);
+  table.finish();
+  if (names.empty() && !common.json) print_error("no books in " + common.directory);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_health_commands(Menu& menu) {
+  menu.command(menu.root(), kListBooksText, list_books);
+  add_on_book(menu, kHealthText, show_health);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,259 @@
+// hold place, capture, void, show, list, expire.
+#include <map>
+
+#include "base/error.h"
+#include "cli/commands/paying.h"
+#include "cli/names.h"
+#include "cli/sums.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kPlaceHoldText{
+    "place", "Keep money back for a payment to come",
+    "The amount goes from available to held, under the limits and guards of a payment. Its\n"
+    "payment id names the hold. It ends once: captured, voided or expired.\n"
+    "\n"
+    "Example:\n"
+    "  casbook hold place demo --id auth-1 --debit alice --amount 80 --ledger CZK --ttl 7d"};
+
+constexpr CommandText kCaptureText{
+    "capture", "Pay all or a part of a hold, and end it",
+    "What is not captured is available again. The capture is a payment with an id of its own.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook hold capture demo auth-1 --id cap-1 --credit shop\n"
+    "  casbook hold capture demo auth-1 --id cap-1 --credit shop --amount 62.50\n"
+    "  casbook hold capture demo auth-1 --id cap-1 --credit shop=60 --credit fees=2.50"};
+
+constexpr CommandText kVoidText{"void", "Make all of a hold available again",
+                                "Voiding it again changes nothing. A captured hold is refused.\n"
+                                "\n"
+                                "Example:\n"
+                                "  casbook hold void demo auth-1"};
+
+constexpr CommandText kShowHoldText{"show", "A hold that is open, or ended within the window",
+                                    "casbook payment search --id finds older ones.\n"
+                                    "\n"
+                                    "Example:\n"
+                                    "  casbook hold show demo auth-1"};
+
+constexpr CommandText kListHoldsText{"list", "The open holds, oldest first",
+                                     "Examples:\n"
+                                     "  casbook hold list demo --account alice\n"
+                                     "  casbook hold list demo --sum"};
+
+constexpr CommandText kExpireText{
+    "expire", "End all holds that are due",
+    "No payment depends on it: a payer that needs the money of such a hold ends it itself.\n"
+    "\n"
+    "Example:\n"
+    "  casbook hold expire demo"};
+
+struct HoldArguments : PayArguments {
+  std::string account;
+  bool as_csv = false, as_sums = false;
+};
+
+Json hold_json(const HoldInfo& hold, Names& names, bool as_json) {
+  Json object = {{"hold", hold.id.value.text()},
+                 {"account", names.of(hold.account).id},
+                 {"ledger", names.of(hold.account).ledger},
+                 {"amount", names.amount(hold.account, hold.amount)},
+                 {"state", hold_state_name(hold.state)},
+                 {"code", hold.code},
+                 {"placed", format_time(hold.placed_ms)},
+                 {"position", std::to_string(hold.placed.value)}};
+  if (hold.state != HoldState::open) {
+    object["captured"] = names.amount(hold.account, hold.captured);
+    object["ended"] = format_time(hold.ended_ms);
+    object["ended_position"] = std::to_string(hold.ended.value);
+  } else if (as_json) {
+    object["remaining_seconds"] = hold.remaining ? Json(in_seconds(*hold.remaining)) : Json();
+  } else {
+    object["remaining"] = !hold.remaining                ? "forever"
+                          : hold.remaining->count() <= 0 ? "due"
+                                                         : in_words(*hold.remaining);
+  }
+  return object;
+}
+
+// Returns what the hold debited. A retry of its capture may come when the book has dropped it.
+Result<Posting> find_held(Draft& draft) {
+  const auto hold = draft.book.hold(draft.request.related);
+  if (hold) return Posting{hold->account, Side::debit, hold->amount};
+  if (!draft.book.lookup(draft.request.payment.id())) return hold.error();
+  const auto placed = draft.finder.find(draft.request.related);
+  if (!placed || !placed->payment.record_held) return hold.error();
+  return placed->payment.postings[0];
+}
+
+Result<void> complete_capture(Draft& draft) {
+  const auto held = find_held(draft);
+  if (!held) return held.error();
+  const Names::Known payer = Names(draft.book).of(held->account);
+  PayArguments whole = draft.arguments;
+  whole.ledger = payer.ledger;
+  if (whole.amount.empty() && whole.credits[0].find('=') == std::string::npos)
+    whole.amount = format_amount(held->amount, payer.scale);
+  Draft credits{whole, draft.book, draft.finder, draft.request};
+  if (auto posted = credits.post_all(); !posted) return posted;
+  if (credits.accounts.size() >= kPaymentPostingsMax)
+    return base::bad_argument("--credit: expected at most 7 accounts");
+  const auto postings =
+      std::span(credits.request.payment.postings()).first(credits.accounts.size());
+  Sum total = 0;
+  for (const Posting& posting : postings) total += posting.amount;
+  if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
+    return posted;
+  for (const Posting& posting : postings) draft.request.payment.add(posting);
+  for (AbsentAccount account : credits.request.absent) {
+    ++account.posting;  // the debit comes first
+    draft.request.absent.push_back(account);
+  }
+  draft.accounts.insert(draft.accounts.end(), credits.accounts.begin(), credits.accounts.end());
+  return {};
+}
+
+ExitCode place_hold(const HoldArguments& arguments, const Common& common) {
+  return run_payment(arguments, common, PaymentKind::hold, [&](Draft& draft) {
+    return draft.post(Side::debit, arguments.account, arguments.amount);
+  });
+}
+
+ExitCode capture_hold(const HoldArguments& arguments, const Common& common) {
+  return run_payment(arguments, common, PaymentKind::capture, complete_capture);
+}
+
+ExitCode print_hold(const Book& book, const Result<HoldInfo>& hold, const Common& common) {
+  if (!hold) return refuse(common, hold.error());
+  Names names(book);
+  print_object(hold_json(*hold, names, common.json), common.json);
+  return ExitCode::done;
+}
+
+ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const Book& book = writer->book;
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto hold =
+      writer->session.void_hold(payment_id(arguments.related), arguments.level.required());
+  if (!hold) return refuse_at_level(common, book, wait, hold.error());
+  const auto level = wait.finish(book, hold->ended);
+  if (!level) return refuse(common, level.error());
+  Names names(book);
+  Json object = hold_json(*hold, names, common.json);
+  object["level"] = *level;
+  print_object(object, common.json);
+  return ExitCode::done;
+}
+
+ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  return print_hold(*book, book->hold(payment_id(arguments.related)), common);
+}
+
+void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json, bool as_csv) {
+  struct Held {
+    Sum amount = 0;
+    uint64_t count = 0;
+    uint32_t scale = 0;
+  };
+  std::map<std::string, Held> ledgers;
+  for (const HoldInfo& hold : holds) {
+    Held& held = ledgers[names.of(hold.account).ledger];
+    held = {held.amount + hold.amount, held.count + 1, names.of(hold.account).scale};
+  }
+  Table table({{"ledger"}, {"holds", Align::right}, {"held", Align::right}}, as_json, as_csv);
+  for (const auto& [ledger, held] : ledgers)
+    table.add(
+        {{"ledger", ledger}, {"holds", held.count}, {"held", format_sum(held.amount, held.scale)}});
+  table.finish();
+}
+
+ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  std::optional<Account> account;
+  if (!arguments.account.empty()) {
+    const auto found = book->find_account(account_id(arguments.account));
+    if (!found) return refuse(common, found.error());
+    account = *found;
+  }
+  const auto holds = book->holds(account);
+  if (!holds) return refuse(common, holds.error());
+  Names names(*book);
+  if (arguments.as_sums) {
+    print_held_sums(*holds, names, common.json, arguments.as_csv);
+    return ExitCode::done;
+  }
+  Table table({{"hold"},
+               {"account"},
+               {"ledger"},
+               {"amount", Align::right},
+               {"placed"},
+               {arguments.as_csv ? "remaining_seconds" : "remaining", Align::right}},
+              common.json, arguments.as_csv);
+  for (const HoldInfo& hold : *holds)
+    if (!table.add(hold_json(hold, names, common.json || arguments.as_csv))) break;
+  table.finish();
+  return ExitCode::done;
+}
+
+ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const Book& book = writer->book;
+  const Until required = arguments.level.required();
+  if (auto available = check_level(arguments.book, common.directory, required.level); !available)
+    return refuse(common, available.error());
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto count = writer->session.expire_holds();
+  if (!count) return refuse(common, count.error());
+  const Position position = book.position();
+  if (required.level != Level::memory)
+    if (auto reached = book.wait(position, required.level, required.timeout); !reached)
+      return refuse(common, reached.error());
+  const auto level = wait.finish(book, position);
+  if (!level) return refuse(common, level.error());
+  print_object({{"expired", *count}, {"level", *level}}, common.json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_hold_commands(Menu& menu) {
+  auto arguments = std::make_shared<HoldArguments>();
+  CLI::App& group = menu.group("hold", "Holds: place, capture, void, show, list, expire");
+  const auto add_on_hold = [&](const CommandText& text, auto run) -> CLI::App& {
+    CLI::App& command = add_with_book(menu, group, text, arguments, run);
+    add_id(command, "HOLD", arguments->related, "Id of the hold")->required();
+    return command;
+  };
+  CLI::App& place = add_with_book(menu, group, kPlaceHoldText, arguments, place_hold);
+  add_id(place, "--debit", arguments->account, "Account whose money is held")->required();
+  add_amount(place, "--amount", arguments->amount, "The most that can be captured")->required();
+  place.add_option("--ledger", arguments->ledger, "Refuse an account of another ledger")
+      ->type_name("LEDGER");
+  place.add_option("--ttl", arguments->ttl, "When it expires: 30m, 7d, forever")
+      ->type_name("TIME")
+      ->required();
+  add_payment_options(place, *arguments);
+  CLI::App& capture = add_on_hold(kCaptureText, capture_hold);
+  add_side(capture, "--credit", arguments->credits, "Account that is paid")->required();
+  add_amount(capture, "--amount", arguments->amount, "All of the hold unless given");
+  add_payment_options(capture, *arguments);
+  add_level_options(add_on_hold(kVoidText, void_hold), *arguments);
+  add_on_hold(kShowHoldText, show_hold);
+  CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
+  add_id(list, "--account", arguments->account, "Only those of this account");
+  list.add_flag("--sum", arguments->as_sums, "Their number and sum in each ledger");
+  add_csv(list, arguments->as_csv);
+  add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds), *arguments);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,302 @@
+// lease acquire, renew, release, revoke, permits.
+#include "cli/commands/lease_commands.h"
+
+#include <charconv>
+
+#include "base/duration.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/lease_name.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kAcquireText{
+    "acquire", "Take a lease",
+    "It outlives this command: it is kept until it is released or its time is over. The token is\n"
+    "what `pay --lease NAME --token T`, renew and release ask for. Where a daemon keeps the book,\n"
+    "it is printed once the grant is durable; exit code 4 if that takes more than 5 s.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook lease acquire demo settlement --ttl 5s\n"
+    "  casbook lease acquire demo settlement --ttl 5s --wait 2s --json\n"
+    "  casbook lease acquire demo exports --ttl 1m --permits 4 --value 'host-7 job 12'\n"
+    "  casbook lease acquire demo till-1 --with till-2 --with till-3 --ttl forever"};
+
+constexpr CommandText kRenewText{
+    "renew", "Keep a lease for longer",
+    "A lease whose time is over cannot be renewed, even if nobody took it.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease renew demo settlement --token 281474976710700 --ttl 5s"};
+
+constexpr CommandText kReleaseText{
+    "release", "Give a lease back",
+    "With a stale token nothing is changed, and the exit code is 1.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease release demo settlement --token 281474976710700"};
+
+constexpr CommandText kRevokeText{
+    "revoke", "Take a lease from its holders",
+    "Asks them to release it, waits until they have or the grace time is over, and then takes it:\n"
+    "their tokens pay nothing from then on. The first waiter gets it.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease revoke demo settlement --grace 10s"};
+
+constexpr CommandText kPermitsText{
+    "permits", "Change how many may hold a shared lease",
+    "This lasts until its last holder has left. Callers go on asking with the former number.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease permits demo exports --permits 8"};
+
+Json grant_json(const std::string& name, const Grant& grant, bool as_json) {
+  return {{"name", name},
+          {"token", std::to_string(grant.lease.token.value)},
+          {"remaining", remaining_text(grant.remaining, as_json)},
+          {"count", grant.count},
+          {"replayed", grant.replayed},
+          {"remaining_seconds", remaining_seconds(grant.remaining)}};
+}
+
+// Waits until no recovery or failover can undo these grants or renewals, which would make a second
+// holder, and takes the wait off their time. Errors: those of Book::wait(); lease_expired.
+Result<void> await_kept(const Book& book, std::span<Grant> grants) {
+  constexpr std::chrono::seconds kGrantWait{5};
+  const Level level = book.best_level();
+  if (level == Level::memory) return {};
+  const auto began = std::chrono::steady_clock::now();
+  for (Grant& grant : grants) {
+    if (auto kept = book.wait(grant.position, level, kGrantWait); !kept) return kept;
+    if (grant.remaining == kNoEndRemaining) continue;
+    grant.remaining -= std::chrono::steady_clock::now() - began;
+    if (grant.remaining.count() <= 0) return Code::lease_expired;
+  }
+  return {};
+}
+
+// As await_kept(), but releases the grants if that fails: the user gets no token to do so. A
+// replayed grant may have been answered before, and stays.
+Result<void> keep_or_release(Writer& writer, std::span<Grant> grants) {
+  auto kept = await_kept(writer.book, grants);
+  for (const Grant& grant : grants)
+    if (!kept && !grant.replayed) (void)!writer.session.release(grant.lease);  // else by its TTL
+  return kept;
+}
+
+ExitCode acquire_all(Writer& writer, const LeaseArguments& arguments, const Common& common) {
+  std::vector<std::string_view> names{arguments.name};
+  names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
+  auto grants = writer.session.wait_acquire_all(names, arguments.options);
+  if (!grants) return refuse(common, grants.error());
+  if (auto kept = keep_or_release(writer, *grants); !kept) return refuse(common, kept.error());
+  Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
+  for (size_t i = 0; i < names.size(); ++i)
+    table.add(grant_json(std::string(names[i]), (*grants)[i], common.json));
+  table.finish();
+  return ExitCode::done;
+}
+
+ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
+  auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
+  if (!grant) return refuse(common, grant.error());
+  if (auto kept = keep_or_release(*writer, {&*grant, 1}); !kept)
+    return refuse(common, kept.error());
+  print_object(grant_json(arguments.name, *grant, common.json), common.json);
+  return ExitCode::done;
+}
+
+ExitCode renew(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const Lease lease = lease_by_name(writer->book, arguments.name, arguments.token);
+  auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
+                                     : writer->session.renew(lease, arguments.options.ttl);
+  if (!grant) return refuse(common, grant.error());
+  if (auto kept = await_kept(writer->book, {&*grant, 1}); !kept)
+    return refuse(common, kept.error());
+  print_object(grant_json(arguments.name, *grant, common.json), common.json);
+  return ExitCode::done;
+}
+
+ExitCode release(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  auto released =
+      writer->session.release(lease_by_name(writer->book, arguments.name, arguments.token));
+  if (!released) return refuse(common, released.error());
+  const Json object = {
+      {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};
+  print_object(object, common.json);
+  return ExitCode::done;
+}
+
+ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto revoked = writer->session.revoke(
+      arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
+  if (!revoked) return refuse(common, revoked.error());
+  // A recovery or a failover must not bring the tokens back.
+  constexpr std::chrono::seconds kDurableWait{10};
+  const auto kept = writer->book.wait(revoked->position, Level::durable, kDurableWait);
+  if (!kept && kept.error().code != Code::level_unavailable) return refuse(common, kept.error());
+  print_object(
+      {{"name", arguments.name}, {"asked", revoked->asked.size()}, {"taken", revoked->taken}},
+      common.json);
+  return ExitCode::done;
+}
+
+ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
+  if (!set) return refuse(common, set.error());
+  print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
+  return ExitCode::done;
+}
+
+// Takes the times that were not given from the book's settings.
+Result<void> take_lease_defaults(LeaseArguments& arguments, const CLI::App& command,
+                                 const Common& common) {
+  const auto is_left_out = [&](const std::string& name) {
+    const CLI::Option* const option = command.get_option_no_throw("--" + name);
+    return option && option->empty();
+  };
+  const auto book = Book::observe(arguments.book, common.directory);
+  const auto settings = book ? book->settings() : book.error();  // the command reports such errors
+  const std::pair<std::string, std::chrono::milliseconds*> times[] = {
+      {"ttl", &arguments.options.ttl},
+      {"wait", &arguments.options.wait},
+      {"grace", &arguments.grace}};
+  for (const auto& [name, time] : times) {
+    if (!is_left_out(name)) continue;
+    const auto preset = settings ? settings->find_duration("lease." + name) : std::nullopt;
+    if (!preset && name == "ttl" && command.get_name() != "run")
+      return base::bad_argument(
+          "--ttl is required where the book has no lease.ttl (casbook config)");
+    *time = preset.value_or(*time);
+  }
+  return {};
+}
+
+void add_acquire(Menu& menu, CLI::App& group) {
+  const LeaseCommand command(menu, group, kAcquireText, acquire);
+  AcquireOptions& options = command.arguments->options;
+  command.add_ttl("How long it is kept (else the book's lease.ttl)");
+  command.add_request();
+  add_whole_number(command.app, "--owner-id", options.owner_id,
+                   "The same owner may take it again: same token, count + 1");
+  add_whole_number(command.app, "--operation-id", options.operation_id,
+                   "A retry under this number is the same operation");
+  command.app
+      .add_option("--with", command.arguments->more_names, "Another lease: all or none, 16 at most")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+}
+
+}  // namespace
+
+std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts) {
+  if (remaining == kNoEndRemaining) return "forever";
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
+  return is_for_scripts ? std::to_string(ms.count()) + "ms" : in_words(ms);
+}
+
+Json remaining_seconds(std::chrono::nanoseconds remaining) {
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(remaining);
+  return remaining == kNoEndRemaining ? Json() : Json(std::chrono::duration<double>(ms).count());
+}
+
+LeaseCommand::LeaseCommand(Menu& menu, CLI::App& group, const CommandText& text, Run run)
+    : app(menu.command(group, text, [given = arguments, run, &group](const Common& common) {
+        const auto taken = take_lease_defaults(*given, *group.get_subcommands().front(), common);
+        return taken ? run(*given, common) : refuse(common, taken.error());
+      })) {
+  add_book(app, arguments->book);
+  app.add_option("NAME", arguments->name, "Name of the lease, 1 to 64 bytes")
+      ->required()
+      ->type_name("");
+}
+
+CLI::Option* LeaseCommand::add_token(const std::string& purpose) const {
+  return add_position(app, "--token", arguments->token, purpose)
+      ->type_name("TOKEN")
+      ->each([given = arguments](const std::string&) { given->has_token = true; });
+}
+
+CLI::Option* LeaseCommand::add_ttl(const std::string& purpose) const {
+  const auto store = [given = arguments](const std::string& text) {
+    const auto ttl = text == "forever" ? kNoEnd : base::parse_duration(text);
+    if (!ttl)
+      throw CLI::ValidationError(
+          "--ttl",
+          "expected a time such as 500ms, 30s, 90m, 24h or 7d, up to 100 years, or forever, not " +
+              base::quoted(text));
+    given->options.ttl = *ttl;
+  };
+  return app
+      .add_option_function<std::string>("--ttl", store, purpose + ": 1ms to 36525d, or forever")
+      ->type_name("TIME");
+}
+
+CLI::Option* LeaseCommand::add_permits() const {
+  const auto store = [given = arguments](const std::string& text) {
+    const char* const end = text.data() + text.size();
+    const auto [rest, failure] = std::from_chars(text.data(), end, given->options.permits);
+    if (failure != std::errc() || rest != end)
+      throw CLI::ValidationError("--permits", "expected 1 to 1024");
+  };
+  return app
+      .add_option_function<std::string>("--permits", store,
+                                        "So many may hold it at once, 1 to 1024")
+      ->type_name("N");
+}
+
+void LeaseCommand::add_request() const {
+  AcquireOptions& options = arguments->options;
+  add_duration(app, "--wait", options.wait,
+               "Wait for it at most so long (else lease.wait, or once)");
+  app.add_option("--value", options.value, "Who holds it: 144 bytes together with the name");
+  CLI::Option* const permits = add_permits();
+  app.add_flag_callback(
+         "--shared", [&options] { options.permits = kSharedLease; },
+         "Beside other shared holders, but no exclusive one")
+      ->excludes(permits);
+}
+
+Lease lease_by_name(const Book& book, const std::string& name, Position token) {
+  Lease lease{.token = token};
+  for (const LeaseInfo& holder : book.lease_holders(name)) {
+    lease.place = holder.lease.place;
+    if (holder.lease.token == token) break;
+  }
+  return lease;
+}
+
+void add_lease_commands(Menu& menu) {
+  CLI::App& group =
+      menu.group("lease", "Leases: run, acquire, renew, release, revoke, permits, list, watch");
+  add_lease_run_command(menu, group);
+  add_acquire(menu, group);
+  const LeaseCommand renewal(menu, group, kRenewText, renew);
+  renewal.add_token("Token of the grant")->required();
+  renewal.add_ttl("How long it is kept (else the book's lease.ttl)");
+  renewal.app.add_flag("--shorten", renewal.arguments->may_shorten, "Also if it then ends sooner");
+  LeaseCommand(menu, group, kReleaseText, release).add_token("Token of the grant")->required();
+  const LeaseCommand revocation(menu, group, kRevokeText, revoke_lease);
+  add_duration(revocation.app, "--grace", revocation.arguments->grace,
+               "Time to release it (else lease.grace, or 10s)");
+  revocation.add_token("Only from this holder");
+  LeaseCommand(menu, group, kPermitsText, set_permits).add_permits()->required();
+  add_lease_listing_commands(menu, group);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,158 @@
+// lease list, watch.
+#include <thread>
+
+#include "cli/commands/lease_commands.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kListLeasesText{
+    "list", "Leases that are held, and who waits",
+    "A line for each holder. One with a negative time is over, but nobody took it yet.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook lease list demo\n"
+    "  casbook lease list demo --json"};
+
+constexpr CommandText kWatchLeaseText{
+    "watch", "Say what becomes of a lease",
+    "A line for each change: held, revoking (its holder is asked to release it), and at last\n"
+    "released, expired, revoked or superseded. The exit code is 0 after released, else 1.\n"
+    "\n"
+    "Example:\n"
+    "  casbook lease watch demo settlement --token 281474976710700 --json"};
+
+Json lease_date(int64_t ms) { return ms == 0 ? Json() : Json(format_time(ms)); }
+
+std::string hex_of_value(std::string_view bytes) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::string hex;
+  for (const unsigned char c : bytes) hex += {kDigits[c >> 4], kDigits[c & 15]};
+  return hex;
+}
+
+// A value may hold control characters, which are not for a terminal.
+std::string printable_value(const std::string& value) {
+  const std::string line = json_line(value);
+  return line.substr(1, line.rfind('"') - 1);
+}
+
+Json line_json(const LeaseInfo& lease, bool as_json) {
+  constexpr size_t kShownMax = 3;
+  Json line = Json::array();
+  for (const LeaseWaiter& waiter : lease.line)
+    if (as_json)
+      line.push_back({{"pid", waiter.pid},
+                      {"owner_id", std::to_string(waiter.owner_id)},
+                      {"permits", waiter.permits},
+                      {"waited", remaining_text(waiter.waited, as_json)},
+                      {"waited_seconds", remaining_seconds(waiter.waited)}});
+    else if (line.size() < kShownMax)
+      line.push_back("pid " + std::to_string(waiter.pid) + " for " +
+                     remaining_text(waiter.waited, as_json));
+  return as_json || !line.empty() ? line : Json();
+}
+
+Json lease_json(const LeaseInfo& lease, bool as_json) {
+  const bool has_lapsed = lease.remaining.count() <= 0 || !lease.owner_alive;
+  return {{"name", lease.name},
+          {"token", std::to_string(lease.lease.token.value)},
+          {"owner_id", std::to_string(lease.owner_id)},
+          {"detached", lease.detached},
+          {"owner_alive", lease.owner_alive},
+          {"pid", lease.detached ? Json() : Json(lease.pid)},
+          {"count", lease.count},
+          {"waiters", lease.waiters},
+          {"remaining", remaining_text(lease.remaining, as_json)},
+          {"remaining_seconds", remaining_seconds(lease.remaining)},
+          {"state", has_lapsed       ? "expired"
+                    : lease.revoking ? "revoking"
+                                     : "held"},
+          {"shared", lease.shared},
+          {"permits", lease.permits},
+          {"since", lease_date(lease.since_ms)},
+          {"until", lease_date(lease.until_ms)},
+          {"value", as_json ? lease.value : printable_value(lease.value)},
+          {"value_hex", hex_of_value(lease.value)},
+          {"line", line_json(lease, as_json)}};
+}
+
+ExitCode list_leases(const std::string& name, const Common& common) {
+  auto book = Book::observe(name, common.directory);
+  if (!book) return refuse(common, book.error());
+  Table table({{"name"},
+               {"token", Align::right},
+               {"owner_id", Align::right},
+               {"detached"},
+               {"owner_alive"},
+               {"pid", Align::right},
+               {"count", Align::right},
+               {"waiters", Align::right},
+               {"remaining", Align::right},
+               {"state"},
+               {"permits", Align::right},
+               {"since"},
+               {"until"},
+               {"value"},
+               {"line"}},
+              common.json);
+  auto leases = book->leases();
+  std::sort(leases.begin(), leases.end(), [](const LeaseInfo& one, const LeaseInfo& other) {
+    return std::tie(one.name, one.lease.token) < std::tie(other.name, other.lease.token);
+  });
+  for (const LeaseInfo& lease : leases)
+    if (!table.add(lease_json(lease, common.json))) break;
+  table.finish();
+  return ExitCode::done;
+}
+
+// Returns false when the output has no reader any more.
+bool print_lease_status(const std::string& name, const LeaseStatus& status, bool as_json) {
+  Json object = {{"name", name},
+                 {"token", std::to_string(status.lease.token.value)},
+                 {"state", lease_state_name(status.state)},
+                 {"remaining", remaining_text(status.remaining, true)}};
+  std::string text;
+  for (const Json& value : object) text += (text.empty() ? "" : "  ") + plain_text(value);
+  object["remaining_seconds"] = remaining_seconds(status.remaining);
+  return print(as_json ? json_line(object) : text + "\n") && flush_output();
+}
+
+ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
+  constexpr std::chrono::milliseconds kPause{10};  // an observer cannot be woken
+  auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  Position token = arguments.token;
+  if (!arguments.has_token) {
+    const auto holder = book->lease(arguments.name);
+    if (!holder) return refuse(common, holder.error());
+    token = holder->lease.token;
+  }
+  for (std::optional<LeaseState> told;; std::this_thread::sleep_for(kPause)) {
+    const auto status = book->lease_status(arguments.name, token);
+    if (!status) return refuse(common, status.error());
+    if (told == status->state) continue;
+    told = status->state;
+    const bool is_read = print_lease_status(arguments.name, *status, common.json);
+    if (told == LeaseState::released) return ExitCode::done;
+    if (has_ended(*told) || (arguments.until_asked && told == LeaseState::revoking))
+      return ExitCode::refused;
+    if (!is_read) return ExitCode::done;
+  }
+}
+
+}  // namespace
+
+void add_lease_listing_commands(Menu& menu, CLI::App& group) {
+  auto book = std::make_shared<std::string>();
+  add_book(menu.command(group, kListLeasesText,
+                        [book](const Common& common) { return list_leases(*book, common); }),
+           *book);
+  const LeaseCommand watch(menu, group, kWatchLeaseText, watch_lease);
+  watch.add_token("Of this grant (of the present holder unless given)");
+  watch.app.add_flag("--until-asked", watch.arguments->until_asked, "End at `revoking` already");
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,198 @@
+// pay, refund, payment link: moving money.
+#include <algorithm>
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/apply/formats/csv.h"
+#include "cli/asked_to_write.h"
+#include "cli/commands/paying.h"
+#include "cli/lease_name.h"
+#include "cli/payment_json.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kPayText{
+    "pay", "Move an amount from one account to another, once",
+    "The payment id makes it safe to send again: the same id with the same content gets the first\n"
+    "answer. Unless the id carries its time (ULID, UUIDv7), that promise lasts as long as the\n"
+    "book's window. Refusals for want of money are final for the id; others are not recorded.\n"
+    "It waits for the book's best level, which is durable if a daemon serves the book, and prints\n"
+    "the level reached. A lower level is a warning. With --durable it ends with 0 only when the\n"
+    "answer is on disk, and with 4 when the time is over: then send the same id again. In a\n"
+    "cluster, --durable means the disks of a majority and --quorum their memory.\n"
+    "Without --amount it has 2 to 8 postings ACCOUNT=AMOUNT, which balance in each ledger.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook pay demo --id 4710 --debit bank --credit alice --amount 1 --ledger CZK --durable\n"
+    "  casbook pay demo --id 4711 --debit alice=100 --credit shop=97 --credit fees=3 \\\n"
+    "      --reference 'Invoice 2026-17'\n"
+    "  casbook pay demo --id 4712 --debit alice --credit bob --amount 3 --ledger CZK \\\n"
+    "      --lease settlement --token 281474976710700 --json"};
+
+constexpr CommandText kRefundText{
+    "refund", "Give a payment back, in full or in part",
+    "All refunds of a payment together move no account by more than it did. Without an amount,\n"
+    "all that is left goes back. An old payment is looked up in the journal and its archive.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook refund demo 4710 --id r1 --amount 0.40\n"
+    "  casbook refund demo 4710 --id r2\n"
+    "  casbook refund demo 4711 --id r3 --debit shop=9.70 --debit fees=0.30 --credit alice=10"};
+
+constexpr CommandText kLinkText{
+    "link", "Make several payments as a whole or not at all",
+    "Up to 32, at one position, each with its own id and receipt, each judged after those before\n"
+    "it. Files say the same by a column link_id: see casbook apply --help.\n"
+    "\n"
+    "Example:\n"
+    "  casbook payment link demo --pay s1,alice,shop,100,CZK --pay s2,shop,fees,3,CZK,Commission"};
+
+// A retry has to reach the book also when the records of refund and original are gone.
+Result<uint32_t> find_refund_scale(Draft& draft) {
+  const std::vector<LedgerInfo> ledgers = draft.book.ledgers();
+  if (!ledgers.empty() &&
+      std::ranges::count(ledgers, ledgers[0].scale, &LedgerInfo::scale) == std::ssize(ledgers))
+    return ledgers[0].scale;
+  const PaymentId& own = draft.request.payment.id();
+  const bool is_retry = static_cast<bool>(draft.book.lookup(own));
+  const auto found =
+      is_retry ? draft.finder.find_in_window(own) : draft.finder.find(draft.request.related);
+  if (!found) return found.error();
+  if (found->payment.record_held)
+    return Names(draft.book).of(found->payment.postings[0].account).scale;
+  if (!is_retry) return base::error_of(Code::overrun, found->why_no_record);
+  if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
+  return base::bad_argument(
+      "--ledger: expected that of the amount: this id was answered before, and its record is gone");
+}
+
+Result<void> complete_refund(Draft& draft) {
+  const PayArguments& arguments = draft.arguments;
+  if (!arguments.debits.empty() || arguments.amount.empty()) return draft.post_all();
+  if (!arguments.ledger.empty())
+    if (const auto found = draft.finder.find(draft.request.related);
+        found && found->payment.record_held)
+      if (const std::string paid_in =
+              Names(draft.book).of(found->payment.postings[0].account).ledger;
+          paid_in != arguments.ledger)
+        return base::error_of(Code::ledger_mismatch, "--ledger: that payment was in " + paid_in);
+  const auto scale = find_refund_scale(draft);
+  const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();
+  if (!amount) return amount.error();
+  draft.request.amount = *amount;
+  return {};
+}
+
+Result<Request> parse_linked(const std::string& row, const Book& book) {
+  CsvRecord record = split_line(row, ',');
+  std::vector<std::string>& fields = record.fields;
+  if (record.problem || fields.size() < 5 || fields.size() > 6)
+    return base::bad_argument("--pay: expected ID,DEBIT,CREDIT,AMOUNT,LEDGER[,REFERENCE], got " +
+                              base::quoted(row));
+  fields.resize(6);
+  const auto ledger = book.find_ledger(fields[4]);
+  if (!ledger) return ledger.error();
+  const auto order =
+      parse_order({fields[0], fields[1], fields[2], fields[3], {}, {}, {}, fields[5]}, *ledger);
+  if (!order) return base::bad_argument("--pay " + base::quoted(row) + ": " + order.error().detail);
+  Request request = request_of(*order);
+  const auto find = [&](const AccountId& id) { return book.find_account(id); };
+  if (auto added = add_postings(*order, *ledger, find, request); !added) return added.error();
+  return request;
+}
+
+struct LinkArguments : PayArguments {
+  std::vector<std::string> rows;
+};
+
+ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const Book& book = writer->book;
+  std::vector<Request> requests;
+  for (const std::string& row : arguments.rows) {
+    const auto request = parse_linked(row, book);
+    if (!request) return refuse(common, asked_to_write(book, request.error()));
+    requests.push_back(*request);
+  }
+  if (!arguments.lease.empty())
+    requests.front().payment.guard(lease_by_name(book, arguments.lease, arguments.token));
+  PaymentFinder finder(book, arguments.book, common.directory);
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto receipts =
+      Sender(book, writer->session, finder, arguments.level.required()).send_linked(requests);
+  if (!receipts) {
+    Error error = asked_to_write(book, receipts.error());
+    Json subject = Json::object();
+    if (const auto index = std::exchange(error.payment, {})) {
+      const CsvRecord row = split_line(arguments.rows[*index], ',');
+      subject["id"] = row.fields[0];
+      if (error.posting) subject["account"] = row.fields[1 + *error.posting];
+      print_error("the list is refused for payment " + row.fields[0]);
+    }
+    return refuse_at_level(common, book, wait, error, subject);
+  }
+  const auto level = wait.finish(book, receipts->front().position);
+  if (!level) return refuse(common, level.error());
+  Names names(book);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (i > 0 && !common.json) print("\n");
+    print_object(receipt_json(requests[i], (*receipts)[i], *level, names), common.json);
+  }
+  return ExitCode::done;
+}
+
+void add_pay(Menu& menu) {
+  auto arguments = std::make_shared<PayArguments>();
+  CLI::App& command = menu.command(menu.root(), kPayText, [arguments](const Common& common) {
+    if (!arguments->amount.empty() && arguments->ledger.empty())
+      return refuse_usage(common, "--ledger is required with --amount");
+    return run_payment(*arguments, common, PaymentKind::payment, &Draft::post_all);
+  });
+  add_book(command, arguments->book);
+  add_side(command, "--debit", arguments->debits, "Account that pays")->required();
+  add_side(command, "--credit", arguments->credits, "Account that is paid")->required();
+  add_amount(command, "--amount", arguments->amount, "Decimal, at most as fine as the ledger");
+  command.add_option("--ledger", arguments->ledger, "Ledger of all accounts; needed with --amount")
+      ->type_name("LEDGER");
+  add_payment_options(command, *arguments);
+}
+
+void add_refund(Menu& menu) {
+  auto arguments = std::make_shared<PayArguments>();
+  CLI::App& command = menu.command(menu.root(), kRefundText, [arguments](const Common& common) {
+    return run_payment(*arguments, common, PaymentKind::refund, complete_refund);
+  });
+  add_book(command, arguments->book);
+  add_id(command, "PAYMENT", arguments->related, "Id of the payment or capture")->required();
+  add_amount(command, "--amount", arguments->amount, "Of a payment between two accounts");
+  command
+      .add_option("--ledger", arguments->ledger,
+                  "Of the postings; of --amount where no record says it")
+      ->type_name("LEDGER");
+  CLI::Option* debit = add_side(command, "--debit", arguments->debits, "Account that gives back");
+  debit->needs(
+      add_side(command, "--credit", arguments->credits, "Account that gets back")->needs(debit));
+  add_payment_options(command, *arguments);
+}
+
+}  // namespace
+
+void add_pay_commands(Menu& menu, CLI::App& payment_group) {
+  add_pay(menu);
+  add_refund(menu);
+  auto arguments = std::make_shared<LinkArguments>();
+  CLI::App& command = menu.command(payment_group, kLinkText, [arguments](const Common& common) {
+    return pay_linked(*arguments, common);
+  });
+  add_book(command, arguments->book);
+  add_side(command, "--pay", arguments->rows,
+           "ID,DEBIT,CREDIT,AMOUNT,LEDGER[,REFERENCE]; once for each")
+      ->type_name("ROW")
+      ->required();
+  add_guard_options(command, *arguments);
+}
+
+}  // namespace casbook::cli

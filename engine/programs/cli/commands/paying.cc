@@ -1,0 +1,179 @@
+#include "cli/commands/paying.h"
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/asked_to_write.h"
+#include "cli/lease_name.h"
+#include "cli/payment_json.h"
+
+namespace casbook::cli {
+
+namespace {
+
+std::string option_of(Side side) { return side == Side::debit ? "--debit" : "--credit"; }
+
+// Returns the payment id, and the account that was the cause.
+Json subject_of(const Draft& draft, const Error& error) {
+  Json subject = {{"id", draft.arguments.id}};
+  if (error.posting && *error.posting < draft.accounts.size())
+    subject["account"] = draft.accounts[*error.posting];
+  else if (error.account)
+    subject["account"] = Names(draft.book).of(*error.account).id;
+  return subject;
+}
+
+// Without --ledger, an account of another group is assumed to be in the ledger of the first
+// posting. That can only be for a retry, because no payment with such an account is executed here.
+Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
+                                       const Result<Account>& found) {
+  const Book& book = draft.book;
+  if (!draft.arguments.ledger.empty()) return book.find_ledger(draft.arguments.ledger);
+  if (found) return book.find_ledger(Names(book).of(*found).ledger);
+  const Payment& payment = draft.request.payment;
+  const auto route = book.route(id);
+  if (!route || route->is_here || payment.posting_count() == 0) return found.error();
+  return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
+}
+
+// A conflict is not certain if the scale of an amount was assumed, and could have been another.
+Error soften_conflict(const Draft& draft, Error error) {
+  const std::vector<AbsentAccount>& absent = draft.request.absent;
+  if (error.code != Code::payment_conflict || absent.empty() || !draft.arguments.ledger.empty() ||
+      draft.request.kind == PaymentKind::capture)
+    return error;
+  const auto is_of_same_scale = [&](const LedgerInfo& ledger) {
+    return ledger.scale == absent[0].ledger.scale;
+  };
+  if (std::ranges::all_of(draft.book.ledgers(), is_of_same_scale)) return error;
+  return base::error_of(Code::slot_moved,
+                        "the ledger of " + base::quoted(absent[0].id.value.text()) +
+                            " is not known in this group: send the retry to a gateway");
+}
+
+}  // namespace
+
+ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
+                         const Error& error, Json subject) {
+  const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
+                         error.code != Code::undone;
+  if (!is_judged) return refuse(common, error, std::move(subject));
+  const auto level = wait.finish(book, {error.position});
+  if (!level) return refuse(common, level.error(), std::move(subject));
+  subject["level"] = *level;
+  return refuse(common, error, std::move(subject));
+}
+
+void add_level_options(CLI::App& command, PayArguments& arguments) {
+  add_level_flags(command, arguments.level);
+  add_duration(command, "--timeout", arguments.level.timeout, "How long to wait for the level")
+      ->default_str("5s");
+}
+
+void add_guard_options(CLI::App& command, PayArguments& arguments) {
+  CLI::Option* lease =
+      command.add_option("--lease", arguments.lease, "Pay only while this lease has the token")
+          ->type_name("NAME");
+  CLI::Option* token = add_position(command, "--token", arguments.token, "Token of the lease");
+  token->type_name("TOKEN")->needs(lease);
+  lease->needs(token);
+  add_level_options(command, arguments);
+}
+
+void add_payment_options(CLI::App& command, PayArguments& arguments) {
+  add_id(command, "--id", arguments.id, "Payment id: the idempotency key")->required();
+  command.add_option("--code", arguments.code, "For reconciliation: stored and shown")
+      ->type_name("N");
+  command.add_option("--time", arguments.time, "When it was ordered; a retry needs the same")
+      ->type_name("TIME");
+  command.add_option("--reference", arguments.reference, "A remittance line, up to 140 bytes")
+      ->type_name("TEXT");
+  add_guard_options(command, arguments);
+}
+
+CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
+                      const char* purpose) {
+  // Not as a vector, of which CLI11 takes "[a,b]" apart: that is an account's id.
+  const auto store = [&postings](const CLI::results_t& all) {
+    postings = all;
+    return true;
+  };
+  return command.add_option(name, CLI::callback_t(store), purpose)
+      ->type_name("ID[=AMOUNT]")
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+}
+
+Result<void> Draft::post(Side side, const std::string& account, const std::string& amount) {
+  const auto id = AccountId::parse(account);
+  if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
+  const auto found = book.find_account(*id);
+  if (!found && found.error().code != Code::account_missing) return found.error();
+  const auto ledger = find_posting_ledger(*this, *id, found);
+  if (!ledger) return ledger.error();
+  const auto units = parse_amount(amount, ledger->scale);
+  if (!units) return units.error();
+  request.post(*id, found, *ledger, side, *units);
+  accounts.push_back(account);
+  return {};
+}
+
+Result<void> Draft::post_all() {
+  const bool has_amount = !arguments.amount.empty();
+  for (const Side side : {Side::debit, Side::credit}) {
+    const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
+    for (const std::string& text : texts) {
+      const size_t sign = has_amount ? text.size() : text.rfind('=');
+      if (sign == text.npos || (has_amount && texts.size() > 1))
+        return base::bad_argument(option_of(side) +
+                                  ": expected one account and --amount, or ACCOUNT=AMOUNT for each "
+                                  "posting, got " +
+                                  base::quoted(text));
+      const std::string amount = has_amount ? arguments.amount : text.substr(sign + 1);
+      if (auto posted = post(side, text.substr(0, sign), amount); !posted) return posted;
+    }
+  }
+  if (accounts.size() == 2 && account_id(accounts[0]) == account_id(accounts[1]))
+    return base::bad_argument("credit account: expected another account than the one debited");
+  return {};
+}
+
+ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
+                     const std::function<Result<void>(Draft&)>& complete) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  const Book& book = writer->book;
+  const auto order = parse_order_head({.payment_id = arguments.id,
+                                       .code = arguments.code,
+                                       .time = arguments.time,
+                                       .reference = arguments.reference,
+                                       .payment_kind = payment_kind_name(kind),
+                                       .related_id = arguments.related,
+                                       .hold_ttl = arguments.ttl});
+  if (!order) return refuse(common, order.error());
+  PaymentFinder finder(book, arguments.book, common.directory);
+  Draft draft{arguments, book, finder, request_of(*order)};
+  if (auto completed = complete(draft); !completed)
+    return refuse(common, asked_to_write(book, completed.error()));
+  Payment& payment = draft.request.payment;
+  if (!arguments.lease.empty())
+    payment.guard(lease_by_name(book, arguments.lease, arguments.token));
+  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const auto receipt =
+      Sender(book, writer->session, finder, arguments.level.required()).send(draft.request);
+  if (!receipt)
+    return refuse_at_level(common, book, wait,
+                           asked_to_write(book, soften_conflict(draft, receipt.error())),
+                           subject_of(draft, receipt.error()));
+  const auto level = wait.finish(book, receipt->position);
+  if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));
+  if (payment.posting_count() == 0)  // the book has made them
+    if (const auto made = finder.find(payment.id()))
+      for (const Posting& posting : postings_of(made->payment)) payment.add(posting);
+  Names names(book);
+  Json object = receipt_json(draft.request, *receipt, *level, names);
+  if (kind != PaymentKind::payment) object["kind"] = payment_kind_name(kind);
+  if (!arguments.related.empty()) object["related"] = arguments.related;
+  print_object(object, common.json);
+  return ExitCode::done;
+}
+
+}  // namespace casbook::cli

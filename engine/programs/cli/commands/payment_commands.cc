@@ -1,0 +1,183 @@
+// payment show, search, forget-refunds: payments that were made.
+#include <algorithm>
+#include <clocale>
+#include <cwctype>
+
+#include "base/visible_text.h"
+#include "cli/answers.h"
+#include "cli/asked_past.h"
+#include "cli/payment_export.h"
+#include "cli/payment_finder.h"
+#include "cli/payment_json.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kShowPaymentText{
+    "show", "What became of a payment id",
+    "With accounts, amounts, reference, leases and what was refunded. What has left the ring is\n"
+    "read from the journal and its archive. If an id was used again after the window, this\n"
+    "shows its last use, but prefers an executed payment to a later refusal. That search reads\n"
+    "all history; --recent skips it. casbook payment search --id lists all executed uses.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook payment show demo 4711\n"
+    "  casbook payment show demo 4711 --json"};
+
+constexpr CommandText kSearchText{
+    "search", "Find and export payments of any time",
+    "Executed payments, holds and refunds, oldest first, from the journal and its archive. What\n"
+    "--csv writes can be applied to another book.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook payment search demo --reference 'invoice 2026-17'\n"
+    "  casbook payment search demo --from 2026-01-01 --to 2026-12-31 --csv > 2026.csv"};
+
+constexpr CommandText kForgetText{
+    "forget-refunds", "Give up refunds of old payments, and free their room",
+    "The book keeps how much of a payment was refunded. This frees that room for the payments\n"
+    "before a position, which can never be refunded afterwards. Use it when you remove the oldest\n"
+    "files of the archive: the position is the first number in the name of the oldest one left.\n"
+    "\n"
+    "Example:\n"
+    "  casbook payment forget-refunds demo --before 281474976710700"};
+
+struct SearchArguments {
+  std::string book, id, account, reference;
+  std::optional<uint64_t> code;
+  AskedPeriod period;
+  Position before;
+  bool as_csv = false, is_recent = false;
+};
+
+void add_refunded(const Book& book, const PaymentInfo& payment, Names& names, Json& object) {
+  if (!payment.executed || payment.kind > PaymentKind::capture) return;
+  const auto refunded = book.refunded(payment);
+  for (uint32_t i = 0; refunded && i < payment.posting_count; ++i)
+    if ((*refunded)[i] != 0)
+      object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, (*refunded)[i]);
+}
+
+ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
+  auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return refuse(common, book.error());
+  PaymentFinder finder(*book, arguments.book, common.directory);
+  const PaymentId id = payment_id(arguments.id);
+  const auto found = arguments.is_recent ? finder.find_in_window(id) : finder.find(id);
+  if (!found) return refuse(common, found.error());
+  Names names(*book);
+  Json object = payment_json(found->payment, names);
+  if (found->payment.record_held)
+    add_refunded(*book, found->payment, names, object);
+  else
+    object["record_missing"] = found->why_no_record;
+  if (const auto& copy = found->refused_later)
+    object["refused_later"] = {{"outcome", code_name(copy->refusal)},
+                               {"position", std::to_string(copy->position.value)},
+                               {"time", format_time(copy->time_ms)}};
+  for (const Lease& guard : found->guards) {
+    const auto name = finder.find_lease_name(guard);
+    object["leases"].push_back(
+        {{"lease", name ? Json(*name) : Json()}, {"token", std::to_string(guard.token.value)}});
+  }
+  print_object(object, common.json);
+  return ExitCode::done;
+}
+
+std::u32string fold_case(std::string_view text) {
+  static const auto unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  std::u32string folded;
+  while (!text.empty()) {
+    const base::Character next = base::first_character(text);
+    const wint_t code = next.bytes ? next.code : static_cast<unsigned char>(text[0]);
+    folded += static_cast<char32_t>(unicode ? towlower_l(code, unicode) : std::towlower(code));
+    text.remove_prefix(std::max<size_t>(next.bytes, 1));
+  }
+  return folded;
+}
+
+struct PaymentFilter {
+  std::u32string reference;
+  std::optional<uint64_t> code;
+  std::optional<PaymentId> id{};
+  std::optional<Account> account{};
+
+  bool takes(const PaymentInfo& payment) const {
+    const auto is_of_account = [&](const Posting& one) {
+      return one.account.index == account->index;
+    };
+    return payment.executed && (!code || payment.code == *code) &&
+           (!id || payment.id == *id || payment.related == *id) &&
+           (!account || std::ranges::any_of(postings_of(payment), is_of_account)) &&
+           (reference.empty() || fold_case(payment.reference()).find(reference) != reference.npos);
+  }
+};
+
+ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
+  auto past = past::Past::open(arguments.book, common.directory);
+  if (!past) return refuse(common, past.error());
+  PaymentFilter filter{fold_case(arguments.reference), arguments.code};
+  if (!arguments.id.empty()) filter.id = payment_id(arguments.id);
+  if (!arguments.account.empty()) {
+    const auto account = past->book().find_account(account_id(arguments.account));
+    if (!account) return refuse(common, account.error());
+    filter.account = *account;
+  }
+  const auto period = find_period(*past, arguments.period);
+  if (!period) return refuse(common, period.error());
+  Names names(past->book());
+  std::optional<PaymentExport> csv;
+  const bool is_filtered = filter.code || filter.id || filter.account || !filter.reference.empty();
+  if (arguments.as_csv)
+    csv.emplace(past->book(), is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
+  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}},
+              common.json);
+  const auto put = [&](const PaymentInfo& payment) {
+    if (!filter.takes(payment)) return true;
+    if (csv) return csv->add(payment);
+    Json object = payment_json(payment, names);
+    object["kind"] = payment_kind_name(payment.kind);
+    if (!common.json) object["postings"] = postings_text(payment, names);
+    return table.add(object);
+  };
+  const auto read = past->read_records(*period, [&](const LogRecord& record) {
+    return std::ranges::all_of(payments_of(record), put);
+  });
+  table.finish();
+  return read ? ExitCode::done : refuse(common, explain_past(*past, read.error()));
+}
+
+ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) {
+  auto writer = open_writer(arguments.book, common);
+  if (!writer) return refuse(common, writer.error());
+  if (auto done = writer->session.forget_refunds(arguments.before); !done)
+    return refuse(common, done.error());
+  print_object({{"no_refunds_before", std::to_string(arguments.before.value)}}, common.json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_payment_commands(Menu& menu) {
+  auto arguments = std::make_shared<SearchArguments>();
+  CLI::App& group = menu.group("payment", "Payments: show, search, link, forget-refunds");
+  CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
+  add_id(show, "ID", arguments->id, "Payment id")->required();
+  show.add_flag("--recent", arguments->is_recent, "Only an id of the window: no search");
+  CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);
+  search.add_option("--reference", arguments->reference, "A part of it, in any letter case")
+      ->type_name("TEXT");
+  add_id(search, "--account", arguments->account, "Those that debit or credit it");
+  add_id(search, "--id", arguments->id, "That payment or hold, with its refunds or its capture");
+  add_whole_number(search, "--code", arguments->code, "Those with this code");
+  add_period(search, arguments->period);
+  add_csv(search, arguments->as_csv);
+  add_pay_commands(menu, group);
+  CLI::App& forget = add_with_book(menu, group, kForgetText, arguments, forget_refunds);
+  add_position(forget, "--before", arguments->before, "The first that can still be refunded")
+      ->required();
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,153 @@
+// statement: an account over a period, from the journal.
+#include "cli/answers.h"
+#include "cli/asked_past.h"
+#include "cli/payment_json.h"
+#include "cli/sums.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kStatementText{
+    "statement", "Opening balance, lines and closing balance of an account",
+    "Read from the journal and its archive, up to what is on disk; payments go on meanwhile. The\n"
+    "balance is what is available and held together, so a hold is a line with the amount 0. Times\n"
+    "are those of booking. A period of which this host lacks records is refused as past_missing.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook statement demo alice --from 2026-03-01 --to 2026-03-31\n"
+    "  casbook statement demo alice --from 2026-03-01T00:00+01 --to 2026-04-01T00:00+02 --csv"};
+
+struct StatementArguments {
+  std::string book, account;
+  AskedPeriod period;
+  bool as_csv = false;
+};
+
+std::vector<Column> statement_columns(bool as_csv) {
+  std::vector<Column> columns{{"time"},
+                              {"kind"},
+                              {"payment"},
+                              {"amount", Align::right},
+                              {"balance", Align::right},
+                              {"available", Align::right},
+                              {"held", Align::right},
+                              {"with"},
+                              {"reference"}};
+  if (as_csv)
+    columns.insert(columns.end(), {{"related"}, {"code"}, {"position"}, {"account"}, {"ledger"}});
+  return columns;
+}
+
+class StatementPrinter {
+ public:
+  StatementPrinter(const Book& book, const AccountBalance& opening, bool as_json, bool as_csv)
+      : names_(book),
+        account_(names_.of(opening.account)),
+        table_(statement_columns(as_csv), as_json, as_csv),
+        now_(opening) {}
+
+  void open(std::optional<int64_t> time_ms, bool is_behind_gap) {
+    Json line = describe("opening", time_ms);
+    line["behind_gap"] = is_behind_gap;
+    table_.add(line);
+  }
+
+  bool add(const past::Movement& movement) {
+    const LogRecord& record = movement.record;
+    bool is_read = true;
+    for (const PaymentInfo& payment : record.linked)
+      if (const auto after = apply_postings(payment)) is_read = add_line(record, payment, *after);
+    // The words have the last say, whatever the kind of record.
+    const bool is_told = !record.linked.empty() && now_.available == movement.after.available &&
+                         now_.held == movement.after.held;
+    return is_told ? is_read : add_line(record, record.payment, movement.after);
+  }
+
+  void close(std::optional<int64_t> time_ms) {
+    Json line = describe("closing", time_ms);
+    line["lines"] = lines_;
+    line["debits"] = format_sum(debits_, account_.scale);
+    line["credits"] = format_sum(credits_, account_.scale);
+    table_.add(line);
+    table_.finish();
+  }
+
+ private:
+  std::optional<AccountBalance> apply_postings(const PaymentInfo& payment) const {
+    std::optional<Sum> change;
+    for (const Posting& posting : postings_of(payment))
+      if (posting.account.index == now_.account.index)
+        change =
+            change.value_or(0) + (posting.side == Side::debit ? -posting.amount : posting.amount);
+    if (!change) return {};
+    return AccountBalance{now_.account, static_cast<Amount>(now_.available + *change), now_.held};
+  }
+
+  Json describe(const char* kind, std::optional<int64_t> time_ms) const {
+    return {{"kind", kind},
+            {"account", account_.id},
+            {"ledger", account_.ledger},
+            {"time", time_ms ? Json(format_time(*time_ms)) : Json()},
+            {"balance", format_sum(Sum{now_.available} + now_.held, account_.scale)},
+            {"available", format_amount(now_.available, account_.scale)},
+            {"held", format_amount(now_.held, account_.scale)}};
+  }
+
+  bool add_line(const LogRecord& record, const PaymentInfo& payment, const AccountBalance& after) {
+    const Sum amount = Sum{after.available} + after.held - now_.available - now_.held;
+    now_ = after;
+    ++lines_;
+    (amount < 0 ? debits_ : credits_) += amount < 0 ? -amount : amount;
+    Json line =
+        describe(payment.record_held ? "payment" : record_kind_name(record.kind), record.time_ms);
+    line["amount"] = format_sum(amount, account_.scale);
+    line["position"] = std::to_string(record.position.value);
+    if (payment.record_held) {
+      line["payment"] = payment.id.value.text();
+      line["code"] = payment.code;
+      line["with"] = others_json(payment, now_.account, names_);
+      add_particulars(payment, line);
+    }
+    return table_.add(line);
+  }
+
+  Names names_;
+  const Names::Known account_;
+  Table table_;
+  AccountBalance now_;
+  uint64_t lines_ = 0;
+  Sum debits_ = 0, credits_ = 0;
+};
+
+ExitCode print_statement(const StatementArguments& arguments, const Common& common) {
+  auto past = past::Past::open(arguments.book, common.directory);
+  if (!past) return refuse(common, past.error());
+  const auto account = past->book().find_account(account_id(arguments.account));
+  if (!account) return refuse(common, account.error());
+  const auto period = find_period(*past, arguments.period);
+  if (!period) return refuse(common, period.error());
+  const auto before = past->read_balances({&*account, 1}, period->after);
+  if (!before) return refuse(common, explain_past(*past, before.error()));
+  const auto opening = before->accounts.empty() ? AccountBalance{*account} : before->accounts[0];
+  StatementPrinter printer(past->book(), opening, common.json, arguments.as_csv);
+  printer.open(arguments.period.from_ms, !arguments.period.from_ms && period->after != 0);
+  const auto read = past->read_movements(
+      opening, *period, [&](const past::Movement& movement) { return printer.add(movement); });
+  if (!read) return refuse(common, explain_past(*past, read.error()));
+  printer.close(arguments.period.to_ms);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_statement_command(Menu& menu) {
+  auto arguments = std::make_shared<StatementArguments>();
+  CLI::App& command = add_with_book(menu, menu.root(), kStatementText, arguments, print_statement);
+  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_period(command, arguments->period);
+  add_csv(command, arguments->as_csv);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,24 @@
+// An option that is handed on to a program of its own, as a key and its value.
+#pragma once
+
+#include <CLI/CLI.hpp>
+
+#include "gateway/protocol/config_keys.h"
+
+namespace casbook::cli {
+
+// `words` must outlive the command.
+inline CLI::Option* add_key_option(CLI::App& command, const gateway::ConfigKey& key,
+                                   std::vector<std::string>& words) {
+  std::string name = std::string("--") + key.name;
+  std::replace(name.begin(), name.end(), '_', '-');
+  const auto store = [&words, key](const CLI::results_t& values) {
+    for (const std::string& value : values) words.insert(words.end(), {key.name, value});
+    return true;
+  };
+  CLI::Option* option = command.add_option(name, CLI::callback_t(store), key.purpose);
+  option->type_name(key.type);
+  return key.is_list ? option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll) : option;
+}
+
+}  // namespace casbook::cli

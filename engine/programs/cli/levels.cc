@@ -1,0 +1,76 @@
+#include "cli/levels.h"
+
+#include "api/core.h"
+#include "base/duration.h"
+#include "base/error.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+std::string name_of_level(Level level) {
+  if (level == Level::memory) return "memory";
+  return level == Level::quorum ? "quorum" : "durable";
+}
+
+}  // namespace
+
+void add_level_flags(CLI::App& command, LevelOptions& options) {
+  CLI::Option* durable = command.add_flag("--durable", options.is_durable,
+                                          "Fail unless the answer is on disk, refusals too");
+  CLI::Option* quorum =
+      command
+          .add_flag("--quorum", options.is_quorum,
+                    "Fail unless a majority of the cluster has the answer in memory")
+          ->excludes(durable);
+  command
+      .add_flag("--memory", options.is_memory,
+                "Do not wait for the book's best level; a crash of the host may lose the answer")
+      ->excludes(durable)
+      ->excludes(quorum);
+}
+
+Result<void> check_level(const std::string& book, const std::string& directory, Level level) {
+  if (level == Level::memory) return {};
+  const auto core = api::open_core(directory, book, arena::Access::read_only);
+  if (!core) return core.error();
+  return api::check_level(**core, level);
+}
+
+// Book::wait() does not end when the daemon is killed, because another one may resume its work.
+// So this waits in slices, and checks the daemon between them.
+Result<void> LevelWait::wait_while_available(const Book& book, Position position,
+                                             Level level) const {
+  constexpr std::chrono::milliseconds kSlice{50};
+  const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
+  for (;;) {
+    auto reached = book.wait(position, level, std::min(kSlice, options_.timeout));
+    if (reached || reached.error().code != Code::outcome_unknown) return reached;
+    if (auto available = check_level(name_, directory_, level); !available) return available;
+    if (std::chrono::steady_clock::now() >= deadline)
+      return base::error_of(Code::outcome_unknown,
+                            "no confirmation within " + base::format_duration(options_.timeout));
+  }
+}
+
+Result<std::string> LevelWait::finish(const Book& book, Position position) const {
+  if (options_.is_given()) return name_of_level(options_.required().level);
+  const Level best = book.best_level();
+  if (best == Level::memory || position <= durable_before_) return name_of_level(best);
+  const auto reached = wait_while_available(book, position, best);
+  if (reached) return name_of_level(best);
+  const Error& why = reached.error();
+  if (why.code == Code::undone)
+    return Error{.code = Code::undone,
+                 .position = position.value,
+                 .detail = "a recovery or failover dropped the answer: send the same id again"};
+  const Level level = book.wait(position, Level::quorum, {}) ? Level::quorum : Level::memory;
+  print_error(
+      "warning: the level reached is " + name_of_level(level) + ", not " + name_of_level(best) +
+      " (" + (why.detail.empty() ? code_text(why.code) : why.detail) +
+      "). A crash can still undo this answer: repeat the command with --durable to be sure");
+  return name_of_level(level);
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,148 @@
+#include "cli/menu.h"
+
+#include <algorithm>
+
+#include "cli/command_tree.h"
+#include "cli/mistyped.h"
+#include "daemon/serving/resize.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr const char* kRootFooter =
+    "Exit codes: 0 done or replayed, 1 refused by the book, 2 bad usage, 3 environment,\n"
+    "4 outcome unknown (send the same id again).\n"
+    "CASBOOK_DIR is the directory of the books where no --dir says it; never that of a journal.\n"
+    "\n"
+    "Example:\n"
+    "  casbook create demo --accounts 1000 --payments 100000 --leases 16 --window 24h\n"
+    "  casbook ledger open demo CZK --scale 2\n"
+    "  casbook account open demo bank --ledger CZK\n"
+    "  casbook account open demo alice --ledger CZK --min-available 0\n"
+    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50 --ledger CZK\n"
+    "  casbook balance demo alice\n"
+    "  casbook audit demo";
+
+// The subcommand that was named, for its help and its usage line.
+const CLI::App* innermost(const CLI::App* app) {
+  while (!app->get_subcommands().empty()) app = app->get_subcommands().front();
+  return app;
+}
+
+// Tells of a book in the former format, unless the command is about to replace or remove its file.
+void tell_of_former_format(const CLI::App& command, const Common& common) {
+  const CLI::Option* const option = command.get_option_no_throw("BOOK");
+  const std::string& name = command.get_name();
+  if (!option || option->empty() || name == "upgrade" || name == "resize" || name == "destroy")
+    return;
+  const std::string& book = option->results().front();
+  const auto format = daemon::format_of(common.directory, book);
+  if (!format || format->old_format == format->format) return;
+  print_error("book " + book + " is in format " + std::to_string(format->old_format) +
+              ", of an earlier release; for format " + std::to_string(format->format) +
+              " run: casbook upgrade " + book +
+              (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
+}
+
+ExitCode print_help(const CLI::App& root, const std::vector<std::string>& words) {
+  const CLI::App* command = &root;
+  for (const std::string& word : words) {
+    const auto below = list_subcommands(*command);
+    const auto found = std::ranges::find(below, word, &CLI::App::get_name);
+    if (found == below.end()) {
+      print_error(explain_unknown_word(*command, word));
+      return ExitCode::usage;
+    }
+    command = *found;
+  }
+  print(command->get_formatter()->make_help(command, full_name(*command),
+                                            CLI::AppFormatMode::Normal));
+  return ExitCode::done;
+}
+
+}  // namespace
+
+Menu::Menu() : app_("casbook: payments in a shared-memory book, exactly once", "casbook") {
+  if (const char* directory = std::getenv("CASBOOK_DIR"); directory && *directory)
+    common_.directory = directory;
+  app_.require_subcommand(1);
+  app_.add_flag("--json", common_.json, "One JSON object per line");
+  app_.footer(kRootFooter);
+  app_.set_version_flag("--version", CASBOOK_VERSION);
+  app_.add_option("--dir", common_.directory, "Directory of the books")
+      ->type_name("DIR")
+      ->capture_default_str();
+  app_.get_formatter()->column_width(34);
+}
+
+CLI::App& Menu::group(const char* name, const char* purpose) {
+  CLI::App* added = app_.add_subcommand(name, purpose);
+  added->require_subcommand(1);
+  added->footer("");
+  added->add_flag("--json", common_.json)->group("");
+  return *added;
+}
+
+CLI::App& Menu::command(CLI::App& parent, const CommandText& text, Action action) {
+  CLI::App& added = plain_command(parent, text, std::move(action));
+  added.add_option("--dir", common_.directory, "Directory of the books")
+      ->type_name("DIR")
+      ->capture_default_str();
+  return added;
+}
+
+CLI::App& Menu::plain_command(CLI::App& parent, const CommandText& text, Action action) {
+  CLI::App* added = parent.add_subcommand(text.name, text.purpose);
+  added->footer(text.more);
+  added->add_flag("--json", common_.json, "One JSON object per line");
+  added->callback([this, action = std::move(action)] { chosen_ = action; });
+  return *added;
+}
+
+ExitCode Menu::explain(const CLI::ParseError& error) {
+  if (error.get_exit_code() == 0) {  // --help, --version
+    app_.exit(error);
+    return ExitCode::done;
+  }
+  const CLI::App* app = innermost(&app_);
+  // CLI11 reports what is missing before the mistyped word that was meant for it.
+  std::string message = error.what();
+  for (const CLI::App* level = app; level; level = level->get_parent())
+    if (const auto unknown = level->remaining(); !unknown.empty() && unknown.front() != "--")
+      message = explain_unknown_word(*level, unknown.front());
+  print_error(message);
+  print_error("see " + full_name(*app) + " --help");
+  return full_name(*app) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
+}
+
+ExitCode Menu::run(int argc, const char* const* argv) {
+  try {
+    app_.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return explain(error);
+  }
+  tell_of_former_format(*innermost(&app_), common_);
+  const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
+  if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
+  return chosen_(common_);
+}
+
+void add_help_commands(Menu& menu) {
+  constexpr CommandText kVersion{"version", "The release of this program",
+                                 "Example:\n  casbook version --json"};
+  constexpr CommandText kHelp{"help", "What a subcommand does",
+                              "Example:\n  casbook help account open"};
+  menu.plain_command(menu.root(), kVersion, [](const Common& common) {
+    print(common.json ? json_line({{"version", CASBOOK_VERSION}}) : CASBOOK_VERSION "\n");
+    return ExitCode::done;
+  });
+  auto words = std::make_shared<std::vector<std::string>>();
+  menu.plain_command(menu.root(), kHelp,
+                     [&menu, words](const Common&) { return print_help(menu.root(), *words); })
+      .add_option("SUBCOMMAND", *words, "Its words")
+      ->type_name("");
+}
+
+}  // namespace casbook::cli

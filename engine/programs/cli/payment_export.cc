@@ -1,0 +1,75 @@
+#include "cli/payment_export.h"
+
+#include "base/duration.h"
+#include "cli/order.h"
+#include "cli/payment_json.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+PaymentExport::PaymentExport(Names names, Rows rows)
+    : rows_(rows),
+      names_(std::move(names)),
+      table_({{"payment_id"},
+              {"debit_account"},
+              {"credit_account"},
+              {"amount"},
+              {"ledger"},
+              {"code"},
+              {"time"},
+              {"reference"},
+              {"payment_kind"},
+              {"related_id"},
+              {"hold_ttl"},
+              {"link_id"},
+              {"postings"},
+              {"user_data"},
+              {"position"},
+              {"booked_at"}},
+             false, true) {}
+
+Json PaymentExport::describe(const PaymentInfo& payment) const {
+  const std::string position = std::to_string(payment.position.value);
+  Json row = {{"payment_id", payment.id.value.text()},
+              {"code", payment.code},
+              {"reference", payment.reference()},
+              {"payment_kind", payment_kind_name(payment.kind)},
+              {"position", position},
+              {"booked_at", format_time(payment.time_ms)}};
+  if (const auto time = format_order_time(payment.user_data))
+    row["time"] = *time;
+  else
+    row["user_data"] =
+        std::to_string(payment.user_data[0]) + "_" + std::to_string(payment.user_data[1]);
+  if (payment.kind == PaymentKind::capture || payment.kind == PaymentKind::refund)
+    row["related_id"] = payment.related.value.text();
+  if (payment.linked && rows_ == Rows::all) row["link_id"] = "list-" + position;
+  if (payment.kind == PaymentKind::hold)
+    row["hold_ttl"] = payment.ttl == kHoldForever ? "forever" : base::format_duration(payment.ttl);
+  return row;
+}
+
+bool PaymentExport::add(const PaymentInfo& payment) {
+  if (!payment.executed) return true;
+  const auto postings = postings_of(payment);
+  const auto column_of = [](const Posting& posting) {
+    return posting.side == Side::debit ? "debit_account" : "credit_account";
+  };
+  // The order of postings is content, unless the book has made them.
+  const bool is_transfer =
+      postings.size() == 2 &&
+      (postings[0].side == Side::debit || payment.kind == PaymentKind::refund) &&
+      postings[0].account.index != postings[1].account.index;
+  for (const Posting& posting : is_transfer ? postings.first(1) : postings) {
+    Json row = describe(payment);
+    row[column_of(posting)] = names_.of(posting.account).id;
+    row["amount"] = names_.amount(posting.account, posting.amount);
+    row["ledger"] = names_.of(posting.account).ledger;
+    if (is_transfer) row[column_of(postings[1])] = names_.of(postings[1].account).id;
+    if (!is_transfer && postings.size() > 1) row["postings"] = postings.size();
+    if (!table_.add(row)) return false;
+  }
+  return true;
+}
+
+}  // namespace casbook::cli

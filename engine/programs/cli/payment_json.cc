@@ -1,0 +1,103 @@
+#include "cli/payment_json.h"
+
+#include <span>
+
+#include "cli/request.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+const char* side_name(Side side) { return side == Side::debit ? "debit" : "credit"; }
+
+Json posting_json(const Posting& posting, const Names::Known& account) {
+  return {{"account", account.id},
+          {"side", side_name(posting.side)},
+          {"amount", format_amount(posting.amount, account.scale)},
+          {"ledger", account.ledger}};
+}
+
+Json postings_json(std::span<const Posting> postings, const Amount* available, Names& names) {
+  Json list = Json::array();
+  for (size_t i = 0; i < postings.size(); ++i) {
+    list.push_back(posting_json(postings[i], names.of(postings[i].account)));
+    if (available) list.back()["available"] = names.amount(postings[i].account, available[i]);
+  }
+  return list;
+}
+
+Json user_data_json(const std::array<uint64_t, 2>& user_data) {
+  return Json::array({std::to_string(user_data[0]), std::to_string(user_data[1])});
+}
+
+}  // namespace
+
+void add_particulars(const PaymentInfo& payment, Json& object) {
+  if (payment.kind != PaymentKind::payment) object["kind"] = payment_kind_name(payment.kind);
+  if (payment.related != PaymentId{}) object["related"] = payment.related.value.text();
+  if (payment.linked) object["linked"] = true;
+  if (!payment.reference().empty()) object["reference"] = payment.reference();
+}
+
+Json others_json(const PaymentInfo& payment, Account account, Names& names) {
+  Json others = Json::array();
+  for (const Posting& other : postings_of(payment))
+    if (other.account.index != account.index) others.push_back(names.of(other.account).id);
+  return others;
+}
+
+Json payment_json(const PaymentInfo& payment, Names& names) {
+  Json object = {{"id", payment.id.value.text()},
+                 {"outcome", payment.executed ? "executed" : code_name(payment.refusal)},
+                 {"position", std::to_string(payment.position.value)},
+                 {"time", format_time(payment.time_ms)},
+                 {"record_held", payment.record_held}};
+  if (!payment.record_held) return object;
+  add_particulars(payment, object);
+  object["code"] = payment.code;
+  object["user_data"] = user_data_json(payment.user_data);
+  const std::span postings(payment.postings.data(), payment.posting_count);
+  const Amount* available = payment.executed ? payment.available.data() : nullptr;
+  object["postings"] = postings_json(postings, available, names);
+  return object;
+}
+
+Json receipt_json(const Request& request, const Receipt& receipt, const std::string& level,
+                  Names& names) {
+  const Payment& payment = request.payment;
+  Json object = {
+      {"id", payment.id().value.text()},      {"outcome", "executed"},
+      {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
+      {"time", format_time(receipt.time_ms)}, {"level", level}};
+  if (!payment.reference().empty()) object["reference"] = payment.reference();
+  const std::span postings(payment.postings().data(), payment.posting_count());
+  const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;
+  object["postings"] = postings_json(postings, available, names);
+  for (const AbsentAccount& account : request.absent) {
+    const Posting& posting = postings[account.posting];
+    object["postings"][account.posting] =
+        posting_json(posting, {account.id.value.text(), account.ledger.name, account.ledger.scale});
+  }
+  return object;
+}
+
+std::string postings_text(const PaymentInfo& payment, Names& names) {
+  std::string text;
+  const auto& postings = payment.postings;
+  const auto amount_text = [&](const Posting& posting) {
+    return names.amount(posting.account, posting.amount) + " " + names.of(posting.account).ledger;
+  };
+  const bool is_transfer = payment.posting_count == 2 && postings[0].side == Side::debit;
+  if (is_transfer)
+    return names.of(postings[0].account).id + " -> " + names.of(postings[1].account).id + " " +
+           amount_text(postings[0]);
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    text += text.empty() ? "" : ", ";
+    text += side_name(postings[i].side);
+    text += " " + names.of(postings[i].account).id + " " + amount_text(postings[i]);
+  }
+  return text;
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,51 @@
+#include "cli/record_json.h"
+
+#include "cli/payment_finder.h"
+#include "cli/payment_json.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+Json guards_json(const LogRecord& record) {
+  Json list = Json::array();
+  for (const Lease& guard : record.guards) list.push_back(std::to_string(guard.token.value));
+  return list;
+}
+
+}  // namespace
+
+Json record_json(const LogRecord& record, Names& names) {
+  Json object = {{"position", std::to_string(record.position.value)},
+                 {"time", format_time(record.time_ms)},
+                 {"kind", record_kind_name(record.kind)}};
+  if (record.payment.record_held) object["payment"] = payment_json(record.payment, names);
+  for (const PaymentInfo& payment : record.linked)
+    object["payments"].push_back(payment_json(payment, names));
+  if (!payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
+  if (record.account != Account{}) object["account"] = names.of(record.account).id;
+  if (!record.name.empty()) object["lease"] = record.name;
+  if (!record.value.empty()) object["value"] = record.value;
+  return object;
+}
+
+std::string record_text(const LogRecord& record, Names& names) {
+  std::string text = std::to_string(record.position.value) + "  " + format_time(record.time_ms) +
+                     "  " + record_kind_name(record.kind);
+  for (const PaymentInfo& payment : payments_of(record)) {
+    text += "  " + payment.id.value.text();
+    if (!payment.executed) text += std::string("  ") + code_name(payment.refusal);
+    text += "  " + postings_text(payment, names);
+    if (payment.related != PaymentId{})
+      text += std::string("  ") + payment_kind_name(payment.kind) + " of " +
+              payment.related.value.text();
+    if (!payment.reference().empty()) text.append("  \"").append(payment.reference()) += '"';
+  }
+  for (const Lease& guard : record.guards) text += "  token " + std::to_string(guard.token.value);
+  if (record.account != Account{}) text += "  " + names.of(record.account).id;
+  if (!record.name.empty()) text += "  " + record.name;
+  return plain_text(text) + "\n";
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,125 @@
+#include "cli/request.h"
+
+#include <casbook/remote_account.h>
+
+#include "base/error.h"
+#include "cli/order.h"
+#include "history/payment_uses.h"
+
+namespace casbook::cli {
+
+void Request::post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger,
+                   Side side, Amount units) {
+  if (!found) absent.push_back({payment.posting_count(), id, ledger});
+  payment.add({handle_of(found, ledger), side, units});
+}
+
+std::string find_difference(const Payment& sent, const PaymentInfo& first) {
+  // A refund without postings takes them from its original.
+  if (sent.posting_count() != 0 && sent.posting_count() != first.posting_count)
+    return "number of postings";
+  for (uint32_t i = 0; i < sent.posting_count(); ++i) {
+    const Posting &now = sent.postings()[i], &then = first.postings[i];
+    const char* const field = now.account.index != then.account.index ? "account"
+                              : now.side != then.side                 ? "side"
+                              : now.amount != then.amount             ? "amount"
+                                                                      : nullptr;
+    if (field) return "posting " + std::to_string(i + 1) + ": " + field;
+  }
+  if (sent.code() != first.code) return "code";
+  if (sent.user_data() == first.user_data)
+    return sent.reference() == first.reference() ? "" : "reference";
+  const auto now = format_order_time(sent.user_data()), then = format_order_time(first.user_data);
+  if (!now || !then) return "user data";
+  return "time: first " + (then->empty() ? "none" : *then) + ", now " +
+         (now->empty() ? "none" : *now);
+}
+
+Error Sender::explain(Error error, const Payment& payment) {
+  if (error.code != Code::payment_conflict) return error;
+  if (error.detail.empty() ? searches_left_ == 0 : !error.detail.ends_with("user data"))
+    return error;
+  searches_left_ -= error.detail.empty();
+  const auto first = finder_.find_in_window(payment.id());
+  if (first && first->payment.record_held) {
+    if (const std::string field = find_difference(payment, first->payment); !field.empty())
+      error.detail = "differs in: " + field;
+  } else if (error.detail.empty()) {
+    error.detail = "its record is no longer kept: accounts, amount, code, time or reference differ";
+  }
+  return error;
+}
+
+bool needs_original(const Book& book, const PaymentId& id, const Error& refusal) {
+  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun) return true;
+  if (refusal.code != Code::bad_argument) return false;
+  const auto known = book.lookup(id);
+  return known && past::may_be_late_duplicate(*known);
+}
+
+Result<Receipt> Sender::refund(const Request& request) {
+  return with_original(
+      finder_, book_, {.of = request.related, .amount = request.amount},
+      [&](const Refund& refund) { return session_.refund(refund, request.payment, until_); });
+}
+
+Result<Receipt> Sender::void_hold(const PaymentId& id) {
+  const auto before = book_.hold(id);
+  const auto hold = session_.void_hold(id, until_);
+  if (!hold) return hold.error();
+  return Receipt{.position = hold->ended,
+                 .time_ms = hold->ended_ms,
+                 .replayed = before && before->state != HoldState::open};
+}
+
+Result<Receipt> Sender::dispatch(const Request& request) {
+  switch (request.kind) {
+    case PaymentKind::payment:
+      return session_.pay(request.payment, until_.level, until_.timeout);
+    case PaymentKind::capture:
+      return session_.capture(request.related, request.payment, until_);
+    case PaymentKind::refund:
+      return refund(request);
+    case PaymentKind::hold:
+      return session_.hold(request.payment, request.ttl, until_);
+    case PaymentKind::hold_void:
+    case PaymentKind::hold_expiry:
+      break;
+  }
+  return void_hold(request.payment.id());
+}
+
+Request with_remote_accounts(const Book& book, Request request) {
+  const Payment& sent = request.payment;
+  if (request.absent.empty() || sent.posting_count() > kPaymentPostingsMax) return request;
+  if (const auto route = book.route(request.absent[0].id); !route || route->group == 0)
+    return request;
+  auto postings = sent.postings();
+  for (const AbsentAccount& account : request.absent)
+    postings[account.posting].account = remote_account(account.id);
+  Payment payment(sent.id());
+  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
+  payment.reference(sent.reference());
+  for (uint32_t i = 0; i < sent.posting_count(); ++i) payment.add(postings[i]);
+  for (uint32_t i = 0; i < sent.guard_count(); ++i) payment.guard(sent.guards()[i]);
+  request.payment = payment;
+  return request;
+}
+
+Result<Receipt> Sender::send(const Request& request) {
+  auto receipt =
+      request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(book_, request));
+  if (!receipt) return explain(receipt.error(), request.payment);
+  return receipt;
+}
+
+Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> requests) {
+  std::vector<Payment> payments;
+  for (const Request& request : requests)
+    payments.push_back(with_remote_accounts(book_, request).payment);
+  auto receipts = session_.pay_linked(payments, until_);
+  if (!receipts) return explain(receipts.error(), payments[receipts.error().payment.value_or(0)]);
+  return receipts;
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,139 @@
+// One life of one host of a cluster: the threads around a replicate::Node.
+//
+//   collector   records of the book -> the log; wakes when a caller waits
+//   receiver    datagrams; time
+//   completer   what is on disk
+//   preparer    the next segment
+//   reader      entries that are on disk alone, for followers that lack them
+//   worker      the book: applies what is committed, promotes, rebuilds
+//
+// Each event is handled in the thread in which it occurs, under one mutex; no thread hands over to
+// another. A failed disk ends the node: the others elect a leader among themselves.
+//
+// cluster_node.cc has what the main thread does, cluster_node_threads.cc the others.
+#pragma once
+
+#include <condition_variable>
+#include <thread>
+#include <utility>
+
+#include "base/atomic.h"
+#include "daemon/cluster/catch_up.h"
+#include "daemon/cluster/diagnosis.h"
+#include "daemon/cluster/hosted_arena.h"
+#include "daemon/cluster/live_keys.h"
+#include "daemon/cluster/network_watch.h"
+#include "daemon/cluster/node_events.h"
+#include "daemon/cluster/node_ground.h"
+#include "daemon/runtime/bell.h"
+#include "daemon/runtime/config.h"
+#include "daemon/runtime/control_socket.h"
+#include "daemon/runtime/fair_mutex.h"
+#include "daemon/runtime/stop_signal.h"
+#include "transport/udp_network.h"
+
+namespace casbook::daemon {
+
+class ClusterNode {
+ public:
+  ClusterNode(const Config& config, journal::Storage& storage, Ground ground,
+              std::unique_ptr<transport::UdpNetwork> network, LiveKeys& keys);
+  ~ClusterNode() { stop_threads(); }
+
+  // Serves until told to stop, or failed; to_reopen: it has installed a copy, lost the book's file,
+  // or sealed its term for a resize. All of this node is closed then.
+  Result<Left> serve(const StopSignal& stop);
+
+ private:
+  Result<void> start();
+  replicate::NodeOptions options() const;
+  CatchUpSupply supply() const;
+  Result<void> open_control();
+  Json describe() const;
+
+  void look_after();
+  bool has_heard_successor() const;
+  journal::OwnLog own_log() const;
+  Result<Left> install_copy();
+  Result<void> reload_keys();
+  Result<void> compact(uint64_t index);
+  Error give_up(const Error& error);
+  Result<void> close();
+  Result<void> hand_over();
+  void settle_disk();
+  void stop_threads();
+
+  // The node, for what one thread has to say to it. Whom that gives work is woken when the next one
+  // can have the node, and not to wait for it.
+  class Turn {
+   public:
+    explicit Turn(ClusterNode& node) : node_(node), lock_(node.mutex_) {}
+    ~Turn() {
+      const bool has_work = std::exchange(node_.has_work_, false);
+      lock_.unlock();
+      if (has_work) node_.worker_.ring();
+    }
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+   private:
+    ClusterNode& node_;
+    std::unique_lock<FairMutex> lock_;
+  };
+
+  bool must_stop() const { return is_over_.load_relaxed() != 0; }  // nothing is read by it
+  std::optional<Error> failure() const;
+  // In a turn, after any event. An error ends the node.
+  void settle(const Result<void>& done);
+
+  // --- cluster_node_resize.cc; all but the first under the mutex
+  Result<Json> handle_resize_request(const Json& request);
+  bool is_leading() const;
+  Result<void> expect_able_to_resize() const;
+
+  // --- cluster_node_threads.cc
+  void receive();
+  int64_t take_in(Result<void> done, const transport::UdpBatch& batch, uint32_t& taken);
+  void collect();
+  Result<bool> collect_some(int64_t now_ns);
+  Result<void> collect_beside(int64_t now_ns);
+  void complete();
+  bool is_disk_over() const;
+  void prepare();
+  void note_space(const Result<void>& prepared);
+  void read_back();
+  void work();
+  Result<void> carry_out(replicate::Task& task);
+
+  const Config& config_;
+  journal::Storage& storage_;
+  Ground ground_;  // its arena and log are below
+  std::unique_ptr<CatchUp> catch_up_;
+  std::unique_ptr<HostedArena> arena_;
+  std::unique_ptr<raft::Log> log_;
+  const uint64_t shape_;  // what has to be equal on all nodes
+  const std::string settings_;  // the same, in words
+  std::unique_ptr<transport::UdpNetwork> network_;
+  LiveKeys& keys_;  // main thread, as the next
+  uint64_t room_looks_ = 0;
+
+  std::mutex resizing_;      // one request at a time; taken before the next
+  mutable FairMutex mutex_;  // of all below
+  std::unique_ptr<replicate::Node> node_;
+  std::condition_variable_any preparer_;
+  bool is_stopping_ = false, is_closing_ = false, is_full_ = false;
+  bool is_quiet_ = false;  // nothing is begun any more: neither entries nor answers
+  std::optional<Error> failure_;
+  bool has_work_ = false;         // for the worker, at the end of the turn
+  bool is_worker_asleep_ = true;  // else it looks for entries by itself
+  base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
+  base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
+  Bell worker_;
+  Diagnosis diagnosis_{config_, settings_};
+  NetworkWatch network_watch_;
+  NodeEvents events_{config_};
+  std::vector<std::thread> threads_;
+  std::unique_ptr<ControlSocket> control_;
+};
+
+}  // namespace casbook::daemon

@@ -1,0 +1,48 @@
+// Puts into words why a member takes no part in its group: the likeliest reason and the way out, as
+// a standing trouble (troubles.h) for each such member.
+#pragma once
+
+#include <set>
+
+#include "daemon/runtime/config.h"
+#include "daemon/runtime/troubles.h"
+#include "node/node.h"
+
+namespace casbook::daemon {
+
+// Returns "book=demo,arena.accounts=64,...": what has to be equal on all hosts, for a handshake.
+std::string describe_settings(const journal::BookShape& shape);
+
+class Diagnosis {
+ public:
+  // `settings`: this node's describe_settings().
+  Diagnosis(const Config& config, std::string settings)
+      : config_(config), settings_(std::move(settings)) {}
+  ~Diagnosis();
+  Diagnosis(const Diagnosis&) = delete;
+  Diagnosis& operator=(const Diagnosis&) = delete;
+
+  // Raises and clears troubles, four times a second at most. Under the node's mutex.
+  void look(const replicate::Node& node, const transport::ClusterKeys& keys, int64_t now_ns);
+
+ private:
+  struct Peer {
+    uint64_t id = 0;
+    std::string address;
+    std::string name() const { return "node " + std::to_string(id) + " at " + address; }
+  };
+  void explain(const Peer& peer, const transport::Refusal& refusal,
+               const transport::ClusterKeys& keys);
+  void compare_files(uint64_t node, const std::string& theirs);
+  void explain_version(const Peer& peer, uint64_t version);
+  void explain_disk(uint64_t node, const transport::DiskNotice& notice);
+  void raise(const char* name, uint64_t node, Severity severity, std::string text);
+
+  const Config& config_;
+  const std::string settings_;
+  int64_t next_ns_ = 0;
+  std::map<uint64_t, int64_t> member_since_ns_;
+  std::set<std::pair<std::string, std::string>> standing_;  // name and subject
+};
+
+}  // namespace casbook::daemon

@@ -1,0 +1,162 @@
+#include "daemon/cluster/growth.h"
+
+#include <filesystem>
+#include <thread>
+
+#include <casbook/session.h>
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "daemon/cluster/founding.h"
+#include "daemon/cluster/node_ground.h"
+#include "daemon/serving/build_arena.h"
+#include "daemon/serving/introduction.h"
+#include "daemon/serving/resize_request.h"
+#include "log/durable.h"
+#include "transport/key_file.h"
+
+namespace casbook::daemon {
+
+using base::bad_argument;
+using base::error_of;
+using std::chrono::milliseconds;
+
+namespace {
+
+constexpr milliseconds kAskAgain{10}, kAnswerGrace{2'000};
+constexpr milliseconds kFoundingTimeout = std::chrono::minutes(10);
+
+Result<void> expect_founder(const ClusterConfig& cluster) {
+  if (!cluster.is_set())
+    return bad_argument("cluster: expected the section, with id, node, nodes and key_file");
+  if (!cluster.is_joining) return {};
+  return bad_argument("cluster.join: expected false on the host that has the book, got true");
+}
+
+Result<void> try_key_and_addresses(const ClusterConfig& cluster) {
+  const auto keys = transport::read_keys(cluster.key_file);
+  if (!keys) return keys.error();
+  if (auto network = open_network(cluster); !network) return network.error();
+  // Under no cluster's number, so that it gives no copy.
+  const auto server = CatchUpServer::open(
+      {.address = raft::Configuration{cluster.nodes}.find(cluster.node)->address}, *keys, {});
+  return server ? Result<void>() : server.error();
+}
+
+Result<void> grow_without_daemon(const Config& config) {
+  auto locked = lock_own_journal(config.journal.directory);
+  if (!locked) return locked.error();
+  journal::DirectoryStorage& storage = *locked->storage;
+  if (locked->state.cluster != 0) return expect_journal_of(config.cluster, storage, locked->state);
+  auto opened = open_alone(config, storage);
+  if (!opened) return opened.error();
+  auto grown = expect_able_to_grow(config, storage, *opened->arena);
+  if (grown) {
+    seal_for_growth(*opened->arena);
+    grown = found_on_own_book(storage, config.cluster, *opened);
+  }
+  if (opened->is_adopted) return grown;
+  opened->arena->shut();
+  opened->arena->publish_state(arena::JournalState::stopped);
+  return grown;
+}
+
+Result<void> ask_daemon_to_grow(const Config& config, const std::string& file,
+                                const std::string& socket) {
+  auto core = api::open_core(config.create.directory, config.book, arena::Access::read_write);
+  if (!core) return core.error();
+  if ((*core)->store.is_replicated()) return {};
+  std::error_code ignored;
+  Json request{{"command", "try_to_grow"}, {"config", std::filesystem::absolute(file, ignored)}};
+  if (auto able = ask_daemon(socket, request, kFoundingTimeout.count()); !able) return able.error();
+  // Payments pause while the node reads its log, which reaches back to the older of two
+  // checkpoints.
+  for (int i = 0; i < 2; ++i)
+    if (auto taken = BookAccess::wrap(*core).request_checkpoint(kFoundingTimeout); !taken)
+      return taken.error();
+  request["command"] = "grow";
+  const auto founded = ask_daemon(socket, request, kFoundingTimeout.count());
+  return founded ? Result<void>() : founded.error();
+}
+
+// Asks again while the daemon is between two lives, or not elected yet.
+Result<Json> await_vote(const std::string& socket, uint64_t node, int64_t until_ns) {
+  for (;; std::this_thread::sleep_for(kAskAgain)) {
+    const int64_t left_ms = std::max<int64_t>(until_ns - base::monotonic_ns(), 0) / base::kNsPerMs;
+    auto answer =
+        ask_daemon(socket, {{"command", "promote"}, {"id", node}, {"timeout_ms", left_ms}},
+                   left_ms + kAnswerGrace.count());
+    if (answer || answer.error().code == Code::bad_argument) return answer;
+    if (base::monotonic_ns() < until_ns) continue;
+    return error_of(Code::wait_timeout,
+                    "the book is a group's now, but node " + std::to_string(node) +
+                        " is not known to vote (" + answer.error().detail +
+                        "): it joins by itself when it is served with join = true and no journal");
+  }
+}
+
+}  // namespace
+
+Result<Json> grow(const std::string& config_file, milliseconds timeout) {
+  const auto config = read_config(config_file);
+  if (!config) return config.error();
+  if (auto founder = expect_founder(config->cluster); !founder) return founder.error();
+  const auto socket = control_path(config->create.directory, config->book);
+  if (!socket) return socket.error();
+  if (auto served = arena::is_served(config->create.directory, config->book); !served || !*served) {
+    if (auto grown = grow_without_daemon(*config); !grown) return grown.error();
+    return Json();
+  }
+  if (auto grown = ask_daemon_to_grow(*config, config_file, *socket); !grown) return grown.error();
+  const milliseconds wait = std::min<milliseconds>(timeout, std::chrono::hours(24));
+  const int64_t until_ns = base::monotonic_ns() + wait.count() * base::kNsPerMs;
+  Result<Json> answer = Json();
+  for (const raft::Server& server : config->cluster.nodes)
+    if (answer && server.id != config->cluster.node)
+      answer = await_vote(*socket, server.id, until_ns);
+  return answer;
+}
+
+Result<void> expect_able_to_grow(const Config& next, const journal::Storage& storage,
+                                 const ServedArena& arena) {
+  if (auto founder = expect_founder(next.cluster); !founder) return founder;
+  std::error_code ignored;
+  if (!std::filesystem::equivalent(next.journal.directory, storage.describe(), ignored))
+    return bad_argument("journal.directory: expected " + storage.describe() +
+                        ", which keeps the book, got " + next.journal.directory);
+  if (!log::is_journaled(arena.store()))
+    return error_of(Code::not_served, "a daemon has to finish the adoption of the book first");
+  if (arena.is_quarantined()) return Code::quarantined;
+  if (arena.mapping().journal().state.load_relaxed() ==  // stale: the founding fails instead
+      static_cast<uint64_t>(arena::JournalState::no_space))
+    return error_of(Code::no_space, storage.describe());
+  if (arena.mapping().geometry().records < kGroupRecordsMin)
+    return bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
+                        " in a group: casbook resize the book first");
+  Book book = BookAccess::wrap(arena.core());
+  const auto applier = book.open_session(), promoter = book.open_session();
+  if (!applier || !promoter)
+    return error_of(Code::sessions_full, "a node needs two sessions of its own");
+  return try_key_and_addresses(next.cluster);
+}
+
+void seal_for_growth(const ServedArena& arena) {
+  replicate::announce_role(arena.store(), arena::ReplicaRole::sealed);
+  arena.shut();
+}
+
+Result<void> found_on_own_book(journal::Storage& storage, const ClusterConfig& cluster,
+                               Opened& opened) {
+  ServedArena& arena = *opened.arena;
+  if (auto synced = journal_all_records(arena.store(), *opened.appender, arena.follower()); !synced)
+    return synced;
+  // A group could not lift it.
+  if (arena.is_quarantined()) return Code::quarantined;
+  Founding founding{.state = opened.state, .end = opened.appender->end(), .shape = arena.shape()};
+  founding.shape.founding_digest = random_number();
+  // The journal has all that the arena has, so the node goes on with it.
+  replicate::announce_role(arena.store(), arena::ReplicaRole::following);
+  return found_group(storage, cluster, founding);
+}
+
+}  // namespace casbook::daemon

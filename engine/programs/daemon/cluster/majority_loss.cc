@@ -1,0 +1,154 @@
+#include "daemon/cluster/majority_loss.h"
+
+#include <algorithm>
+
+#include "base/error.h"
+#include "daemon/cluster/divergence.h"
+#include "daemon/cluster/founding.h"
+#include "daemon/cluster/node_ground.h"
+#include "daemon/serving/opening.h"
+#include "journal/configuration_file.h"
+#include "journal/restore_terms.h"
+#include "journal/segment_records.h"
+#include "transport/key_file.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr std::chrono::milliseconds kMemberPatience{3'000};
+
+struct OwnDisk {
+  journal::JournalState state;
+  journal::BookShape shape{};
+  journal::JournalEnd end;
+  raft::Configuration members;  // the last in its log
+  Position last;
+  int64_t last_time_ms = 0;
+};
+
+void note_entry(const journal::Entry& entry, OwnDisk& own) {
+  if (entry.header.type == static_cast<uint8_t>(journal::EntryType::change))
+    if (auto members = raft::decode_configuration(entry.body)) own.members = *members;
+  journal::for_each_record(entry, [&](std::span<const uint64_t> words) {
+    own.last = {words[2]};
+    own.last_time_ms = std::max(own.last_time_ms, static_cast<int64_t>(words[3]));
+  });
+}
+
+Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Storage& storage) {
+  if (!cluster.is_set()) return base::bad_argument("cluster: expected the section of this node");
+  const auto state = journal::read_state(storage);
+  if (!state) return state.error();
+  if (auto own = expect_journal_of(cluster, storage, *state); !own) return own.error();
+  if (auto current = expect_not_superseded(storage); !current) return current.error();
+  auto segments = journal::list_segments(storage, state->journal_id);
+  if (!segments) return segments.error();
+  if (segments->empty())
+    return base::error_of(Code::book_missing, storage.describe() + " has no log: it never joined");
+  OwnDisk own{.state = *state, .shape = segments->back().header.shape, .members = {cluster.nodes}};
+  if (const auto kept = journal::read_configuration(storage))
+    if (auto members = raft::decode_configuration(kept->body)) own.members = *members;
+  if (const auto names = journal::list_checkpoints(storage); names && !names->empty())
+    own.last = *journal::checkpoint_position(names->front());
+  journal::EntryReader reader(storage, std::move(*segments));
+  // Bounded by the entries.
+  for (;;) {
+    const auto entry = reader.next();
+    if (!entry) return entry.error();
+    if (!*entry) break;
+    note_entry(**entry, own);
+  }
+  own.end = reader.end();
+  return own;
+}
+
+MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
+                     const transport::ClusterKeys& keys) {
+  if (server.id == own.state.node) return {server, own.end.term, own.end.index};
+  // A daemon that stands still, or hangs up because it is busy, is not gone: it may have more.
+  const ChannelOptions channel{.handshake_time = kMemberPatience};
+  if (auto reached = CatchUpChannel::reach(server.address, channel); !reached)
+    return {.server = server, .error = reached.error(), .is_gone = true};
+  const auto offer = peek_at_copy(
+      keys, {.address = server.address,
+             .name = {.cluster = own.state.cluster, .client = own.state.node, .server = server.id},
+             .request = {.shape = digest_of(own.shape), .storage_id = own.state.storage_id},
+             .channel = channel});
+  if (!offer) return {.server = server, .error = offer.error()};
+  return {server, offer->end_term, offer->end_index};
+}
+
+std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk& own) {
+  uint32_t voters = 0;
+  MemberLog most{.term = own.end.term, .index = own.end.index};
+  for (const MemberLog& member : members) {
+    if (member.error && !member.is_gone)
+      return "node " + std::to_string(member.server.id) + " runs, and does not show its log (" +
+             member.error->detail + "): if the group goes on there, join it; else stop that daemon";
+    voters += !member.error && member.server.is_voter();
+    if (std::tie(member.term, member.index) > std::tie(most.term, most.index)) most = member;
+  }
+  if (2 * voters > own.members.voters())
+    return "a majority of the voters is there, and goes on by itself; if one of them runs on an "
+           "empty or older disk, stop it first";
+  if (most.server.id == 0) return {};
+  return "node " + std::to_string(most.server.id) + " has most: run this on its host";
+}
+
+Result<Survey> ask_members(const ClusterConfig& cluster, const OwnDisk& own) {
+  const auto keys = transport::read_keys(cluster.key_file);
+  if (!keys) return keys.error();
+  Survey survey{.last = own.last, .last_time_ms = own.last_time_ms};
+  for (const raft::Server& server : own.members.servers)
+    survey.members.push_back(ask_member(server, own, *keys));
+  survey.objection = find_objection(survey.members, own);
+  return survey;
+}
+
+// Returns the end of the log once its tail, which a daemon may have left unsynced, is written
+// again.
+Result<journal::JournalEnd> sync_tail(const Config& config, journal::Storage& storage,
+                                      const OwnDisk& own) {
+  const auto log = raft::Log::open(storage, own.state.journal_id, own.shape, {},
+                                   {.appender = {.segment_bytes = config.journal.segment_bytes}});
+  if (!log) return log.error();
+  return (*log)->appender().end();
+}
+
+}  // namespace
+
+Result<Survey> survey_group(const Config& config) {
+  const auto storage = journal::DirectoryStorage::observe(config.journal.directory);
+  if (!storage) return storage.error();
+  const auto own = read_own_disk(config.cluster, **storage);
+  if (!own) return own.error();
+  return ask_members(config.cluster, *own);
+}
+
+Result<Survey> recover_group(const Config& config) {
+  const auto locked = lock_own_journal(config.journal.directory);
+  if (!locked) return locked.error();
+  journal::Storage& storage = *locked->storage;
+  const auto own = read_own_disk(config.cluster, storage);
+  if (!own) return own.error();
+  auto survey = ask_members(config.cluster, *own);
+  if (!survey) return survey;
+  if (!survey->objection.empty()) return base::bad_argument(survey->objection);
+  if (auto sound = expect_no_divergent_record(storage, config.create.directory); !sound)
+    return sound.error();
+  const auto end = sync_tail(config, storage, *own);
+  if (!end) return end.error();
+  Founding founding{.state = own->state, .end = *end, .shape = own->shape};
+  // The lost majority may have opened terms that this disk never saw: tokens have to rise past
+  // them.
+  founding.state.reserved_term =
+      journal::last_term_to_skip(own->last.term(), founding.state.reserved_term + kTermStarts / 2);
+  founding.shape.mark_restored(own->last.value, founding.state.reserved_term);
+  founding.shape.founding_digest = make_successor_digest(digest_of(own->shape));
+  if (auto founded = found_group(storage, config.cluster, founding); !founded)
+    return founded.error();
+  return survey;
+}
+
+}  // namespace casbook::daemon

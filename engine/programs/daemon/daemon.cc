@@ -1,0 +1,65 @@
+#include "daemon/daemon.h"
+
+#include "daemon/cluster/cluster_node.h"
+#include "daemon/host_check.h"
+#include "daemon/lone_host.h"
+#include "daemon/metrics/reporter.h"
+#include "daemon/runtime/troubles.h"
+#include "daemon/serving/book_rights.h"
+#include "daemon/serving/journal_place.h"
+#include "shared/event_log.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// `keys` outlive a life: the file may be wrong by now.
+Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& storage,
+                           std::optional<LiveKeys>& keys, Grown grown, const StopSignal& stop) {
+  if (!keys) {
+    auto read = LiveKeys::read(config.cluster.key_file);
+    if (!read) return read.error();
+    keys = std::move(*read);
+  }
+  // An address that this host has not is refused before the directory bears the node's id.
+  auto network = open_network(config.cluster);
+  if (!network) return network.error();
+  const auto joined = join_if_new(config, storage, keys->keys(), stop);
+  if (!joined) return joined.error();
+  if (*joined) return **joined;
+  auto ground = find_ground(config, storage);
+  if (!ground) return ground.error();
+  grown.core.reset();
+  return ClusterNode(config, storage, std::move(*ground), std::move(*network), *keys).serve(stop);
+}
+
+}  // namespace
+
+Result<void> serve(const Config& at_start) {
+  Config config = at_start;
+  const StopSignal stop;
+  if (auto checked = check_config(config); !checked) return checked;
+  if (auto opened = open_event_log(config.log_level); !opened) return opened;
+  if (auto tried = try_rights(config); !tried) return tried;
+  if (auto checked = check_address_space(config); !checked) return checked;
+  const auto storage = open_journal_directory(config.journal);
+  if (!storage) return storage.error();
+  const auto lock = LockFile::hold((*storage)->describe());
+  if (!lock) return lock.error();
+  const auto reporter = Reporter::start(config);
+  if (!reporter) return reporter.error();
+  std::optional<LiveKeys> keys;
+  Grown grown;
+  // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
+  for (;;) {
+    const auto left = config.cluster.is_set()
+                          ? serve_as_node(config, **storage, keys, std::exchange(grown, {}), stop)
+                          : serve_alone(config, **storage, stop, grown);
+    if (!left) return left.error();
+    if (*left == Left::stopped) return {};
+    if (grown.core) config.cluster = grown.cluster;
+    clear_troubles("no_next_segment");  // the next life finds out anew
+  }
+}
+
+}  // namespace casbook::daemon

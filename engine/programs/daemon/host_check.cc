@@ -1,0 +1,148 @@
+#include "daemon/host_check.h"
+
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/resource.h>
+
+#include "arena/header.h"
+#include "base/error.h"
+#include "daemon/cluster/founding.h"
+#include "daemon/cluster/node_ground.h"
+#include "daemon/serving/arena_room.h"
+#include "daemon/serving/book_rights.h"
+#include "daemon/serving/journal_place.h"
+#include "daemon/serving/opening.h"
+#include "shared/listen_address.h"
+#include "transport/key_file.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// Only looks: a daemon that starts at this moment must get its lock.
+bool has_daemon(const std::string& directory) {
+  const arena::OsFile file(open((directory + "/lock").c_str(), O_RDONLY | O_CLOEXEC));
+  struct flock byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
+  return file.is_open() && fcntl(file.fd(), F_OFD_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
+}
+
+Result<void> check_journal(const Config& config) {
+  const std::string& directory = config.journal.directory;
+  const bool is_there = access(directory.c_str(), F_OK) == 0;
+  const auto written =
+      (std::filesystem::path(directory) / (is_there ? "." : "..")).lexically_normal();
+  if (access(written.c_str(), W_OK | X_OK) != 0)
+    return base::bad_argument("journal.directory: expected " + written.string() +
+                              " to be a directory that this user may write");
+  if (!config.journal.in_memory)
+    if (auto on_disk = expect_disk(directory); !on_disk) return on_disk;
+  if (!is_there) return {};
+  const auto storage = journal::DirectoryStorage::observe(directory);
+  if (!storage) return storage.error();
+  const auto state = journal::read_state(**storage);
+  if (!state) return state.error().code == Code::book_missing ? Result<void>() : state.error();
+  const auto segments = journal::list_segments(**storage, state->journal_id);
+  if (!segments) return segments.error();
+  if (segments->empty() && state->cluster == 0)  // restored: it becomes what is configured
+    return expect_founder_on_backup(config.cluster, **storage);
+  if (auto current = expect_not_superseded(**storage); !current) return current;
+  return expect_journal_of(config.cluster, **storage, *state);
+}
+
+Result<void> check_memory(const Config& config) {
+  const auto book = plan_book(config);
+  if (!book) return book.error();
+  const auto header = arena::lay_out(*book, arena::kPageBytes);
+  if (!header) return header.error();
+  if (has_room(book->directory, header->file_bytes) || Book::observe(config.book, book->directory))
+    return {};
+  return base::error_of(Code::no_memory,
+                        "arena.directory: " + book->directory + " has no room for a book of " +
+                            std::to_string((header->file_bytes >> 20) + 1) +
+                            " MiB: make room, or lower arena.accounts and arena.payments");
+}
+
+// Returns the size of the book's file. A book that exists keeps its limits, whatever is configured.
+uint64_t find_book_bytes(const Config& config) {
+  if (const auto storage = journal::DirectoryStorage::observe(config.journal.directory)) {
+    if (const auto names = journal::list_checkpoints(**storage); names && !names->empty())
+      if (const auto header = journal::read_checkpoint_header(**storage, names->front()))
+        return header->shape.header.file_bytes;
+    if (const auto segments = journal::list_segments(**storage, 0); segments && !segments->empty())
+      return segments->back().header.shape.header.file_bytes;
+  }
+  const auto path = arena::book_path(config.create.directory, config.book);
+  if (struct stat status{}; path && stat(path->c_str(), &status) == 0)
+    return static_cast<uint64_t>(status.st_size);
+  const auto book = plan_book(config);
+  const auto header = book ? arena::lay_out(*book, arena::kPageBytes) : book.error();
+  return header ? header->file_bytes : 0;
+}
+
+// What a daemon maps at one time. Metrics map the book once more, and a node builds its next file
+// beside the old one. The heap holds the buffers of journal and recovery; a node's also the end of
+// its log and what it has received.
+struct AddressUse {
+  uint64_t books, threads, heap_bytes;
+};
+constexpr AddressUse kAddressUseAlone{2, 8, 96 << 20}, kAddressUseOfNode{3, 16, 384 << 20};
+constexpr unsigned kRecoveryThreadsMax = 16;
+constexpr uint64_t kThreadHeapBytes = 4 << 20;  // what the allocator reserves for each
+
+uint64_t estimate_address_bytes(const Config& config) {
+  const AddressUse& use = config.cluster.is_set() ? kAddressUseOfNode : kAddressUseAlone;
+  uint64_t program_pages = 0;
+  std::ifstream("/proc/self/statm") >> program_pages;
+  size_t stack_bytes = 0;
+  if (pthread_attr_t usual; pthread_getattr_default_np(&usual) == 0) {
+    pthread_attr_getstacksize(&usual, &stack_bytes);
+    pthread_attr_destroy(&usual);
+  }
+  const uint64_t threads =
+      use.threads + std::min(std::thread::hardware_concurrency(), kRecoveryThreadsMax);
+  return program_pages * static_cast<uint64_t>(getpagesize()) +
+         use.books * find_book_bytes(config) + threads * (stack_bytes + kThreadHeapBytes) +
+         use.heap_bytes;
+}
+
+}  // namespace
+
+Result<void> check_address_space(const Config& config) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return {};
+  const uint64_t bytes = estimate_address_bytes(config);
+  if (limit.rlim_cur >= bytes) return {};
+  constexpr uint64_t kSlackMiB = 4;  // the program's own size differs from start to start
+  return base::error_of(Code::no_memory,
+                        "a daemon of this book needs " + std::to_string((bytes >> 20) + kSlackMiB) +
+                            " MiB of address space, " + std::to_string(limit.rlim_cur >> 20) +
+                            " MiB are allowed: raise ulimit -v (LimitAS=), or limit memory instead "
+                            "(MemoryMax=)");
+}
+
+std::vector<Error> check_host(const Config& config) {
+  std::vector<Error> problems;
+  const auto note = [&](const auto& result) {
+    if (!result) problems.push_back(result.error());
+  };
+  note(try_rights(config));
+  if (problems.empty()) note(check_memory(config));
+  note(check_file_limits(config.journal));
+  note(check_address_space(config));
+  note(check_journal(config));
+  if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));
+  if (has_daemon(config.journal.directory)) return problems;
+  if (!config.metrics.address.empty()) note(listen_at(config.metrics.address));
+  if (!config.cluster.is_set()) return problems;
+  const auto network = open_network(config.cluster);
+  note(network);
+  for (const raft::Server& server : config.cluster.nodes)
+    if (network && server.id == config.cluster.node) note(listen_at(server.address));  // for copies
+  return problems;
+}
+
+}  // namespace casbook::daemon

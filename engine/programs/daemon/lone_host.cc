@@ -1,0 +1,224 @@
+#include "daemon/lone_host.h"
+
+#include <future>
+
+#include "base/error.h"
+#include "daemon/cluster/growth.h"
+#include "daemon/serving/build_arena.h"
+#include "daemon/serving/introduction.h"
+#include "daemon/serving/keeper.h"
+#include "log/durable.h"
+#include "shared/event_log.h"
+#include "shared/service_manager.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr long kLookNs = 20'000'000;
+
+class LoneHost {
+ public:
+  LoneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened)
+      : config_(config), storage_(storage), opened_(std::move(opened)) {}
+
+  Result<Left> run(const StopSignal& stop, Grown& grown) {
+    arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
+      checkpoints.begin_journal_at(opened_.adopted_lsn);
+    });
+    open_control();
+    keeper_.emplace(arena_, *opened_.appender, config_.journal);
+    if (auto started = keeper_->start(); !started) return give_up(started.error());
+    if (opened_.is_adopted)
+      ask_for_checkpoint();
+    else
+      tell_ready();
+    // Nothing of a book of one host can be loaded anew.
+    while (stop.wait(kLookNs) != Told::stop) {
+      if (const auto failed = keeper_->failure()) return give_up(*failed);
+      // What is being adopted is in no journal yet: it is finished first.
+      if (!opened_.is_adopted && !store_.mapping().name().holds()) return leave_lost_file(stop);
+      if (auto kept = opened_.is_adopted ? keep_adopted() : keep_promise(); !kept)
+        return give_up(kept.error());
+      if (const auto cluster = growth_asked()) return grow_into(*cluster, grown);
+      const journal::AppenderCounts counts = opened_.appender->counts();
+      arena_.look_after(counts.bytes, !opened_.is_adopted);
+      arena_.keep_segments(counts.segments);
+    }
+    if (auto closed = close(); !closed) return closed.error();
+    return Left::stopped;
+  }
+
+ private:
+  // A failure is logged and no more: payments do not depend on it.
+  void open_control() {
+    ControlCommands commands;
+    for (const char* name : {"try_to_grow", "grow"})
+      commands.add(name, std::bind_front(&LoneHost::handle_growth, this));
+    for (const char* name : {"add", "remove", "promote", "transfer", "move"})
+      commands.add(name, [](const auto&...) -> Result<Json> {
+        return base::error_of(Code::not_served,
+                              "one host keeps this book: see casbook cluster grow");
+      });
+    const auto path = control_path(config_.create.directory, config_.book);
+    auto opened = path ? ControlSocket::open(*path, std::move(commands)) : path.error();
+    if (opened)
+      control_ = std::move(*opened);
+    else
+      log_event(Severity::warn, "control_unavailable", {{"error", opened.error().message()}});
+  }
+
+  // In a thread of the control socket.
+  Result<Json> handle_growth(const Json& request, const ControlCommands::MustStop& must_stop) {
+    const Json file = request.value("config", Json());
+    if (!file.is_string()) return base::bad_argument("config: expected the path of a file");
+    const auto next = read_config(file.get<std::string>());
+    if (!next) return next.error();
+    {
+      const std::lock_guard lock(mutex_);
+      if (growth_) return base::error_of(Code::backpressure, "the book is growing already");
+      if (auto able = expect_able_to_grow(*next, storage_, arena_); !able) return able.error();
+      if (request["command"] != "grow") return Json::object();
+      growth_ = next->cluster;
+    }
+    auto outcome = founded_.get_future();
+    for (bool is_last = false; !is_last;) {
+      is_last = must_stop();
+      if (outcome.wait_for(std::chrono::nanoseconds(kLookNs)) != std::future_status::ready)
+        continue;
+      const Result<void> founded = outcome.get();
+      return founded ? Result<Json>(Json::object()) : founded.error();
+    }
+    return base::error_of(Code::not_served, "this daemon stops: nothing is changed");
+  }
+
+  std::optional<ClusterConfig> growth_asked() {
+    const std::lock_guard lock(mutex_);
+    return growth_;
+  }
+
+  // After a failure the next life is a single host's again.
+  Left grow_into(const ClusterConfig& cluster, Grown& grown) {
+    arena_.end_checkpoints();
+    seal_for_growth(arena_);
+    auto founded = keeper_->drain();
+    keeper_.reset();
+    if (founded) founded = found_on_own_book(storage_, cluster, opened_);
+    if (founded)
+      grown = {cluster, arena_.core()};
+    else
+      log_event(Severity::error, "group_not_founded", {{"error", founded.error().message()}});
+    founded_.set_value(founded);
+    return Left::to_reopen;
+  }
+
+  void tell_ready() {
+    notify_ready();
+    notify_status("serving");
+    log_event(Severity::info, "serving",
+              {{"book", config_.book},
+               {"durable", log::durable_position(store_).value},
+               {"journal", storage_.describe()}});
+  }
+
+  void ask_for_checkpoint() {
+    // [checkpoint] As a caller asks. A lost CAS: somebody else asked.
+    base::AtomicU64& asked = store_.mapping().journal().checkpoint_asked;
+    const uint64_t seen = asked.load_relaxed();
+    (void)asked.cas_acq_rel(seen, seen + 1);  // [checkpoint]
+  }
+
+  // Durable from the first checkpoint on: it holds what was there before, the journal the rest.
+  // Until then the book is as it was found, and a failure leaves it so.
+  Result<void> keep_adopted() {
+    const auto taken = arena_.checkpoints()->take_result();
+    if (!taken) return {};
+    if (!*taken) return taken->error();
+    const Position safe{store_.mapping().journal().checkpoint_position.load_relaxed()};
+    if (safe.value != 0) log::publish_durable(store_, safe);
+    opened_.is_adopted = false;
+    if (auto opened = open_gate(storage_, opened_); !opened) return opened;
+    tell_ready();
+    return {};
+  }
+
+  // The next term is promised before anybody may want to open it. On a full disk later: until then
+  // no quarantine can be lifted.
+  Result<void> keep_promise() {
+    const uint64_t next = arena_.term() + 1;
+    if (next <= opened_.state.reserved_term) return {};
+    auto promised = promise_term(storage_, opened_.state, next);
+    if (!promised && promised.error().code == Code::no_space) return {};
+    if (!promised) return promised;
+    log::set_journal(store_, {opened_.state.journal_id, opened_.state.reserved_term});
+    return {};
+  }
+
+  // Nothing is acknowledged any more; what the ring holds is journaled when the book is served
+  // again.
+  Error give_up(const Error& error) {
+    keeper_.reset();
+    arena_.publish_state(arena::JournalState::failed, error.code);
+    if (log::is_journaled(store_)) arena_.shut();
+    log_event(Severity::error, "stopped", {{"error", error.message()}});
+    return error;
+  }
+
+  // Nobody finds this file any more, so nothing is committed in it, and the next one begins with
+  // all that was. Crash windows, each ended by the next start, which builds the book from the
+  // journal:
+  //   L1 shut, the rest not journaled    what was `memory` only is gone, as with any host
+  //   L2 journaled, not built anew       nothing is
+  Result<Left> leave_lost_file(const StopSignal& stop) {
+    count_lost_file(config_.book, store_.mapping());
+    arena_.shut();
+    base::fault_point(base::FaultPoint::lost_after_shut);
+    auto drained = keeper_->drain();
+    // A full disk is waited for: what it has no room for is nowhere else.
+    while (!drained && drained.error().code == Code::no_space && stop.wait(kLookNs) != Told::stop)
+      drained = keeper_->drain();
+    if (!drained) return give_up(drained.error());
+    keeper_.reset();
+    base::fault_point(base::FaultPoint::lost_after_drain);
+    arena_.publish_state(arena::JournalState::stopped);
+    return Left::to_reopen;
+  }
+
+  Result<void> close() {
+    notify_stopping();
+    log_event(Severity::info, "stopping", {{"book", config_.book}});
+    if (opened_.is_adopted) return give_up({.code = Code::wait_cancelled, .detail = "adoption"});
+    // Once more where a quarantine was lifted meanwhile. Bounded by those who do that.
+    do {
+      arena_.shut();
+      if (auto drained = keeper_->drain(); !drained) return give_up(drained.error());
+      if (auto taken = arena_.checkpoints()->take(); !taken) return give_up(taken.error());
+    } while (log::durable_position(store_).lsn() + 1 < log::log_end(store_));
+    keeper_.reset();
+    arena_.publish_state(arena::JournalState::stopped);
+    log_event(Severity::info, "stopped", {{"durable", log::durable_position(store_).value}});
+    return {};
+  }
+
+  const Config& config_;
+  journal::DirectoryStorage& storage_;
+  Opened opened_;
+  ServedArena& arena_ = *opened_.arena;
+  const commit::Store& store_ = arena_.store();
+  std::optional<Keeper> keeper_;
+  std::mutex mutex_;  // of the next
+  std::optional<ClusterConfig> growth_;
+  std::promise<Result<void>> founded_;
+  std::unique_ptr<ControlSocket> control_;  // ends before what its threads use
+};
+
+}  // namespace
+
+Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
+                         const StopSignal& stop, Grown& grown) {
+  auto opened = open_alone(config, storage);
+  if (!opened) return opened.error();
+  return LoneHost(config, storage, std::move(*opened)).run(stop, grown);
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,266 @@
+#include "daemon/metrics/figures.h"
+
+#include <algorithm>
+
+#include <prometheus/metric_family.h>
+#include <prometheus/text_serializer.h>
+
+#include "api/book_impl.h"
+#include "arena/counters.h"
+#include "arena/duration_line.h"
+#include "arena/refusal_counts.h"
+#include "base/clock.h"
+#include "base/visible_text.h"
+#include "book/pay/hold_reading.h"
+#include "daemon/runtime/troubles.h"
+#include "lease/listing.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+using prometheus::ClientMetric;
+using prometheus::MetricType;
+using Labels = std::vector<ClientMetric::Label>;
+
+double seconds(std::chrono::nanoseconds time) { return static_cast<double>(time.count()) / 1e9; }
+
+double seconds_since(int64_t wall_ms) {
+  return seconds(std::chrono::milliseconds(std::max<int64_t>(base::wall_clock_ms() - wall_ms, 0)));
+}
+
+class Figures {
+ public:
+  explicit Figures(const std::string& book) : book_(book) {}
+
+  // Figures of one name that follow one another are a family, which has the help of the first.
+  // Names ending in _total are counters, as Prometheus wants it.
+  template <class Number>
+  void add(const std::string& name, const char* help, Number value, const Labels& labels = {}) {
+    const bool is_counter = name.ends_with("_total");
+    auto& metric = begin(name, help, is_counter ? MetricType::Counter : MetricType::Gauge, labels);
+    (is_counter ? metric.counter.value : metric.gauge.value) = static_cast<double>(value);
+  }
+  void count(uint64_t value, const char* name, const char* help, const char* reason = nullptr) {
+    add(name, help, value, reason ? Labels{{"reason", reason}} : Labels{});
+  }
+  void add_durations(const char* name, const char* help, const arena::Durations& durations) {
+    ClientMetric& metric = begin(name, help, MetricType::Histogram, {});
+    uint64_t below = 0;
+    for (uint32_t i = 0; i + 1 < arena::kDurationBuckets; ++i) {
+      below += durations.buckets[i];
+      metric.histogram.bucket.push_back({below, seconds(durations.bound(i))});
+    }
+    metric.histogram.sample_count = durations.count;
+    metric.histogram.sample_sum = seconds(durations.sum);
+  }
+
+  std::string text() const { return prometheus::TextSerializer().Serialize(families_); }
+
+ private:
+  ClientMetric& begin(const std::string& name, const char* help, MetricType type,
+                      const Labels& labels) {
+    if (families_.empty() || families_.back().name != "casbook_" + name)
+      families_.push_back({.name = "casbook_" + name, .help = help, .type = type, .metric = {}});
+    ClientMetric& metric = families_.back().metric.emplace_back();
+    metric.label.push_back({"book", book_});
+    for (const auto& [key, text] : labels) metric.label.push_back({key, base::visible(text, "\n")});
+    return metric;
+  }
+
+  const std::string& book_;
+  std::vector<prometheus::MetricFamily> families_;
+};
+
+#define CASBOOK_COUNTER_METRIC(name, ...) figures.count(status.name, __VA_ARGS__);
+
+void add_activity(Figures& figures, const BookActivity& status) {
+  CASBOOK_SESSION_COUNTERS(CASBOOK_COUNTER_METRIC)
+  figures.add("takeovers_total", "Dead processes whose remains were taken over", status.takeovers);
+  figures.add("clock_ahead_seconds",
+              "Seconds by which the host's wall clock is ahead of the date that the book expects",
+              seconds(status.clock_ahead));
+  figures.add("sessions", "Sessions in use", status.sessions);
+  figures.add("leases_held", "Leases held", status.leases_held);
+  figures.add("leases_expired",
+              "Leases that have expired or lost their owner, and are not reused yet",
+              status.leases_expired);
+  figures.add("lease_waiters", "Callers that wait for a lease", status.lease_waiters);
+  figures.add("lease_wait_longest_seconds", "How long the oldest of them has waited",
+              seconds(status.lease_wait_longest));
+  figures.add("ring_records", "Records that the ring holds", status.records_held);
+  figures.add("ring_records_max", "Records that the ring can hold", status.records_max);
+  figures.add("payments_sustained_per_second",
+              "Payments that the window takes for ever, with ids of up to 16 bytes",
+              status.payments_per_second_sustained);
+  figures.add("payment_window_fill_ratio",
+              "How full the window of payment ids is; from 1 on payments may be refused",
+              status.payments_fill);
+  if (status.payments_full_in)
+    figures.add("payment_window_full_seconds",
+                "Until the window is full if payments go on as fast as the last did",
+                seconds(*status.payments_full_in));
+  for (const FollowerStatus& follower : status.followers)
+    figures.add("follower_lag_records", "Records that a follower still has to take", follower.lag,
+                {{"follower", follower.name}});
+  for (const FollowerStatus& follower : status.followers)
+    figures.add("follower_alive", "Whether the process of a follower lives", follower.alive,
+                {{"follower", follower.name}});
+}
+
+// Prometheus refuses a whole page for one label that is no UTF-8.
+std::string as_label(std::string_view bytes) {
+  constexpr char kDigits[] = "0123456789ABCDEF";
+  std::string label;
+  for (const unsigned char c : bytes)
+    if (c >= 0x20 && c < 0x7f && c != '%')
+      label += static_cast<char>(c);
+    else
+      label += {'%', kDigits[c >> 4], kDigits[c & 15]};
+  return label;
+}
+
+// Only holders that others wait for or that have lasted, and only some: each is a time series.
+void add_lease_holders(Figures& figures, const api::Core& core) {
+  constexpr size_t kLookedAtMax = 4096, kShownMax = 64;
+  constexpr double kLastedSeconds = 10;
+  auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
+  std::erase_if(holders, [](const LeaseInfo& info) {
+    return info.remaining.count() <= 0 || !info.owner_alive ||
+           (info.waiters == 0 && seconds_since(info.since_ms) < kLastedSeconds);
+  });
+  holders.resize(std::min(holders.size(), kShownMax));
+  const auto add_each = [&](const char* name, const char* help, auto figure) {
+    for (const LeaseInfo& info : holders)
+      figures.add(name, help, figure(info),
+                  {{"lease", as_label(info.name)},
+                   {"value", as_label(info.value)},
+                   {"token", std::to_string(info.lease.token.value)}});
+  };
+  add_each("lease_holder_since_seconds", "Date of the grant",
+           [](const LeaseInfo& info) { return info.since_ms / 1000; });
+  add_each("lease_holder_remaining_seconds", "Until it ends unless it is renewed",
+           [](const LeaseInfo& info) { return seconds(info.remaining); });
+  add_each("lease_holder_waiters", "Callers that wait for it",
+           [](const LeaseInfo& info) { return info.waiters; });
+}
+
+void add_limits(Figures& figures, const api::Core& core, const BookActivity& activity) {
+  const auto add_fill = [&](const std::string& table, uint64_t count, uint64_t count_max) {
+    figures.add(table + "_max", "So many the book can hold (casbook resize)", count_max);
+    figures.add(table + "_fill_ratio", "Share of them in use; at 1 another is refused",
+                static_cast<double>(count) / static_cast<double>(std::max<uint64_t>(count_max, 1)));
+  };
+  const arena::Geometry& geometry = core.mapping->geometry();
+  add_fill("accounts", core.accounts.accounts_opened(), geometry.accounts);
+  add_fill("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
+  add_fill("leases", activity.leases_held, geometry.leases);
+  add_fill("sessions", activity.sessions, geometry.sessions);
+  add_fill("holds", book::estimate_holds_used(core.store, core.tables), arena::holds_of(geometry));
+  for (const Code code : arena::kCountedDenials)
+    figures.count(arena::find_denial_count(*core.mapping, code)->load_relaxed(),
+                  "recorded_refusals_total", "Payments refused under their id", code_name(code));
+  for (const Code code : arena::kCountedRefusals)
+    figures.count(arena::find_refusal_count(*core.mapping, code)->load_relaxed(),
+                  "unrecorded_refusals_total", "Calls refused without a record", code_name(code));
+}
+
+// Terms and LSNs apart: a position as a whole has more digits than a double.
+void add_positions(Figures& figures, const BookActivity& activity) {
+  const uint64_t committed = activity.position.lsn(), durable = activity.durable.lsn();
+  figures.add("term", "Term of the last commit", activity.position.term());
+  figures.add("committed_lsn", "LSN of the last commit", committed);
+  figures.add("durable_lsn", "LSN up to which everything is synced", durable);
+  figures.add("durable_lag_records", "Records committed and not synced yet",
+              committed > durable ? committed - durable : 0);
+}
+
+void add_journal(Figures& figures, const JournalStatus& status, const arena::JournalLines& lines) {
+  for (const char* state : {"serving", "stopped", "no_space", "failed"})
+    figures.add("journal_state", "1 for the state that the journal is in", status.state == state,
+                {{"state", state}});
+  CASBOOK_JOURNAL_COUNTERS(CASBOOK_COUNTER_METRIC)
+  figures.add("journal_bytes", "Bytes of the segments kept", status.journal_bytes);
+  figures.add("journal_entries_total", "Entries written since the daemon was started",
+              lines.entries.load_relaxed());
+  figures.add("journal_written_bytes_total", "Bytes written since the daemon was started",
+              lines.bytes_written.load_relaxed());
+  figures.add_durations("journal_sync_seconds", "One sync of the disk",
+                        arena::read_durations(lines.sync));
+  figures.add_durations("durable_wait_seconds", "How long a caller waited for durable",
+                        arena::read_durations(lines.wait));
+  if (status.checkpoint_ms == 0) return;  // none yet, so nothing has an age
+  figures.add("checkpoint_age_seconds", "Since the last checkpoint was taken",
+              seconds_since(status.checkpoint_ms));
+  figures.add("checkpoint_lsn", "LSN of the last checkpoint", status.checkpoint.lsn());
+  figures.add("checkpoint_bytes", "Size of the last checkpoint", status.checkpoint_bytes);
+  figures.add("checkpoint_duration_seconds", "How long the last checkpoint took",
+              seconds(status.checkpoint_took));
+}
+
+void add_cluster(Figures& figures, const ClusterStatus& status) {
+  CASBOOK_NODE_COUNTERS(CASBOOK_COUNTER_METRIC)
+  CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_METRIC)
+  for (const char* role : {"following", "leading", "sealed", "quarantined"})
+    figures.add("cluster_role", "1 for the role that this node has", status.role == role,
+                {{"role", role}});
+  figures.add("cluster_leads", "Whether payments are accepted here", status.leads);
+  figures.add("cluster_leader", "Node that leads, 0 when none is known", status.leader);
+  figures.add("cluster_term", "Term of that leader", status.leader_term);
+  figures.add("quorum_lsn", "LSN up to which a majority has everything in memory",
+              status.quorum.lsn());
+  figures.add("quorum_lag_records", "Records that a majority does not have", status.lag);
+  figures.add("cluster_diverged", "Whether this book was found to be another than the cluster's",
+              status.diverged.value != 0);
+  figures.add("digest_lsn", "LSN of the last digest in which nothing differed",
+              status.digest.lsn());
+  figures.add("datagram_bytes", "Bytes of a datagram at most, by the narrowest path",
+              status.datagram_bytes);
+  figures.add("unicast_fallback", "Whether multicast is silent", status.unicast_fallback);
+  for (const NodeStatus& node : status.nodes)
+    figures.add("node_received_lsn", "LSN up to which a node has all in memory",
+                node.received.lsn(), {{"node", std::to_string(node.id)}});
+  for (const NodeStatus& node : status.nodes)
+    figures.add("node_synced_lsn", "LSN up to which a node has all on disk", node.synced.lsn(),
+                {{"node", std::to_string(node.id)}});
+  for (const NodeStatus& node : status.nodes)
+    if (node.heard_ms != 0)
+      figures.add("node_heard_seconds", "Since a node was heard last", seconds_since(node.heard_ms),
+                  {{"node", std::to_string(node.id)}});
+}
+
+void add_troubles(Figures& figures) {
+  const std::vector<Trouble> troubles = standing_troubles();
+  figures.add("troubles", "Troubles that stand", troubles.size());
+  for (const Trouble& trouble : troubles)
+    figures.add("trouble", "1 for each of them, with reason and way out", 1,
+                {{"name", trouble.name},
+                 {"subject", trouble.subject},
+                 {"severity", name_of(trouble.severity)},
+                 {"text", trouble.text}});
+}
+
+}  // namespace
+
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core) {
+  Figures figures(book);
+  add_troubles(figures);
+  if (!core) return figures.text();
+  const BookActivity activity = BookAccess::wrap(core).activity();
+  const arena::Mapping& mapping = *core->mapping;
+  add_activity(figures, activity);
+  figures.add_durations("payment_seconds",
+                        "One executed payment, by sample, without waiting for a level",
+                        arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
+  add_lease_holders(figures, *core);
+  add_limits(figures, *core, activity);
+  add_positions(figures, activity);
+  add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
+  if (!activity.cluster.clustered) return figures.text();
+  add_cluster(figures, activity.cluster);
+  figures.add_durations("quorum_wait_seconds", "How long a caller waited for quorum",
+                        arena::read_durations(mapping.replication().wait));
+  return figures.text();
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,16 @@
+// What the metrics say of a book, from one look at its arena. They have no counters of their own,
+// so nothing is slower for them. ../README.md of this folder lists the names.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "api/core.h"
+
+namespace casbook::daemon {
+
+// Returns the text for Prometheus; every figure bears the label book=`book`. Without `core` it has
+// only the troubles of this process.
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core);
+
+}  // namespace casbook::daemon

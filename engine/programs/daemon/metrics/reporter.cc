@@ -1,0 +1,153 @@
+#include "daemon/metrics/reporter.h"
+
+#include <cerrno>
+
+#include <prometheus/counter.h>
+#include <prometheus/registry.h>
+#include <prometheus/summary.h>
+#include <prometheus/text_serializer.h>
+#include <sys/eventfd.h>
+
+#include "api/core.h"
+#include "daemon/metrics/figures.h"
+#include "daemon/metrics/live_page.h"
+#include "daemon/runtime/threads.h"
+#include "log/durable.h"
+#include "log/log_reader.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int64_t kReportEveryNs = 1'000'000'000;
+constexpr uint32_t kStalledLooks = 5;
+
+// Relaxed: a stale value is right at the next look.
+bool is_served_here(const api::Core& core) {
+  const arena::JournalLines& lines = core.mapping->journal();
+  return lines.pid.load_relaxed() == static_cast<uint64_t>(getpid()) &&
+         lines.state.load_relaxed() == static_cast<uint64_t>(arena::JournalState::serving) &&
+         log::is_journaled(core.store) && api::is_daemon_alive(core);
+}
+
+// Returns null if a durable payment is answered, here or by the leader that this host follows.
+const char* why_not_ready(const api::Core& core) {
+  if (!is_served_here(core)) return "the journal is not serving";
+  const ClusterStatus cluster = api::read_cluster_status(core);
+  if (!cluster.clustered)  // [gate] Only looked at.
+    return core.store.control().gate.load_acquire() & 1 ? nullptr : "the book is closed";
+  const bool follows =
+      cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
+  return cluster.leads || follows ? nullptr : "this host neither leads nor follows a leader";
+}
+
+}  // namespace
+
+// The endpoint's own metrics, under the names that release 0.1 has.
+class Reporter::Scrapes {
+ public:
+  // Appends them to a page of metrics, and counts that page.
+  std::string complete(std::string page, int64_t began_ns) {
+    page += prometheus::TextSerializer().Serialize(registry_.Collect());
+    count_.Increment();
+    bytes_.Increment(static_cast<double>(page.size()));
+    latency_.Observe(static_cast<double>(base::monotonic_ns() - began_ns) / 1000);
+    return page;
+  }
+
+ private:
+  prometheus::Counter& add_counter(const char* name, const char* help) {
+    return prometheus::BuildCounter().Name(name).Help(help).Register(registry_).Add({});
+  }
+
+  prometheus::Registry registry_;
+  prometheus::Counter& count_ = add_counter("exposer_scrapes_total", "Scrapes answered");
+  prometheus::Counter& bytes_ = add_counter("exposer_transferred_bytes_total", "Bytes of them");
+  prometheus::Summary& latency_ =
+      prometheus::BuildSummary()
+          .Name("exposer_request_latencies")
+          .Help("Microseconds to answer a scrape")
+          .Register(registry_)
+          .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
+};
+
+Reporter::Reporter(const Config& config)
+    : directory_(config.create.directory),
+      book_(config.book),
+      address_(config.metrics.address),
+      troubles_(directory_, book_),
+      scrapes_(std::make_unique<Scrapes>()),
+      server_([this](std::string_view path) { return make_page(path); }),
+      stop_(eventfd(0, EFD_CLOEXEC)) {}
+
+Result<std::unique_ptr<Reporter>> Reporter::start(const Config& config) {
+  std::unique_ptr<Reporter> reporter(new Reporter(config));
+  if (!reporter->stop_.is_open()) return arena::os_error(errno, "open", "eventfd");
+  reporter->listen();
+  reporter->port_ = reporter->server_.port();
+  auto threads = start_threads({{"reporter", Haste::work, [raw = reporter.get()] { raw->run(); }}});
+  if (!threads) return threads.error();
+  reporter->thread_ = std::move(threads->front());
+  return reporter;
+}
+
+Reporter::~Reporter() {
+  if (!thread_.joinable()) return;
+  (void)eventfd_write(stop_.fd(), 1);
+  thread_.join();
+}
+
+void Reporter::run() {
+  while (server_.serve_until(base::monotonic_ns() + kReportEveryNs, stop_)) {
+    listen();
+    watch_journal();
+    PublishedTroubles::refresh();
+  }
+}
+
+void Reporter::listen() {
+  if (address_.empty() || server_.port() != 0) return;
+  const auto listening = server_.listen(address_);
+  if (listening) return clear_troubles("metrics_unavailable");
+  raise_trouble({.name = "metrics_unavailable",
+                 .text = listening.error().detail +
+                         "; it is tried again: free that address, or change metrics.address"},
+                {{"error", listening.error().message()}});
+}
+
+// The net below all other troubles: whatever holds the journal up, `serving` does not stand alone.
+void Reporter::watch_journal() {
+  const auto core = api::open_core(directory_, book_, arena::Access::read_only);
+  if (!core) return;
+  const commit::Store& store = (*core)->store;
+  const Position before = std::exchange(durable_seen_, log::durable_position(store));
+  const bool is_stalled =
+      is_served_here(**core) && durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
+  stalled_looks_ = is_stalled ? stalled_looks_ + 1 : 0;
+  if (stalled_looks_ < kStalledLooks) return clear_troubles("journal_stalled");
+  raise_trouble({.name = "journal_stalled",
+                 .text = std::string("commits have waited 5 s and more to be synced: look at the "
+                                     "disk of the journal (dmesg, iostat)") +
+                         (store.is_replicated() ? " and at the other hosts" : "")});
+}
+
+Page Reporter::make_page(std::string_view path) const {
+  const int64_t began_ns = base::monotonic_ns();
+  std::string troubles;
+  for (const Trouble& trouble : standing_troubles())
+    troubles += trouble.name + ": " + trouble.text + "\n";
+  if (path == "/healthz") return {.text = "alive\n" + troubles};
+  if (path == "/ui") return make_live_page();
+  if (path != "/metrics" && path != "/readyz" && path != "/ui.json")
+    return {"404 Not Found", "expected /ui, /metrics, /healthz or /readyz\n"};
+  const auto core = api::open_core(directory_, book_, arena::Access::read_only);
+  if (path == "/metrics")
+    return {.text = scrapes_->complete(format_metrics(book_, core ? *core : nullptr), began_ns)};
+  const char* why = core ? why_not_ready(**core) : code_text(core.error().code);
+  if (!why && stalled_looks_ >= kStalledLooks) why = "the journal is stalled";
+  if (path == "/ui.json") return make_live_state(book_, core ? *core : nullptr, why);
+  if (!why) return {.text = "ready\n" + troubles};
+  return {"503 Service Unavailable", std::string("not ready: ") + why + "\n" + troubles};
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,46 @@
+// What a daemon shows to the outside, from its start to its end: its troubles, /ui, /metrics,
+// /healthz and /readyz. One thread, which observes the book by its name as any other process would.
+// So it answers during a recovery, while an arena is exchanged, and when the disk hangs.
+#pragma once
+
+#include <memory>
+#include <thread>
+
+#include "daemon/metrics/page_server.h"
+#include "daemon/runtime/config.h"
+#include "daemon/runtime/troubles.h"
+
+namespace casbook::daemon {
+
+class Reporter {
+ public:
+  // An address that cannot be listened at is a trouble, and tried again each second. Errors: those
+  // of start_threads().
+  static Result<std::unique_ptr<Reporter>> start(const Config& config);
+  ~Reporter();
+  Reporter(const Reporter&) = delete;
+  Reporter& operator=(const Reporter&) = delete;
+
+  // Returns the port that it listened at from the start, or 0.
+  uint16_t port() const { return port_; }
+
+ private:
+  explicit Reporter(const Config& config);
+  class Scrapes;
+  void run();
+  void listen();
+  void watch_journal();
+  Page make_page(std::string_view path) const;
+
+  const std::string directory_, book_, address_;
+  const PublishedTroubles troubles_;
+  const std::unique_ptr<Scrapes> scrapes_;
+  PageServer server_;
+  uint16_t port_ = 0;
+  Position durable_seen_{};
+  uint32_t stalled_looks_ = 0;
+  const arena::OsFile stop_;
+  std::thread thread_;
+};
+
+}  // namespace casbook::daemon

@@ -1,0 +1,101 @@
+#include "daemon/serving/arena_room.h"
+
+#include <cerrno>
+#include <thread>
+
+#include <linux/magic.h>
+#include <sys/statfs.h>
+
+#include "api/plan.h"
+#include "arena/available_memory.h"
+#include "arena/header.h"
+#include "arena/os_file.h"
+#include "daemon/runtime/stop_signal.h"
+#include "daemon/runtime/troubles.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr std::chrono::milliseconds kRoomLook{20};
+constexpr uint32_t kRoomLooksInSilence = 50;
+constexpr std::chrono::milliseconds kDescriptorRetry{100};
+
+std::string text_of_lack(const std::string& directory, uint64_t bytes) {
+  return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
+         " MiB";
+}
+
+}  // namespace
+
+bool has_room(const std::string& directory, uint64_t bytes) {
+  struct statfs found {};
+  if (statfs(directory.c_str(), &found) != 0) return true;
+  if (found.f_blocks != 0 && found.f_bavail * static_cast<uint64_t>(found.f_bsize) < bytes)
+    return false;
+  return found.f_type == HUGETLBFS_MAGIC ||
+         arena::available_memory_bytes().value_or(bytes) >= bytes;
+}
+
+void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
+  const uint64_t bytes = mapping.header().file_bytes;
+  if (has_room(directory, bytes)) return clear_troubles("room_for_one_book");
+  raise_trouble({.name = "room_for_one_book",
+                 .severity = Severity::warn,
+                 .text = text_of_lack(directory, bytes) +
+                         ": after leading, this host has no book to read until it is rebuilt, and "
+                         "it cannot resize; give it room for two"});
+}
+
+Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book) {
+  CreateOptions least;
+  least.directory = book.directory;
+  least.accounts = least.payments = least.leases = least.ledgers = 1;
+  least.records = 64;
+  least.sessions = static_cast<uint32_t>(book.geometry.sessions);
+  auto request = api::plan_arena(book.name, least);
+  if (request) request->owner = book.owner, request->group = book.group, request->mode = book.mode;
+  return request;
+}
+
+bool await_room(const arena::CreateRequest& book, const std::function<bool()>& must_stop) {
+  const auto header = arena::lay_out(book, arena::kPageBytes);
+  const uint64_t bytes = header ? header->file_bytes : 0;
+  for (uint32_t looks = 0; !must_stop(); ++looks) {
+    std::this_thread::sleep_for(kRoomLook);
+    if (has_room(book.directory, bytes)) break;
+    if (looks == kRoomLooksInSilence)
+      raise_trouble({.name = "no_room_for_book",
+                     .text = text_of_lack(book.directory, bytes) +
+                             ", so this host votes but cannot lead: make room, or restart the "
+                             "processes that still map the old file (lsof +L1)"});
+  }
+  clear_troubles("no_room_for_book");
+  return !must_stop();
+}
+
+// An Error carries no errno, but it ends with os_error()'s words for one.
+bool lacks_descriptor(const Error& error) {
+  const auto is_of = [&](int error_number) {
+    const std::string words = arena::os_error(error_number, "", "").detail;
+    return error.detail.ends_with(words.substr(words.find(':')));
+  };
+  return is_of(EMFILE) || is_of(ENFILE);
+}
+
+Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,
+                                  const std::function<bool()>& must_stop) {
+  Result<void> done = step();
+  // Progress: the operator's, who lifts the limit or stops the daemon.
+  while (!done && lacks_descriptor(done.error())) {
+    raise_trouble({.name = "no_descriptor_for_book",
+                   .text = "this host waits to build its book, and cannot lead until then: " +
+                           done.error().detail});
+    std::this_thread::sleep_for(kDescriptorRetry);
+    done = must_stop() || StopSignal::is_asked() ? Result<void>(Code::wait_cancelled) : step();
+  }
+  clear_troubles("no_descriptor_for_book");
+  return done;
+}
+
+}  // namespace casbook::daemon

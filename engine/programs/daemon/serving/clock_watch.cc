@@ -1,0 +1,70 @@
+#include "daemon/serving/clock_watch.h"
+
+#include <cstdlib>
+
+#include <sys/timex.h>
+
+#include "base/clock.h"
+#include "book/pay/hold_reading.h"
+#include "daemon/runtime/troubles.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+template <class Tick>
+void tick_in_session(const api::Core& core, Tick tick) {
+  const auto session = core.attachment->open_session();
+  if (!session) return;  // all are taken: they tick
+  log::LogWriter writer(core.store, *session);
+  tick(writer);
+  core.attachment->close_session(*session);
+}
+
+}  // namespace
+
+book::HostClock read_host_clock() {
+  timex state{};
+  const bool is_told = adjtimex(&state) != -1;
+  return {base::wall_clock_ms(), is_told && (state.status & STA_UNSYNC) == 0};
+}
+
+void ClockWatch::look(const api::Core& core, bool may_commit) {
+  const int64_t now_ns = base::monotonic_ns();
+  if (now_ns >= next_search_ns_) {
+    next_search_ns_ = now_ns + kHoldSearchNs;
+    watch_holds(core, may_commit);
+  }
+  if (now_ns < next_look_ns_) return;
+  next_look_ns_ = now_ns + kLookNs;
+  const book::HostClock clock = read_host_clock();
+  book::Age age(core.store, core.tables);
+  tell(age.clock_ahead_ms(clock.date_ms), clock.is_synchronised);
+  if (!may_commit || now_ns < next_tick_ns_) return;
+  next_tick_ns_ = now_ns + kTickNs;
+  tick_in_session(core, [&](log::LogWriter& writer) { age.tick(writer, clock); });
+}
+
+void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
+  book::Age age(core.store, core.tables);
+  // Notes when this host first saw the last tick. A follower counts from then when it is elected.
+  (void)age.now_ms();
+  if (!may_commit) return;
+  if (next_hold_ >= core.tables.hold_cells()) next_hold_ = 0;
+  if (book::has_hold_due_since_tick(core.store, core.tables, next_hold_, kHoldsPerSearch))
+    tick_in_session(core, [&](log::LogWriter& writer) { age.tick_now(writer, read_host_clock()); });
+  next_hold_ += kHoldsPerSearch;
+}
+
+void ClockWatch::tell(int64_t ahead_ms, bool is_synchronised) {
+  if (std::abs(ahead_ms) > book::kDateToleranceMs)
+    raise_trouble({.name = "clock_disagrees",
+                   .severity = Severity::warn,
+                   .text = "the wall clock is not at the date that the book expects, which evicts "
+                           "nothing: look at the time of this host (timedatectl)"},
+                  {{"ahead_ms", ahead_ms}, {"synchronised", is_synchronised ? 1 : 0}});
+  else if (clear_trouble("clock_disagrees"))
+    log_event(Severity::info, "clock_agrees");
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,43 @@
+#include "daemon/serving/introduction.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/random_word.h"
+#include "shared/event_log.h"
+#include "shared/service_manager.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+base::AtomicU64 files_lost{};  // of the one book that a process serves
+
+}  // namespace
+
+void count_lost_file(std::string_view book, const arena::Mapping& file) {
+  files_lost.add_relaxed(1);  // for people
+  log_event(Severity::error, "file_lost",
+            {{"book", book},
+             {"path", file.path()},
+             {"hint", "it was removed, renamed or replaced: the book is built anew"}});
+  notify_status("the book's file is lost: building it anew");
+}
+
+void introduce_daemon(arena::JournalLines& lines, std::string_view journal_directory) {
+  constexpr size_t kWords = sizeof lines.directory / sizeof(uint64_t);
+  uint64_t words[kWords] = {};
+  std::memcpy(words, journal_directory.data(),
+              std::min(journal_directory.size(), sizeof words - 1));
+  for (size_t i = 0; i < kWords; ++i) lines.directory[i].store_relaxed(words[i]);
+  lines.files_lost.store_relaxed(files_lost.load_relaxed());
+  lines.pid.store_relaxed(static_cast<uint64_t>(getpid()));
+  lines.started_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms()));
+}
+
+uint64_t random_number() { return base::random_word(); }
+
+}  // namespace casbook::daemon

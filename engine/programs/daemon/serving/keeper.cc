@@ -1,0 +1,198 @@
+#include "daemon/serving/keeper.h"
+
+#include "arena/duration_line.h"
+#include "base/clock.h"
+#include "base/trace.h"
+#include "daemon/runtime/threads.h"
+#include "log/durable.h"
+#include "shared/event_log.h"
+
+namespace casbook::daemon {
+
+using arena::JournalState;
+using journal::Appender;
+
+namespace {
+
+constexpr std::chrono::seconds kSpaceRetry{1};
+constexpr int64_t kDrainPollNs = 1'000'000;
+
+}  // namespace
+
+Keeper::Keeper(ServedArena& arena, Appender& appender, const JournalConfig& config)
+    : arena_(arena),
+      appender_(appender),
+      flush_interval_ns_(std::chrono::nanoseconds(config.flush_interval).count()) {}
+
+Result<void> Keeper::start() {
+  auto threads = start_threads({{"collector", Haste::answers, [this] { collect(); }},
+                                {"completer", Haste::answers, [this] { complete(); }},
+                                {"preparer", Haste::answers, [this] { prepare(); }}});
+  if (!threads) return threads.error();
+  threads_ = std::move(*threads);
+  const std::lock_guard lock(mutex_);
+  if (!failure_ && !is_full_) arena_.publish_state(JournalState::serving);
+  return {};
+}
+
+Keeper::~Keeper() {
+  if (threads_.empty()) return;
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_all();
+  arena::notify(kick_);
+  arena::notify(store_.own_event(arena::kDemandEvent));
+  threads_[0].join();
+  {
+    const std::lock_guard lock(mutex_);
+    is_collected_ = true;
+  }
+  // The completer goes on until the disk has what was handed to it.
+  appender_.wake();
+  threads_[1].join();
+  threads_[2].join();
+}
+
+// Of the completer: nobody will hand anything over any more.
+bool Keeper::is_over() const {
+  const std::lock_guard lock(mutex_);
+  return is_collected_ || failure_;
+}
+
+bool Keeper::must_stop() const {
+  const std::lock_guard lock(mutex_);
+  return stopping_ || failure_;
+}
+
+std::optional<Error> Keeper::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
+}
+
+void Keeper::fail(const Error& error) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (failure_) return;
+    failure_ = error;
+  }
+  log_event(Severity::error, "journal_failed", {{"error", error.message()}});
+  arena_.publish_state(JournalState::failed, error.code);
+  changed_.notify_all();
+  appender_.wake();
+  arena::notify(kick_);
+}
+
+// --- collector ---
+
+void Keeper::collect() {
+  while (!must_stop()) {
+    // Both tickets before the look: what comes after it ends the wait.
+    const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
+    const uint64_t kick = arena::prepare_wait(kick_);
+    auto taken = appender_.take(store_);
+    if (!taken) return fail(taken.error());
+    if (appender_.wants_spare()) wake_preparer();
+    note_stuck(*taken == Appender::Taken::no_segment);
+    if (*taken == Appender::Taken::submitted) continue;
+    wait_for_more(*taken, demand, kick);
+  }
+}
+
+void Keeper::note_stuck(bool is_stuck) {
+  const std::lock_guard lock(mutex_);
+  is_stuck_ = is_stuck;
+}
+
+void Keeper::wake_preparer() {
+  { const std::lock_guard lock(mutex_); }  // not between its look and its sleep
+  changed_.notify_all();
+}
+
+void Keeper::wait_for_more(Appender::Taken taken, uint64_t demand_ticket, uint64_t kick_ticket) {
+  if (taken == Appender::Taken::nothing) return arena_.await_demand(demand_ticket);
+  const int64_t until = base::monotonic_ns() + flush_interval_ns_;
+  CASBOOK_TRACE(wait, base::kForRoom, until);
+  const auto end = arena::wait(kick_, kick_ticket, until);
+  CASBOOK_TRACE(woken, base::kForRoom, static_cast<uint32_t>(end));
+}
+
+// --- completer ---
+
+void Keeper::complete() {
+  for (;;) {
+    const auto completed = appender_.complete();
+    if (!completed) return fail(completed.error());
+    publish();
+    arena::notify(kick_);
+    if (is_over() && appender_.is_settled()) return;
+  }
+}
+
+void Keeper::publish() {
+  const Position durable = appender_.durable();
+  if (durable.value > log::durable_position(store_).value) {
+    log::publish_durable(store_, durable);
+    base::fault_point(base::FaultPoint::serve_after_publish);
+    if (!arena_.follower().is_current())
+      return fail({.code = Code::overrun,
+                   .detail = "the journal's registration as a follower was taken back"});
+    arena_.follower().release_up_to(durable.lsn() + 1);
+  }
+  arena::JournalLines& lines = store_.mapping().journal();
+  const auto counts = appender_.counts();
+  lines.entries.store_relaxed(counts.entries);
+  lines.bytes_written.store_relaxed(counts.bytes);
+  const auto sync = appender_.sync_time();
+  if (sync.count != syncs_told_)
+    arena::add_duration(lines.sync, std::chrono::nanoseconds(sync.last_ns));
+  syncs_told_ = sync.count;
+}
+
+// --- preparer ---
+
+void Keeper::prepare() {
+  while (!must_stop()) {
+    const auto prepared = appender_.prepare_spare();
+    note_space(prepared);
+    if (prepared) arena::notify(kick_);
+    std::unique_lock lock(mutex_);
+    const auto is_wanted = [&] { return stopping_ || failure_ || appender_.wants_spare(); };
+    if (prepared)
+      changed_.wait(lock, is_wanted);
+    else
+      changed_.wait_for(lock, kSpaceRetry, [&] { return stopping_ || failure_.has_value(); });
+  }
+}
+
+// What the preparer meets, told once: no next segment, and again one.
+void Keeper::note_space(const Result<void>& prepared) {
+  const std::lock_guard lock(mutex_);
+  if (failure_ || stopping_ || is_full_ == !prepared) return;
+  is_full_ = !prepared;
+  report_journal_space(prepared, &arena_);
+}
+
+// --- draining ---
+
+Result<void> Keeper::drain() {
+  const uint64_t end = log::log_end(store_);
+  // Progress: the disk's. A full disk may never make any.
+  while (log::durable_position(store_).lsn() + 1 < end) {
+    if (auto failed = failure()) return *failed;
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_full_ && is_stuck_)
+        return Error{.code = Code::no_space,
+                     .detail = "records up to lsn " + std::to_string(end - 1) +
+                               " are in the arena and not in the journal"};
+    }
+    arena::notify(store_.own_event(arena::kDemandEvent));
+    const timespec nap{0, kDrainPollNs};
+    nanosleep(&nap, nullptr);
+  }
+  return {};
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,243 @@
+#include "daemon/serving/resize.h"
+
+#include "api/book_impl.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "commit/executor.h"
+#include "daemon/serving/introduction.h"
+#include "daemon/serving/memory_check.h"
+#include "daemon/serving/next_file.h"
+#include "daemon/serving/older_copy.h"
+#include "daemon/serving/opening.h"
+#include "daemon/serving/resize_request.h"
+#include "history/archive.h"
+#include "journal/appender.h"
+#include "journal/installation.h"
+#include "journal/prefixed_storage.h"
+#include "journal/segment_records.h"
+#include "log/durable.h"
+#include "log/follower.h"
+#include "log/log_reader.h"
+#include "node/announce.h"
+
+namespace casbook::daemon {
+
+using base::error_of;
+
+namespace {
+
+// The caller holds the lock of the book, and that of its journal.
+class Resize {
+ public:
+  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request, History history)
+      : core_(std::move(core)),
+        old_(core_->store),
+        request_(std::move(request)),
+        history_(history) {}
+
+  Result<void> run(journal::Storage* storage) {
+    if ((gate() >> 1) + 1 >= kTermMax)
+      return error_of(Code::book_full, "terms: go on in another book");
+    if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
+    if (!log::is_journaled(old_)) return resize_in_memory(storage);
+    CASBOOK_ASSERT(storage != nullptr);
+    return resize_journaled(*storage);
+  }
+
+ private:
+  // [gate] Only looked at.
+  uint64_t gate() const { return old_.control().gate.load_acquire(); }
+
+  // Precondition: the book is shut.
+  Result<void> archive_history(const std::string& directory) const {
+    if (history_ == History::drop && !past::is_archive_active(directory)) return {};
+    auto kept = past::ensure_archive(directory);
+    if (kept && log::is_journaled(old_))
+      kept = past::update_archive(directory, old_, log::durable_position(old_));
+    if (kept) kept = past::archive_ring(directory, old_, log::log_end(old_));
+    if (kept || past::is_archive_active(directory)) return kept;
+    return error_of(kept.error().code, "the history could not be kept: " + kept.error().detail +
+                                           "; --drop-history continues without it");
+  }
+
+  Result<void> resize_in_memory(const journal::Storage* adopter) {
+    const bool was_retired = core_->has_retired();  // Z2
+    if (!(gate() & 1) && !was_retired) return Code::quarantined;
+    api::quarantine(old_);
+    // Where the quarantine is lifted already, retire() finds another gate than this.
+    const uint64_t term = gate() >> 1, shut = term << 1;
+    const auto make = [&](arena::Mapping& mapping) -> Result<void> {
+      const auto filled = fill_next_file(old_, mapping, Position::of(term, log::log_end(old_) - 1));
+      if (!filled) return filled.error();
+      // Once more: payments went on until the gate was shut.
+      if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
+      if (adopter)
+        if (auto kept = archive_history(adopter->describe()); !kept) return kept;
+      const commit::Store store(mapping);
+      commit::Executor(store).open(term + 1);
+      return keep_followers(store);
+    };
+    auto replaced = arena::replace(request_, make, [&] { return retire(shut); });
+    if (!replaced && !was_retired && gate() == shut) {
+      unretire();
+      commit::Executor(old_).open(term + 1);
+    }
+    return replaced;
+  }
+
+  // They go on with the first record that is not in the old file.
+  Result<void> keep_followers(const commit::Store& store) const {
+    for (const log::FollowerInfo& follower : log::list_followers(old_)) {
+      auto kept = log::Follower::open(store, {}, follower.name, follower.policy,
+                                      log::Follower::Start::oldest);
+      if (!kept) return kept.error();
+    }
+    return {};
+  }
+
+  // Nobody commits in the old file any more, whoever opens its gate: an operator may have lifted
+  // the quarantine while the book was copied, or be about to.
+  Result<void> retire(uint64_t shut) const {
+    replicate::announce_leading_until(old_, 1);
+    // [gate] It writes what is there: whoever opens the gate later, or finds it open, sees the word
+    // above. It fails where somebody came first.
+    if (!old_.control().gate.cas_acq_rel(shut, shut)) {
+      unretire();
+      return error_of(Code::quarantined, "the quarantine was lifted meanwhile: nothing is changed");
+    }
+    replicate::announce_retired(old_);
+    return {};
+  }
+  void unretire() const {
+    old_.replication().retired.store_relaxed(0);
+    replicate::announce_leading_until(old_, 0);
+  }
+
+  // Refuses a file that is not fit to become the only source of the book.
+  Result<void> expect_file_equals_journal(const journal::Storage& storage) const {
+    if (gate() & 1 || core_->has_retired() ||
+        log::last_position(old_) != log::durable_position(old_))
+      return error_of(Code::book_closed,
+                      "its daemon, or a resize, was killed: start the daemon, and stop it");
+    if (old_.closed_code() == Code::quarantined) return Code::quarantined;
+    const std::string way_out = "; its daemon builds it anew: start that, and stop it";
+    if (is_older_copy(old_, storage))
+      return error_of(Code::damaged, old_.mapping().path() + " is an older copy" + way_out);
+    if (const CheckReport report = BookAccess::wrap(core_).check(); !report.problems.empty())
+      return error_of(Code::damaged, report.problems.front() + way_out);
+    return MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
+  }
+
+  Result<void> resize_journaled(journal::Storage& storage) {
+    const uint64_t shut = gate();
+    if (auto equal = expect_file_equals_journal(storage); !equal) return equal;
+    const Position last = log::durable_position(old_);
+    const auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
+    if (!end) return end.error();
+    if (auto archived = archive_history(storage.describe()); !archived) return archived;
+    const auto make = [&](arena::Mapping& mapping) -> Result<void> {
+      if (auto filled = fill_next_file(old_, mapping, last); !filled) return filled.error();
+      const commit::Store store(mapping);
+      if (auto written = write_next_journal(store, storage, *end); !written) return written;
+      base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
+      log::set_journal(store, log::journal_of(old_));
+      log::publish_durable(store, last);
+      introduce_daemon(mapping.journal(), storage.describe());
+      mapping.journal().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::stopped));
+      return keep_followers(store);
+    };
+    auto replaced = arena::replace(request_, make, [&]() -> Result<void> {
+      if (auto retired = retire(shut); !retired) return retired;
+      base::fault_point(base::FaultPoint::resize_after_retire);  // Z4
+      return journal::install(storage, {.first_segment = end->segment + 1,
+                                        .checkpoint = last.value,
+                                        .last_index = end->index,
+                                        .last_term = last.term()});
+    });
+    if (!replaced && !core_->has_retired()) (void)!journal::discard_copy(storage);
+    return replaced;
+  }
+
+  // Writes a checkpoint and an empty segment beside the journal, which ends at `end`.
+  Result<void> write_next_journal(const commit::Store& next, journal::Storage& storage,
+                                  const journal::JournalEnd& end) const {
+    const uint64_t id = log::journal_of(old_).id;
+    const auto shape = journal::shape_of(next.mapping());
+    if (!shape) return shape.error();
+    journal::PrefixedStorage incoming(storage, journal::kIncomingPrefix);
+    auto written = checkpoint_next_file(next, incoming, {.journal_id = id, .shape = *shape},
+                                        log::durable_position(old_), end.index);
+    if (!written) return written;
+    const auto begun = journal::Appender::open(
+        incoming, id, *shape, {.index = end.index, .term = end.term, .next_lsn = end.next_lsn},
+        {.segment_bytes = journal::kSegmentBytesMin, .buffers = 1, .segments_before = end.segment});
+    return begun ? Result<void>() : begun.error();
+  }
+
+  const std::shared_ptr<api::Core> core_;
+  const commit::Store& old_;
+  const arena::CreateRequest request_;
+  const History history_;
+};
+
+Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
+                             const arena::CreateRequest& request, History history) {
+  const auto book_lock = LockFile::hold(*core->mapping);
+  if (!book_lock && book_lock.error().code == Code::already_served)
+    return error_of(Code::already_served, "stop the daemon of " + request.name + " first");
+  if (!book_lock) return book_lock.error();
+  // The lock is taken by name. Another resize may have given that to its file since the attach.
+  if (!core->mapping->name().holds()) return Code::book_moved;
+  if (!log::is_journaled(core->store)) return resize_locked(core, request, nullptr);
+  const std::string directory = api::read_journal_status(*core, {}).directory;
+  const auto locked = lock_own_journal(directory);
+  if (!locked) return locked.error();
+  if (locked->state.journal_id != log::journal_of(core->store).id)
+    return error_of(Code::foreign_journal, directory);
+  return resize_locked(core, request, locked->storage.get(), history);
+}
+
+Resized describe_format(const arena::Mapping& mapping) {
+  return {.old_format = has_former_cells(mapping) ? arena::kFormatVersionOldest
+                                                  : mapping.header().format_version,
+          .format = arena::kFormatVersion};
+}
+
+}  // namespace
+
+Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
+                           const arena::CreateRequest& request, journal::Storage* storage,
+                           History history) {
+  return Resize(core, request, history).run(storage);
+}
+
+Result<Resized> resize(const std::string& directory, const std::string& book,
+                       const NewLimits& limits, History history) {
+  base::arm_fault_from_environment();
+  auto mapping = arena::attach(directory, book, arena::Access::read_write);
+  if (!mapping) return mapping.error();
+  if (const char* fault = commit::Store::fault_of(**mapping)) return error_of(Code::damaged, fault);
+  const Resized resized = describe_format(**mapping);
+  const auto request = plan_next_file(**mapping, directory, book, limits);
+  if (!request) return request.error();
+  auto core = std::make_shared<api::Core>(std::move(*mapping));
+  if (core->store.is_replicated()) core.reset();
+  const auto done = core ? lock_and_resize(core, *request, history)
+                         : ask_group_to_resize(directory, book, limits);
+  if (!done) return done.error();
+  return resized;
+}
+
+Result<Resized> format_of(const std::string& directory, const std::string& book) {
+  const auto mapping = arena::attach(directory, book, arena::Access::read_only);
+  if (!mapping) return mapping.error();
+  return describe_format(**mapping);
+}
+
+Result<Resized> upgrade(const std::string& directory, const std::string& book, History history) {
+  auto format = format_of(directory, book);
+  if (!format || format->old_format == format->format) return format;
+  return resize(directory, book, {}, history);
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,86 @@
+#include "daemon/serving/resize_request.h"
+
+#include <thread>
+
+#include "api/core.h"
+#include "base/error.h"
+#include "log/durable.h"
+#include "log/terms.h"
+
+namespace casbook::daemon {
+
+using base::error_of;
+
+namespace {
+
+constexpr std::chrono::milliseconds kResizeTimeout = std::chrono::minutes(10);
+constexpr std::chrono::milliseconds kOutcomePoll{10};
+
+constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFields[] = {
+    {"accounts", &NewLimits::accounts},
+    {"payments", &NewLimits::payments},
+    {"payments_per_day", &NewLimits::payments_per_day},
+    {"leases", &NewLimits::leases},
+    {"holds", &NewLimits::holds},
+    {"ledgers", &NewLimits::ledgers},
+    {"sessions", &NewLimits::sessions},
+    {"records", &NewLimits::records}};
+
+bool has_daemon_failed(const commit::Store& store) {
+  return store.mapping().journal().state.load_relaxed() ==  // stale: the next look sees it
+         static_cast<uint64_t>(arena::JournalState::failed);
+}
+
+// Waits until this host has applied a later term than the order's, which decides it.
+Result<void> await_order(const std::string& directory, const std::string& book, Position order) {
+  const auto until = std::chrono::steady_clock::now() + kResizeTimeout;
+  for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(kOutcomePoll)) {
+    const auto core = api::open_core(directory, book, arena::Access::read_only);
+    if (!core || has_daemon_failed((*core)->store)) break;
+    if (log::durable_position((*core)->store).term() <= order.term()) continue;
+    const log::Standing standing = log::standing_of((*core)->store, order);
+    if (standing == log::Standing::held) return {};
+    if (standing == log::Standing::unknown) break;
+    return error_of(Code::not_leader, "the lead was lost meanwhile: nothing is changed");
+  }
+  return error_of(Code::outcome_unknown,
+                  "the resize is ordered, and not done on this host: see its daemon's events");
+}
+
+}  // namespace
+
+Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
+                                 const NewLimits& limits) {
+  Json request{{"command", "resize"}};
+  for (const auto& [name, field] : kLimitFields)
+    if (limits.*field) request[name] = *(limits.*field);
+  if (limits.window) request["window_ms"] = limits.window->count();
+  const auto path = control_path(directory, book);
+  if (!path) return path.error();
+  const auto answer = ask_daemon(*path, request, kResizeTimeout.count());
+  if (answer) return await_order(directory, book, {answer->value("position", uint64_t{0})});
+  if (answer.error().code != Code::not_served) return answer.error();
+  return error_of(
+      Code::not_served,
+      "a group keeps this book: start its daemons, and run this on the host that leads");
+}
+
+Result<NewLimits> read_new_limits(const Json& request) {
+  for (const auto& item : request.items())
+    if (item.key() != "command" && !item.value().is_number_unsigned())
+      return base::bad_argument("limits: expected whole numbers");
+  NewLimits limits;
+  for (const auto& [name, field] : kLimitFields)
+    if (request.contains(name)) limits.*field = request.value(name, uint64_t{0});
+  if (request.contains("window_ms"))
+    limits.window = std::chrono::milliseconds(request.value("window_ms", int64_t{0}));
+  if (limits.sessions && *limits.sessions < kGroupSessionsMin)
+    return base::bad_argument("sessions: expected at least " + std::to_string(kGroupSessionsMin) +
+                              " in a group");
+  if (limits.records && *limits.records < kGroupRecordsMin)
+    return base::bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
+                              " in a group");
+  return limits;
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,122 @@
+#include "daemon/serving/served_arena.h"
+
+#include "base/trace.h"
+#include "commit/executor.h"
+#include "daemon/runtime/troubles.h"
+#include "daemon/serving/book_rights.h"
+#include "daemon/serving/introduction.h"
+#include "daemon/serving/kept_limits.h"
+#include "log/durable.h"
+
+namespace casbook::daemon {
+
+Result<LockedArena> lock_arena(const Config& config) {
+  auto core = api::open_core(config.create.directory, config.book, arena::Access::read_write);
+  if (!core) return core.error();
+  auto lock = LockFile::hold(*(*core)->mapping);
+  if (!lock) return lock.error();
+  return LockedArena{std::move(*core), std::move(*lock)};
+}
+
+void report_journal_space(const Result<void>& prepared, const ServedArena* arena) {
+  if (arena)
+    arena->publish_state(prepared ? arena::JournalState::serving : arena::JournalState::no_space,
+                         prepared ? Code{} : prepared.error().code);
+  if (!prepared)
+    return raise_trouble(
+        {.name = "no_next_segment",
+         .severity = Severity::error,
+         .text = "the journal has no room for its next segment: " + prepared.error().detail},
+        {{"error", prepared.error().message()}});
+  clear_troubles("no_next_segment");
+  log_event(Severity::info, "next_segment_ready");
+}
+
+Result<void> ServedArena::hold_ring(log::Follower::Start start, uint64_t founding_digest) {
+  auto follower = log::Follower::open(store(), core()->attachment->ref(), log::kJournalFollower,
+                                      log::FullPolicy::refuse_payments, start);
+  if (!follower) return follower.error();
+  follower_ = *follower;
+  update_rights(config_, mapping());
+  const auto shape = journal::shape_of(mapping());
+  if (!shape) return shape.error();
+  shape_ = *shape;
+  shape_.founding_digest = founding_digest;
+  return {};
+}
+
+void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
+                                const std::function<void(Checkpoints&)>& equip) {
+  tell_kept_limits(config_, mapping().geometry());
+  introduce_daemon(mapping().journal(), storage.describe());
+  checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
+  equip(*checkpoints_);
+  checkpoints_->tell_kept();
+}
+
+void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
+  // A node is rebuilt from its checkpoints after a quarantine: they keep what was right.
+  if (store().is_replicated() && is_quarantined()) end_checkpoints();
+  {
+    const std::lock_guard lock(mutex_);
+    if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
+  }
+  clock_watch_.look(*core(), may_commit && store().is_leading());
+  window_watch_.look(store(), base::monotonic_ns());
+}
+
+void ServedArena::keep_segments(uint64_t segments_begun, uint64_t log_base,
+                                uint64_t held_from_lsn) {
+  const std::lock_guard lock(mutex_);
+  const std::array now{segments_begun, log_base, held_from_lsn};
+  if (now == segments_kept_for_ || !checkpoints_) return;
+  checkpoints_->set_log_base(log_base);
+  if (checkpoints_->begin_to_tell_kept()) segments_kept_for_ = now;
+}
+
+uint64_t ServedArena::superfluous_index() const {
+  const std::lock_guard lock(mutex_);
+  return checkpoints_ ? checkpoints_->superfluous_index() : 0;
+}
+
+void ServedArena::end_checkpoints() {
+  std::unique_ptr<Checkpoints> ended;  // without the mutex: it waits for its thread
+  const std::lock_guard lock(mutex_);
+  ended = std::move(checkpoints_);
+}
+
+void ServedArena::shut() const {
+  // Bounded by the operators who lift a quarantine meanwhile.
+  for (uint64_t seen = gate(); seen & 1; seen = gate()) commit::Executor(store()).seal(seen >> 1);
+}
+
+void ServedArena::publish_state(arena::JournalState state, Code code) const {
+  // Relaxed: for people, and to end a wait early.
+  mapping().journal().error_code.store_relaxed(static_cast<uint64_t>(code));
+  mapping().journal().state.store_relaxed(static_cast<uint64_t>(state));
+  arena::notify(store().own_event(arena::kDurableEvent));
+  arena::notify(store().own_event(arena::kQuorumEvent));
+}
+
+void ServedArena::await_demand(uint64_t ticket) const {
+  const int64_t until =
+      base::monotonic_ns() + std::chrono::nanoseconds(config_.journal.flush_interval).count();
+  CASBOOK_TRACE(wait, base::kForDemand, until);
+  const auto end = arena::wait(demand(), ticket, until);
+  CASBOOK_TRACE(woken, base::kForDemand, static_cast<uint32_t>(end));
+}
+
+void ServedArena::release_up_to(uint64_t lsn) {
+  const std::lock_guard lock(releasing_);
+  if (follower_ && lsn > follower_->next_lsn()) follower_->release_up_to(lsn);
+}
+
+Position ServedArena::position() const {
+  const uint64_t end = log::log_end(store());
+  if (end <= commit::kFirstLsn) return {};
+  log::Record last;
+  if (log::fetch(store(), end - 1, last) == log::Fetch::got) return last.position;
+  return log::durable_position(store());
+}
+
+}  // namespace casbook::daemon

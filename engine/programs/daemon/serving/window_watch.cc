@@ -1,0 +1,25 @@
+#include "daemon/serving/window_watch.h"
+
+#include "base/duration.h"
+#include "book/ids/window_fill.h"
+#include "daemon/runtime/troubles.h"
+
+namespace casbook::daemon {
+
+void WindowWatch::look(const commit::Store& store, int64_t now_ns) {
+  if (now_ns < next_ns_) return;
+  if (!store.is_leading()) return clear_troubles("payment_window_filling");
+  next_ns_ = now_ns + kEveryNs;
+  const auto fill = book::estimate_window_fill(store);
+  if (fill.share < kCalmBelow) clear_trouble("payment_window_filling");
+  if (fill.share < kWarnFrom) return;
+  raise_trouble({.name = "payment_window_filling",
+                 .severity = Severity::warn,
+                 .text = "the window of payment ids is nearly full, and new payments are refused "
+                         "when it is: give the book more payments (casbook resize)"},
+                {{"percent", static_cast<uint64_t>(100 * fill.share)},
+                 {"payments", store.mapping().geometry().payments},
+                 {"full_in", fill.full_in ? base::format_duration(*fill.full_in) : "never"}});
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,213 @@
+#include "feed/feed.h"
+
+#include "api/best_level.h"
+#include "api/refusal.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "book/accounts/hold_table.h"
+#include "book/accounts/reading.h"
+#include "history/timeline.h"
+#include "log/durable.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+#include "shared/output.h"
+
+namespace casbook::feed {
+
+namespace {
+
+constexpr uint64_t kBatchCountMax = 1000;  // records of a batch; rows of a snapshot's one write
+constexpr std::chrono::seconds kLevelWait{5};
+// An empty batch shows readers that the feed lives, and the feed that the target is as it was.
+constexpr int64_t kHeartbeatNs = 1'000'000'000;
+
+}  // namespace
+
+Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps)
+    : core_(std::move(core)), target_(target), gaps_(gaps), rows_(*core_, target.is_cache()) {}
+
+Result<void> Feed::resume() {
+  const auto book_id = identify();
+  const auto cursor = book_id ? target_.open(*book_id) : book_id.error();
+  if (!cursor) return cursor.error();
+  cursor_ = *cursor, sent_ = cursor->position;
+  shown_ = std::max(sent_, Position{cursor_.history.ahead});
+  if (auto checked = check_cursor(); !checked) return checked;
+  return target_.is_cache() ? refill_cache() : Result<void>();
+}
+
+void Feed::wait_for_commits() const {
+  if (api::is_daemon_alive(*core_)) (void)!await_level(log::last_position(core_->store));
+}
+
+Result<void> Feed::advance() {
+  const bool is_over = api::is_over(*core_);  // before the end is read: nothing comes behind that
+  for (const uint64_t last_lsn = safe_lsn(); next_lsn() <= last_lsn;) {
+    auto taken = log::fetch(core_->store, next_lsn(), *record_) == log::Fetch::got ? take(*record_)
+                 : target_.is_cache()                                              ? refill_cache()
+                                      : take_from_journal(last_lsn);
+    if (!taken) return taken;
+  }
+  if (cursor_.position != sent_ || base::monotonic_ns() - committed_ns_ >= kHeartbeatNs)
+    if (auto committed = commit(); !committed) return committed;
+  return is_over ? Result<void>(Code::book_moved) : Result<void>();
+}
+
+// The hash seed alone would not do: a group that is founded anew under its name has the same.
+Result<std::string> Feed::identify() const {
+  const auto opened = commit::peek_word(core_->store, core_->tables.profile(0), book::kOpenedMs);
+  if (opened.version == 0) return base::error_of(Code::account_missing, "the book has none yet");
+  if (auto safe = await_level({opened.version}); !safe) return safe.error();
+  const uint64_t words[] = {core_->mapping->geometry().hash_seed, opened.value};
+  return std::to_string(base::hash_bytes(words, sizeof words) >> 16);
+}
+
+Result<void> Feed::check_cursor() const {
+  if (sent_ == Position{}) return {};
+  const commit::Store& store = core_->store;
+  const log::Ancestry ancestry(store);
+  // A deposed leader's book cannot judge what came after it.
+  if (store.is_replicated() && shown_.lsn() > safe_lsn() && !ancestry.has_dropped(shown_))
+    return base::error_of(Code::wait_timeout,
+                          "the target is ahead of this host; if that stays so, the book was "
+                          "restored, and needs an empty target");
+  bool is_held =
+      shown_.lsn() < log::log_end(store) &&
+      log::standing_of(store, cursor_.history.incarnation, shown_) != log::Standing::undone;
+  const auto compare = [&](const log::Record& record) {
+    is_held &=
+        record.position == sent_ && (cursor_.time_ms == 0 || record.time_ms == cursor_.time_ms);
+    return false;
+  };
+  if (log::fetch(store, sent_.lsn(), *record_) == log::Fetch::got)
+    compare(*record_);
+  else if (past::Timeline timeline(core_); is_held && timeline.open())
+    (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // else its term has to do
+  if (is_held && cursor_.history.incarnation == 0 &&
+      ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
+    cli::print_error(
+        "warning: the book was restored, and the position came without its incarnation, so it "
+        "may be from another restore of the same backup (see --incarnation)");
+  if (is_held) return {};
+  return base::error_of(Code::undone, "the target has position " + std::to_string(shown_.value) +
+                                          ", and this book does not, as after a restore: keep that "
+                                          "target to see what was lost, and feed an empty one");
+}
+
+Result<void> Feed::await_level(Position position) const {
+  if (core_->has_diverged()) return api::diverged(*core_);
+  return api::wait_held(*core_, position, api::best_level(*core_), kLevelWait);
+}
+
+uint64_t Feed::safe_lsn() const {
+  const uint64_t last = log::log_end(core_->store) - 1;
+  if (api::best_level(*core_) == Level::memory) return last;
+  return std::min(last, log::durable_position(core_->store).lsn());
+}
+
+Result<void> Feed::take(const log::Record& record) {
+  rows_.add_record(record);
+  cursor_ = {record.position, record.time_ms};
+  // A batch that has begun has a snapshot, and lacked only a position.
+  const bool is_full = is_in_batch_ || record.position.lsn() - sent_.lsn() >= kBatchCountMax;
+  return is_full ? commit() : Result<void>();
+}
+
+// Takes the next run of records that this host has.
+Result<void> Feed::take_from_journal(uint64_t last_lsn) {
+  if (auto committed = commit(); !committed) return committed;
+  past::Timeline timeline(core_);
+  if (auto opened = timeline.open(); !opened) return opened;
+  const past::Range run = *std::ranges::find_if(
+      timeline.runs(), [&](const past::Range& each) { return each.last >= next_lsn(); });
+  if (run.first >= log::log_end(core_->store)) {  // a book that was just built from a checkpoint
+    const auto last = log::position_of(core_->store, run.first - 1);
+    if (auto bridged = last ? bridge_gap(run.first) : last.error(); !bridged) return bridged;
+    cursor_ = {*last};
+    return commit();
+  }
+  // The ring may lose the run's first record during a snapshot, so that is read before.
+  Result<void> taken;
+  const past::Range range{std::max(run.first, next_lsn()),
+                          std::clamp(last_lsn, run.first, run.last)};
+  const auto read = timeline.read(range, [&](const log::Record& record) {
+    if (record.position.lsn() != next_lsn()) taken = bridge_gap(record.position.lsn());
+    if (taken) taken = take(record);
+    return static_cast<bool>(taken);
+  });
+  return taken ? read : taken;
+}
+
+// Begins a batch with the gap and with the book as it is now.
+Result<void> Feed::bridge_gap(uint64_t next_kept_lsn) {
+  const std::string lack = "this host no longer has the records from lsn " +
+                           std::to_string(next_lsn()) + " to " + std::to_string(next_kept_lsn - 1);
+  const bool may_be_elsewhere = core_->store.is_replicated() && sent_ != Position{};
+  if (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused)
+    return base::error_of(Code::past_missing,
+                          lack + ": feed from a host that has, or give --accept-gaps");
+  const auto snapshot = take_snapshot();
+  if (!snapshot) return snapshot.error();
+  cli::print_error("gap: " + lack + ": their payments are not sent, balances come from a snapshot");
+  rows_.add_gap(next_lsn(), next_kept_lsn - 1, snapshot->position);
+  const auto written = write_accounts(*snapshot);
+  return written ? write_holds() : written;
+}
+
+Result<void> Feed::refill_cache() {
+  const auto snapshot = take_snapshot();
+  if (auto written = snapshot ? write_accounts(*snapshot) : snapshot.error(); !written)
+    return written;
+  if (snapshot->position != cursor_.position) cursor_ = {snapshot->position};
+  return commit();
+}
+
+Result<BookSnapshot> Feed::take_snapshot() const {
+  return book::read_book(core_->store, core_->tables, core_->accounts, {});
+}
+
+Result<void> Feed::write_accounts(const BookSnapshot& snapshot) {
+  uint64_t count = 0;
+  for (const AccountBalance& balance : snapshot.accounts) {
+    rows_.add_account(balance, snapshot.position);
+    if (++count % kBatchCountMax != 0) continue;
+    if (auto written = write_rows(); !written) return written;
+  }
+  return write_rows();
+}
+
+Result<void> Feed::write_holds() {
+  const book::HoldTable table(core_->store, core_->tables);
+  Result<void> written;
+  uint64_t count = 0;
+  table.visit_all([&](const book::HoldCell& cell) {
+    if (cell.state() != book::kRefundsState) rows_.add_hold(table.describe(cell, 0));
+    if (++count % kBatchCountMax == 0) written = write_rows();
+    return static_cast<bool>(written);
+  });
+  return written ? write_rows() : written;
+}
+
+Result<void> Feed::write_rows() {
+  const Rows rows = rows_.take();
+  shown_ = std::max(shown_, rows.shown);
+  Result<void> done = await_level(rows.shown);
+  if (done && !std::exchange(is_in_batch_, true)) done = target_.begin(sent_);
+  for (size_t kind = 0; done && kind < rows.by_kind.size(); ++kind)
+    if (!rows.by_kind[kind].empty())
+      done = target_.write(static_cast<RowKind>(kind), rows.by_kind[kind]);
+  return done;
+}
+
+Result<void> Feed::commit() {
+  if (auto written = write_rows(); !written) return written;
+  shown_ = std::max(shown_, cursor_.position);
+  cursor_.history = {.incarnation = log::Ancestry(core_->store).incarnation_of(shown_),
+                     .ahead = shown_ == cursor_.position ? 0 : shown_.value};
+  if (auto committed = target_.commit(cursor_); !committed) return committed;
+  sent_ = cursor_.position, is_in_batch_ = false, committed_ns_ = base::monotonic_ns();
+  return {};
+}
+
+}  // namespace casbook::feed

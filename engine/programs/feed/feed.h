@@ -1,0 +1,60 @@
+// Sends one file of a book to one connection of a target, from where the target is.
+//
+// 1. It maps the book read-only, and so holds nothing back.
+// 2. No row is written before all that it shows has the book's best level.
+// 3. Records are sent in order, each once. Those that this host lacks are named by a gap, which is
+//    committed together with a snapshot.
+//
+// It has no state that the target lacks: after any error it is destroyed, and another begins.
+#pragma once
+
+#include "feed/rows.h"
+#include "shared/feed_options.h"
+
+namespace casbook::feed {
+
+class Feed {
+ public:
+  Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps);
+
+  // Opens the target. Errors, beside its own: account_missing: the book has none yet; undone: the
+  // target has records that the book has given up; wait_timeout: this host is behind the target.
+  Result<void> resume();
+  // Waits some seconds for all that is committed by now to reach the level.
+  void wait_for_commits() const;
+  // Sends all that has the level by now, or from time to time an empty batch. Errors, beside those
+  // of target and journal: book_moved: all of this file is sent; outcome_unknown, overrun,
+  // past_missing: not now.
+  Result<void> advance();
+  Position position() const { return sent_; }
+
+ private:
+  Result<std::string> identify() const;
+  Result<void> check_cursor() const;
+  Result<void> await_level(Position position) const;
+  uint64_t safe_lsn() const;
+  uint64_t next_lsn() const { return cursor_.position.lsn() + 1; }
+
+  Result<void> take(const log::Record& record);
+  Result<void> take_from_journal(uint64_t last_lsn);
+  Result<void> bridge_gap(uint64_t next_kept_lsn);
+  Result<void> refill_cache();
+  Result<BookSnapshot> take_snapshot() const;
+  Result<void> write_accounts(const BookSnapshot& snapshot);
+  Result<void> write_holds();
+  Result<void> write_rows();
+  Result<void> commit();
+
+  const std::shared_ptr<api::Core> core_;
+  Target& target_;
+  const cli::Gaps gaps_;
+  RowMaker rows_;
+  const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
+  Cursor cursor_;   // the last record taken
+  Position sent_;   // the last one committed
+  Position shown_;  // the newest that a row has shown, which a snapshot puts ahead of the cursor
+  bool is_in_batch_ = false;
+  int64_t committed_ns_ = 0;
+};
+
+}  // namespace casbook::feed

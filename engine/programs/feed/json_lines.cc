@@ -1,0 +1,63 @@
+// Standard output as a target: an object a line, and a line with the position behind each batch.
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "base/error.h"
+#include "feed/target.h"
+#include "shared/output.h"
+
+namespace casbook::feed {
+
+namespace {
+
+class JsonLines final : public Target {
+ public:
+  explicit JsonLines(const Cursor& after) : cursor_(after) {}
+
+  Result<Cursor> open(const std::string& book_id) override {
+    if (!book_id_.empty() && book_id != book_id_)
+      return base::error_of(Code::foreign_journal, "another book has taken the name");
+    book_id_ = book_id;
+    batch_.clear();
+    return cursor_;
+  }
+
+  Result<void> begin(Position) override { return {}; }
+
+  Result<void> write(RowKind kind, const Json& rows) override {
+    for (const Json& row : rows) {
+      Json line{{"type", kRowKindNames[static_cast<size_t>(kind)]}};
+      line.update(row);
+      batch_ += cli::json_line(line);
+    }
+    return {};
+  }
+
+  Result<void> commit(const Cursor& cursor) override {
+    if (cursor.position == cursor_.position) return {};
+    batch_ += cli::json_line({{"type", "commit"},
+                              {"position", std::to_string(cursor.position.value)},
+                              {"incarnation", cursor.history.text()},
+                              {"book_id", book_id_}});
+    // No io_error: part of it may be out, and must not be written again.
+    if (std::fwrite(batch_.data(), batch_.size(), 1, stdout) != 1 || std::fflush(stdout) != 0)
+      return base::error_of(Code::no_space,
+                            std::string("standard output: ") + std::strerror(errno));
+    batch_.clear();
+    cursor_ = cursor;
+    return {};
+  }
+
+ private:
+  Cursor cursor_;
+  std::string book_id_, batch_;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> make_json_lines(const Cursor& after) {
+  return std::make_unique<JsonLines>(after);
+}
+
+}  // namespace casbook::feed

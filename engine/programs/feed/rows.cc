@@ -1,0 +1,196 @@
+#include "feed/rows.h"
+
+#include <cinttypes>
+#include <utility>
+
+#include "base/visible_text.h"
+#include "book/accounts/payment_record.h"
+#include "shared/time_text.h"
+
+namespace casbook::feed {
+
+namespace {
+
+// Writes a byte that is no UTF-8 as \xe4, and so a backslash before an x: two ids never become one.
+std::string as_utf8(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const size_t length = base::first_character(bytes).bytes;
+    if (bytes.starts_with("\\x"))
+      text += "\\x5c";
+    else if (length == 0)
+      text += base::visible(bytes.substr(0, 1));
+    else
+      text += bytes.substr(0, length);
+    bytes.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return text;
+}
+
+Json cell_of(const ExternalId& id) {
+  return id.kind() == ExternalId::Kind::none ? Json() : Json(as_utf8(id.text()));
+}
+Json cell_of(Position position) { return std::to_string(position.value); }
+Json cell_of(std::optional<Amount> amount, const AccountInfo& account) {
+  return amount ? Json(format_amount(*amount, account.scale)) : Json();
+}
+Json cell_of(const std::array<uint64_t, 2>& user_data) {
+  if (user_data[0] == 0 && user_data[1] == 0) return {};
+  char digits[33];
+  std::snprintf(digits, sizeof digits, "%016" PRIx64 "%016" PRIx64, user_data[1], user_data[0]);
+  return digits;
+}
+
+Json account_row(const AccountInfo& account) {
+  constexpr const char* kFrozen[] = {"no", "debits", "credits", "both"};
+  return {{"id", cell_of(account.id.value)},
+          {"ledger", account.ledger},
+          {"scale", account.scale},
+          {"min_available", cell_of(account.limits.min_available, account)},
+          {"max_available", cell_of(account.limits.max_available, account)},
+          {"code", account.code},
+          {"user_data", cell_of(account.user_data)},
+          {"frozen", kFrozen[static_cast<size_t>(account.frozen)]},
+          {"closed", account.closed},
+          {"opened_at", cli::format_time(account.opened_ms)},
+          {"position", cell_of(account.position)}};
+}
+
+Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
+  const bool is_open = hold.state == HoldState::open;
+  return {{"canonical_id", cell_of(hold.id.value.canonical())},
+          {"account", cell_of(account.id.value)},
+          {"state", hold_state_name(hold.state)},
+          {"captured", cell_of(hold.captured, account)},
+          {"ended_position", is_open ? Json() : cell_of(hold.ended)},
+          {"ended_at", is_open ? Json() : Json(cli::format_time(hold.ended_ms))}};
+}
+
+}  // namespace
+
+void RowMaker::add_record(const log::Record& record) {
+  show(record.position);
+  for (const log::Change& change : std::span(record.changes, record.change_count))
+    if (const uint64_t account = core_.tables.account_of(change.unit());
+        account != UINT64_MAX && change.writes())
+      add_change(static_cast<uint32_t>(account), change, record);
+  if (only_balances_) return;
+  uint32_t item = 0;
+  for (const PaymentInfo& payment : book::read_payments(core_.tables, record)) {
+    if (!payment.executed) continue;
+    if (payment.kind < PaymentKind::hold) add_payment(payment, item++);
+    if (payment.kind >= PaymentKind::hold || payment.kind == PaymentKind::capture)
+      add_hold_step(payment, record);
+  }
+}
+
+void RowMaker::add_change(uint32_t account, const log::Change& change, const log::Record& record) {
+  Funds& funds = funds_[account];
+  if (record.position < funds.position) return;  // a snapshot has it
+  if (change.word() > book::kHeld) {
+    changed_.insert(account);
+    if (record.kind != log::Kind::open_account) return;
+    funds = {{0, 0}};
+  } else {
+    funds.words[change.word()] = static_cast<Amount>(change.new_value);
+  }
+  funds.position = record.position;
+  moved_.insert(account);
+}
+
+void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
+  Json postings = Json::array();
+  for (const Posting& posting : book::postings_of(payment)) {
+    const AccountInfo account = describe(posting.account.index);
+    postings += Json{{"line", postings.size()},
+                     {"account", cell_of(account.id.value)},
+                     {"ledger", account.ledger},
+                     {"amount", cell_of(book::signed_amount(posting), account)}};
+  }
+  add(RowKind::payment,
+      {{"position", cell_of(payment.position)},
+       {"item", item},
+       {"id", cell_of(payment.id.value)},
+       {"canonical_id", cell_of(payment.id.value.canonical())},
+       {"kind", payment_kind_name(payment.kind)},
+       {"related", cell_of(payment.related.value.canonical())},
+       {"booked_at", cli::format_time(payment.time_ms)},
+       {"code", payment.code},
+       {"user_data", cell_of(payment.user_data)},
+       {"reference", payment.reference().empty() ? Json() : Json(as_utf8(payment.reference()))},
+       {"postings", std::move(postings)}});
+}
+
+void RowMaker::add_hold_step(const PaymentInfo& step, const log::Record& record) {
+  HoldInfo hold{.id = step.id, .account = step.postings[0].account};
+  if (step.kind == PaymentKind::hold) {
+    hold.amount = step.postings[0].amount, hold.code = step.code;
+    hold.placed = step.position, hold.placed_ms = step.time_ms;
+    return add_hold(hold);
+  }
+  hold.ended = step.position, hold.ended_ms = step.time_ms;
+  hold.state = step.kind == PaymentKind::hold_void ? HoldState::voided : HoldState::expired;
+  if (step.kind == PaymentKind::capture) {
+    for (const Posting& posting : book::postings_of(step))
+      if (const log::Change* const held =
+              book::find_change(record, core_.tables.account(posting.account.index), book::kHeld);
+          held && held->new_value != held->old_value)
+        hold.account = posting.account;
+    hold.id = step.related, hold.state = HoldState::captured;
+    hold.captured = static_cast<Amount>(-book::net_of(book::postings_of(step), hold.account.index));
+  }
+  add(RowKind::hold_end, hold_state_row(hold, describe(hold.account.index)));
+}
+
+void RowMaker::add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot) {
+  add(RowKind::gap,
+      {{"first_lsn", first_lsn}, {"last_lsn", last_lsn}, {"snapshot_position", cell_of(snapshot)}});
+}
+
+void RowMaker::add_account(const AccountBalance& balance, Position snapshot) {
+  show(snapshot);
+  funds_[balance.account.index] = {{balance.available, balance.held}, snapshot};
+  moved_.insert(balance.account.index);
+  changed_.insert(balance.account.index);
+}
+
+void RowMaker::add_hold(const HoldInfo& hold) {
+  show(std::max(hold.placed, hold.ended));
+  const AccountInfo account = describe(hold.account.index);
+  Json row{{"position", cell_of(hold.placed)},
+           {"id", cell_of(hold.id.value)},
+           {"amount", cell_of(hold.amount, account)},
+           {"code", hold.code},
+           {"placed_at", cli::format_time(hold.placed_ms)}};
+  row.update(hold_state_row(hold, account));
+  add(RowKind::hold, std::move(row));
+}
+
+Json RowMaker::balance_row(uint32_t account) {
+  Funds& funds = funds_[account];
+  for (const uint32_t word : {book::kAvailable, book::kHeld}) {
+    if (funds.words[word]) continue;
+    const auto today = commit::peek_word(core_.store, core_.tables.account(account), word);
+    if (today.version <= funds.position.value) funds.words[word] = static_cast<Amount>(today.value);
+  }
+  const AccountInfo info = describe(account);
+  return {{"account", cell_of(info.id.value)},
+          {"ledger", info.ledger},
+          {"available", cell_of(funds.words[book::kAvailable], info)},
+          {"held", cell_of(funds.words[book::kHeld], info)},
+          {"position", cell_of(funds.position)}};
+}
+
+Rows RowMaker::take() {
+  if (only_balances_) changed_.clear();
+  for (const uint32_t account : std::exchange(changed_, {})) {
+    const AccountInfo info = describe(account);
+    show(info.position);
+    add(RowKind::account, account_row(info));
+  }
+  for (const uint32_t account : std::exchange(moved_, {}))
+    add(RowKind::balance, balance_row(account));
+  return std::exchange(rows_, {});
+}
+
+}  // namespace casbook::feed

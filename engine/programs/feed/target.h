@@ -1,0 +1,50 @@
+// What a feed writes to. A batch is begin(), any number of write(), and commit().
+//
+// Errors: io_error is what may pass, and has the feed begin anew with open(); any other ends it.
+// Blocking. One thread.
+#pragma once
+
+#include <memory>
+
+#include <nlohmann/json.hpp>
+
+#include <casbook/types.h>
+
+#include "shared/feed_options.h"
+
+namespace casbook::feed {
+
+using Json = nlohmann::ordered_json;
+
+// README.md has their fields. A batch writes them in this order.
+enum class RowKind { gap, account, payment, hold, hold_end, balance };
+constexpr std::array kRowKindNames{"gap", "account", "payment", "hold", "hold_end", "balance"};
+
+// The last record that a target has.
+struct Cursor {
+  Position position{};  // {}: none
+  // The next two tell it from a restored book's record at that position; 0: not known.
+  int64_t time_ms = 0;
+  cli::FeedHistory history{};
+};
+
+class Target {
+ public:
+  virtual ~Target() = default;
+
+  // A cache takes balances only, and begins each time with all of them.
+  virtual bool is_cache() const { return false; }
+  // Connects, and gives up a batch that was begun. foreign_journal: it has another book.
+  virtual Result<Cursor> open(const std::string& book_id) = 0;
+  // The batch is refused unless it goes on from what the target has.
+  virtual Result<void> begin(Position after) = 0;
+  virtual Result<void> write(RowKind kind, const Json& rows) = 0;
+  virtual Result<void> commit(const Cursor& cursor) = 0;
+};
+
+// None connects yet. Errors: bad_argument, without the URL, which may have a password.
+Result<std::unique_ptr<Target>> make_postgres(const std::string& url, const std::string& schema);
+Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix);
+std::unique_ptr<Target> make_json_lines(const Cursor& after);
+
+}  // namespace casbook::feed

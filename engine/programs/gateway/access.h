@@ -1,0 +1,28 @@
+// Where the users come from, and what a change of them does to open connections.
+#pragma once
+
+#include "gateway/commands/service.h"
+
+namespace casbook::gateway {
+
+// Reads the file of users. Without one, the default user has every right and no password.
+Result<Users> read_users(const GatewayConfig& config);
+// bad_argument: other hosts could reach an address, and no user has a password or a certificate.
+Result<void> check_exposure(const GatewayConfig& config, const Users& users);
+// New rights count from the next request. A connection whose user is gone, or has other
+// credentials, is dismissed.
+void install_users(Service& service, Users users);
+
+// Follows the users among the book's settings (casbook config).
+class BookUsers {
+ public:
+  // Installs them if they have changed, once the change has the book's best level.
+  void follow(Service& service);
+
+ private:
+  uint64_t file_number_ = 0;
+  Position installed_;
+  int64_t installed_date_ms_ = 0;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,110 @@
+#include "gateway/commands/book_file.h"
+
+#include "api/book_impl.h"
+#include "log/durable.h"
+#include "log/log_reader.h"
+
+namespace casbook::gateway {
+
+Result<std::unique_ptr<BookFile>> BookFile::open(const std::string& directory,
+                                                 std::string_view name, uv_async_t* wake) {
+  auto core = api::open_core(directory, name, arena::Access::read_write);
+  if (!core) return core.error();
+  Book book = BookAccess::wrap(*core);
+  auto session = book.open_session();
+  if (!session) return session.error();
+  return std::unique_ptr<BookFile>(new BookFile(*core, std::move(book), std::move(*session), wake));
+}
+
+BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, uv_async_t* wake)
+    : core_(std::move(core)),
+      book_(std::make_shared<const Book>(std::move(book))),
+      session_(std::move(session)),
+      wake_(wake) {}
+
+Result<cluster::Seat*> BookFile::seat() {
+  if (seat_) return seat_.get();
+  auto opened = cluster::Seat::open(core_);
+  if (!opened) return opened.error();
+  return (seat_ = std::move(*opened)).get();
+}
+
+Level BookFile::best_level() const {
+  return is_of_group() || log::is_journaled(core_->store) ? Level::durable : Level::memory;
+}
+
+uint64_t BookFile::last_lsn() const { return log::log_end(core_->store) - 1; }
+
+Watermarks BookFile::read_watermarks() const {
+  if (best_level() == Level::memory) return {.are_final = true};
+  // A lone host's next daemon goes on in this file; a group's builds another. Judged before the
+  // positions are read, so that what was published before the end counts.
+  const bool are_final =
+      api::is_over(*core_) || (is_of_group() ? !has_daemon() : !api::check_journal(*core_));
+  const bool has_lost_lead = !leads();
+  return {.quorum_lsn = log::quorum_position(core_->store).lsn(),
+          .durable_lsn = log::durable_position(core_->store).lsn(),
+          .are_final = are_final,
+          .are_of_group = is_of_group(),
+          .confirmed_round = core_->store.replication().confirmed.load_acquire(),  // [confirm]
+          .has_lost_lead = has_lost_lead};
+}
+
+// The waiter's side of arena/event.h, with the sleep left to the relay.
+template <class IsReached>
+void BookFile::await(Level level, const IsReached& is_reached) {
+  const bool is_quorum = level == Level::quorum;
+  arena::EventLine& event =
+      core_->store.own_event(is_quorum ? arena::kQuorumEvent : arena::kDurableEvent);
+  std::optional<EventRelay>& relay = is_quorum ? quorum_relay_ : durable_relay_;
+  if (!relay) relay.emplace(event, wake_);
+  arena::prepare_wait(event);
+  if (is_reached(read_watermarks())) uv_async_send(wake_);
+  arena::notify(core_->store.own_event(arena::kDemandEvent));
+  relay->ask();
+}
+
+void BookFile::demand(Level level, uint64_t lsn) {
+  await(level, [&](const Watermarks& watermarks) { return watermarks.cover(level, lsn); });
+}
+
+// The daemon reads the counter before it begins a round. So a round that carries a value which the
+// counter does not have yet begins after this load, whichever process raises the counter.
+uint64_t BookFile::reserve_round() {
+  CASBOOK_ASSERT(is_of_group());
+  reserved_round_ = core_->store.replication().confirm_asked.load_acquire() + 1;  // [confirm]
+  return reserved_round_;
+}
+
+bool BookFile::request_reserved_round() {
+  arena::ReplicationLines& lines = core_->store.replication();
+  const uint64_t previous = reserved_round_ - 1;
+  if (reserved_round_ == 0 || lines.confirmed.load_acquire() < previous) return false;  // [confirm]
+  // [confirm] If the CAS fails, another process has requested the round.
+  const bool is_requested = lines.confirm_asked.cas_acq_rel(previous, previous + 1);
+  reserved_round_ = 0;
+  arena::notify(core_->store.own_event(arena::kDemandEvent));
+  return is_requested;
+}
+
+// The daemon announces a confirmation by the event of the level `quorum`.
+void BookFile::await_round(uint64_t round) {
+  // A reserved round can be requested as soon as the one before it is confirmed.
+  const uint64_t next = round == reserved_round_ ? round - 1 : round;
+  await(Level::quorum, [&](const Watermarks& watermarks) { return watermarks.confirm(next); });
+}
+
+Result<const LedgerInfo*> BookFile::find_ledger(std::string_view name) {
+  for (const LedgerInfo& ledger : ledgers_)
+    if (ledger.name == name) return &ledger;
+  auto found = core_->accounts.find_ledger(name);
+  if (!found) return found.error();
+  return &ledgers_.emplace_back(std::move(*found));
+}
+
+bool BookFile::is_handle_stable(Account account) const {
+  return !is_of_group() ||
+         api::opening_of(*core_, account).lsn() <= log::durable_position(core_->store).lsn();
+}
+
+}  // namespace casbook::gateway

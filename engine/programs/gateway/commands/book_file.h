@@ -1,0 +1,76 @@
+// The gateway's attachment to one file of its book. No call waits.
+//
+// In a group, book() and session() go to the next file by themselves; core() never does. So what
+// they answered is of this file only if core().has_moved() is still false afterwards.
+#pragma once
+
+#include <deque>
+
+#include <casbook/session.h>
+
+#include "api/core.h"
+#include "gateway/commands/answer_queue.h"
+#include "gateway/commands/event_relay.h"
+#include "slots/seat.h"
+
+namespace casbook::gateway {
+
+class BookFile {
+ public:
+  // `wake` is signalled for demand(). Errors: those of Book::attach() and open_session().
+  static Result<std::unique_ptr<BookFile>> open(const std::string& directory, std::string_view name,
+                                                uv_async_t* wake);
+
+  const api::Core& core() const { return *core_; }
+  const Book& book() const { return *book_; }
+  std::shared_ptr<const Book> share_book() const { return book_; }
+  std::shared_ptr<api::Core> share_core() const { return core_; }
+  Session& session() { return session_; }
+  // Opens it at the first call. Errors: those of Seat::open().
+  Result<cluster::Seat*> seat();
+
+  bool is_of_group() const { return core_->store.is_replicated(); }
+  bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
+  // Returns whether this host takes commits, as a host alone always does.
+  bool leads() const { return !is_of_group() || (api::check_leading(*core_) && has_daemon()); }
+  // Returns whether nothing more is published here, and the name no longer leads here.
+  bool is_abandoned() const { return api::is_over(*core_) && !core_->mapping->name().holds(); }
+
+  Level best_level() const;
+  uint64_t last_lsn() const;
+  Watermarks read_watermarks() const;
+  // Tells the daemon that a client waits for `lsn`, and has the loop woken when it may have
+  // `level`, or within 10 ms. To be repeated before each sleep of the loop.
+  void demand(Level level, uint64_t lsn);
+
+  // Returns the number of a confirmation round that has not been requested yet, and that therefore
+  // begins after this call. All callers get the same number until it is requested.
+  // Precondition: is_of_group().
+  uint64_t reserve_round();
+  // Requests the reserved round unless an earlier one is still unanswered, and returns whether it
+  // did. Reads that arrive during one round thus share the next.
+  bool request_reserved_round();
+  // Has the loop woken when `round` may be confirmed, in the same way as demand().
+  void await_round(uint64_t round);
+
+  // The pointer is valid as long as this object. Errors: ledger_missing.
+  Result<const LedgerInfo*> find_ledger(std::string_view name);
+  // Returns whether the handle means this account in every later file of a group too.
+  bool is_handle_stable(Account account) const;
+
+ private:
+  BookFile(std::shared_ptr<api::Core> core, Book book, Session session, uv_async_t* wake);
+  template <class IsReached>
+  void await(Level level, const IsReached& is_reached);
+
+  const std::shared_ptr<api::Core> core_;
+  const std::shared_ptr<const Book> book_;
+  Session session_;
+  std::unique_ptr<cluster::Seat> seat_;
+  uv_async_t* const wake_;
+  std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes
+  uint64_t reserved_round_ = 0;
+  std::optional<EventRelay> quorum_relay_, durable_relay_;
+};
+
+}  // namespace casbook::gateway

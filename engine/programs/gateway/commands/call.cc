@@ -1,0 +1,60 @@
+#include "gateway/commands/call.h"
+
+#include "api/refusal.h"
+#include "gateway/commands/routing.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+
+namespace casbook::gateway {
+
+uint64_t Call::deadline_ms() const {
+  return client.postponed_ms.value_or(service.loop.now_ms()) + patience.timeout.count();
+}
+
+Result<void> Call::enter_to_change(Effect effect) { return enter(effect, true); }
+
+Result<void> Call::enter_to_read(std::optional<Position> after) {
+  auto entered = enter(Effect::reads, !after && !client.accepts_stale_reads);
+  if (!entered || !after || after->value == 0) return entered;
+  return await_position(*after);
+}
+
+Error Call::postpone(Error if_overdue) {
+  file = nullptr;
+  is_postponed = service.loop.now_ms() < deadline_ms();
+  return if_overdue;
+}
+
+Result<void> Call::enter(Effect effect, bool needs_leader) {
+  BookFile* const current = service.file();
+  if (!current || current->core().has_moved()) {
+    if (needs_leader && service.topology.is_group()) return Code::not_leader;
+    return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
+  }
+  if (!is_between_groups)
+    if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
+  if (auto own = check_route(*this); !own) return own;
+  if (needs_leader && !current->leads()) return Code::not_leader;
+  if (current->core().has_diverged()) return api::diverged(current->core());
+  const Level best = current->best_level(), level = patience.level.value_or(best);
+  // What is durable already can be read without a daemon.
+  if (effect != Effect::reads || level != best)
+    if (auto given = api::check_level(current->core(), level); !given) return given;
+  file = current;
+  needs_confirmation = needs_leader && current->is_of_group();
+  condition = {.level = level, .effect = effect, .deadline_ms = deadline_ms()};
+  return {};
+}
+
+Result<void> Call::await_position(Position position) {
+  const commit::Store& store = file->core().store;
+  // Before the standing: an LSN that was there while the position was held is that commit's.
+  const Position last = log::last_position(store);
+  // A deposed leader may have records of its own at that LSN, and cannot judge a later term.
+  const bool can_judge = !file->is_of_group() || position.term() <= last.term();
+  if (can_judge && log::standing_of(store, position) == log::Standing::undone) return Code::undone;
+  if (can_judge && position.lsn() <= last.lsn()) return {};
+  return postpone(base::error_of(Code::wait_timeout, "this host does not have that position yet"));
+}
+
+}  // namespace casbook::gateway

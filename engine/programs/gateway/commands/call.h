@@ -1,0 +1,64 @@
+// One try at one request.
+//
+// A command gets at the book by enter_*() only. From then on its answer, a refusal too, is held
+// back until all that the book had when the command ended has reached the level (dispatch.cc).
+// In a group, an answer that only the leader may give also waits for a confirmation round, unless
+// the command clears `needs_confirmation`.
+#pragma once
+
+#include "gateway/commands/service.h"
+
+namespace casbook::gateway {
+
+struct Call {
+  Service& service;
+  Client& client;
+  Words words;
+  Reply& reply;
+  std::string_view routing_key{};  // whose slot MOVED names
+  Patience patience = client.patience;
+  // In a cluster, before the book is entered: the slot that it is about, or else the group.
+  std::optional<uint32_t> slot{}, group{};
+  bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
+
+  BookFile* file = nullptr;        // once entered
+  LeaseStep* step = nullptr;       // within a step
+  StepChanges* changes = nullptr;  // within a step
+  // Of a command in a script or transaction: the request's call, which notes the keys seen free.
+  Call* request = nullptr;
+  std::vector<std::string> free_keys{};
+  Condition condition{};  // its LSN may be set by a command that shows less than all
+  bool is_postponed = false;
+  // Set on entering a group's leader. A command clears it if its answer reports its own commit: a
+  // deposed leader's commit reaches no majority, so the level already gives the proof.
+  bool needs_confirmation = false;
+
+  const User& user() const { return *client.user; }
+  uint64_t deadline_ms() const;
+
+  // Errors: not_leader, slot_moved, book_moved; level_unavailable, before anything is done.
+  Result<void> enter_to_change(Effect effect);
+  // Enters on the leader; on any host after READONLY, or once it has the position `after`.
+  Result<void> enter_to_read(std::optional<Position> after);
+  // Has the request, which must have changed nothing, tried again soon; the later requests of its
+  // connection wait. Returns `if_overdue`, which is the answer when the time-out has passed.
+  Error postpone(Error if_overdue);
+
+  // Returns the Result of `work`, which runs in another thread while the request is postponed. It
+  // runs anew if a later try has another `key`.
+  template <class Work>
+  auto offload(JobLane& lane, std::string key, Work work) -> decltype(work()) {
+    if (!client.job || client.job->key != key) {
+      client.job = std::make_shared<Job>(Job{std::move(key), std::move(work)});
+      lane.add(client.job);
+    }
+    if (client.job->is_done) return std::any_cast<decltype(work())>(client.job->result);
+    return postpone({.code = Code::wait_timeout});
+  }
+
+ private:
+  Result<void> enter(Effect effect, bool needs_leader);
+  Result<void> await_position(Position position);
+};
+
+}  // namespace casbook::gateway

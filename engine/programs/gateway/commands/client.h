@@ -1,0 +1,55 @@
+// What commands know of one connection.
+#pragma once
+
+#include "gateway/commands/job_lane.h"
+#include "gateway/protocol/config.h"
+#include "gateway/protocol/reply.h"
+#include "gateway/protocol/users.h"
+
+namespace casbook::gateway {
+
+// A connection that has no user by then is closed.
+constexpr std::chrono::milliseconds kLoginTimeMax = std::chrono::seconds(30);
+
+// How safe an answer has to be, and how long it may wait for that.
+struct Patience {
+  std::optional<Level> level;  // none: the best that the book has
+  std::chrono::milliseconds timeout{};
+};
+
+// From WATCH or MULTI to EXEC.
+struct Transaction {
+  struct Watch {
+    uint64_t file_number;
+    Position version;
+    bool is_held;  // an expiry changes no version
+    bool operator==(const Watch&) const = default;
+  };
+
+  std::map<std::string, Watch, std::less<>> watches;
+  std::vector<std::vector<std::string>> queue;
+  size_t queue_bytes = 0;
+  bool is_open = false;    // MULTI was sent
+  bool is_spoilt = false;  // a command was refused since
+};
+
+struct Client {
+  uint64_t id = 0;
+  Endpoint here{}, there{};
+  bool is_local = false;               // came by a listener that other hosts cannot reach
+  std::shared_ptr<const User> user{};  // null: not authenticated
+  std::string name{};
+  Protocol protocol = Protocol::resp2;
+  Patience patience{};
+  bool accepts_stale_reads = false;   // READONLY
+  bool is_asking = false;             // the request before this one was ASKING
+  bool is_dismissed = false;          // no further request is read
+  bool has_forgotten_grants = false;  // set by GrantMemory
+  Transaction transaction{};
+
+  // Of a request that was postponed: when it was first tried, and what is being done for it.
+  std::optional<uint64_t> postponed_ms{};
+  std::shared_ptr<Job> job{};
+};
+
+}  // namespace casbook::gateway

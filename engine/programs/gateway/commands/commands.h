@@ -1,0 +1,65 @@
+// The table of commands. Each file of commands brings its part.
+#pragma once
+
+#include "gateway/commands/call.h"
+
+namespace casbook::gateway {
+
+// Clients choose their commands by it.
+constexpr std::string_view kRedisVersion = "7.0.0";
+
+enum Trait : uint32_t {
+  kInStep = 1 << 0,           // needs Call::step
+  kScriptable = 1 << 1,       // for redis.call
+  kQueueable = 1 << 2,        // between MULTI and EXEC it is queued,
+  kImmediate = 1 << 3,        // or run at once; all others are refused there
+  kEndsTransaction = 1 << 4,  // whatever it answers
+  kBeforeLogin = 1 << 5,
+  kCountsKeys = 1 << 6,  // as EVAL: the third word says how many keys follow
+  kWrites = 1 << 7,      // for COMMAND: clients send it to the leader
+  kAsks = 1 << 8,        // the next request has followed an ASK
+};
+
+// Which words are keys, as COMMAND says it. `last` -1: up to the end.
+struct KeyRange {
+  int first = 0, last = 0, stride = 0;
+};
+constexpr KeyRange kOneKey{1, 1, 1}, kAllKeys{1, -1, 1};
+
+struct Command {
+  std::string_view name;
+  int arity;  // words with the name; negative: at least so many
+  // Writes the answer, or returns the error that replaces what it has written.
+  Result<void> (*run)(Call&);
+  uint32_t traits = 0;
+  KeyRange keys{};
+
+  bool is(Trait trait) const { return (traits & trait) != 0; }
+  std::string_view first_key(Words words) const;
+};
+using Commands = std::span<const Command>;
+
+Commands lease_commands();
+Commands step_commands();
+Commands payment_commands();
+Commands reading_commands();
+Commands client_commands();
+Commands server_commands();
+Commands cluster_commands();
+Commands group_commands();
+
+Commands all_commands();
+// Returns null for an unknown name.
+const Command* find_command(std::string_view name);
+// Returns the command of a request with the right number of words. Precondition: it has one.
+Result<const Command*> resolve_command(Words words);
+
+// Returns whether the second word is `name`, and the request has that arity.
+bool is_subcommand(Words words, std::string_view name, int arity);
+Error unknown_subcommand(Words words);
+Error wrong_arity(std::string_view command);
+
+// Ends a command that has written its answer: `return answered(call.reply.ok())`.
+inline Result<void> answered(const Reply&) { return {}; }
+
+}  // namespace casbook::gateway

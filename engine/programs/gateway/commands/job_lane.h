@@ -1,0 +1,40 @@
+// Work that is too slow for the loop, done in libuv's thread pool. A lane runs one job at a time,
+// so that a flood of one kind takes one processor and delays no other kind.
+#pragma once
+
+#include <any>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "gateway/commands/loop.h"
+
+namespace casbook::gateway {
+
+struct Job {
+  std::string key;                 // what the result depends on
+  std::function<std::any()> work;  // owns all that it uses
+  std::any result{};               // the pool's until is_done
+  bool is_done = false;
+};
+
+class JobLane {
+ public:
+  explicit JobLane(Loop& loop) : loop_(loop) {}
+  ~JobLane() { CASBOOK_ASSERT(is_idle()); }
+
+  // A job that its owner drops before its turn is skipped.
+  void add(const std::shared_ptr<Job>& job);
+  bool is_idle() const { return !running_; }
+
+ private:
+  void start_next();
+
+  Loop& loop_;
+  uv_work_t request_{};
+  std::shared_ptr<Job> running_;
+  std::deque<std::weak_ptr<Job>> waiting_;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,23 @@
+// Finding what a request names, for a call that has entered the book.
+#pragma once
+
+#include "gateway/commands/call.h"
+
+namespace casbook::gateway {
+
+// Returns the account if the user has `right` over it.
+Result<AccountInfo> check_account(const Call& call, Account account, Right right);
+
+// Returns whether the account is in the call's slot, as all are outside a cluster. Payers of other
+// slots may have used the same ids, in other groups.
+bool is_of_slot(const Call& call, Account account);
+
+enum class Reach { window, journal };
+
+// Returns the last use of a payment id, within the window or as far back as this host's journal and
+// archive go. A record that has left the ring is read from there, while the request is postponed;
+// `record_held` is false where they lack it. Reach::journal prefers an executed payment to a later
+// refusal. Errors: payment_missing.
+Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
+
+}  // namespace casbook::gateway

@@ -1,0 +1,354 @@
+// CASBOOK.PAY, .HOLD, .CAPTURE, .REFUND and .VOID.
+//
+// The right `pay` is needed over each account that money is taken from. A receipt shows no balance,
+// for its payer may have no right to read the payee's.
+#include <boost/container/static_vector.hpp>
+
+#include "book/postings.h"
+#include "gateway/commands/lookups.h"
+#include "gateway/commands/options.h"
+#include "gateway/commands/receipts.h"
+#include "gateway/commands/routing.h"
+#include "lease/arguments.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// A list with room for N, without the heap.
+template <class T, size_t N>
+using Few = boost::container::static_vector<T, N>;
+
+// A request as it was sent: judged without the book.
+struct Instruction {
+  struct Leg {
+    Side side;
+    AccountId account;
+    std::string_view amount, ledger;
+  };
+  struct Fence {
+    std::string_view lease;
+    std::optional<Position> token;
+    uint32_t epoch = 0;
+  };
+
+  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
+
+  Call& call;
+  Payment payment;          // postings and guards come with resolve()
+  std::string_view ledger;  // of the legs that follow
+  Few<Leg, kPaymentPostingsMax> legs;
+  Few<Fence, kPaymentGuardsMax> fences;
+  PaymentId related;
+  std::chrono::milliseconds ttl{};
+  std::optional<std::string_view> amount;
+  std::optional<AccountId> account;  // by which it is routed where it has no debit
+  // A rule of sharded deployments that the request breaks. It may have been executed before its
+  // book joined one, so it is still sent, with a guard that fails: only its id's first answer gets
+  // past.
+  std::optional<Error> objection;
+};
+
+constexpr Position kTokenThatMatchesNoLease{1};
+
+template <Side Which>
+Result<void> take_leg(Instruction& into, Words values) {
+  if (into.legs.size() == kPaymentPostingsMax)
+    return base::bad_argument("DEBIT, CREDIT: expected at most 8 postings");
+  into.legs.push_back({Which, {}, values[1], into.ledger});
+  return parse_id("account", values[0], into.legs.back().account);
+}
+
+Result<void> take_ledger(Instruction& into, Words values) {
+  into.ledger = values[0];
+  return {};
+}
+
+Result<void> take_guard(Instruction& into, Words values) {
+  if (into.fences.size() == kPaymentGuardsMax)
+    return base::bad_argument("GUARD: expected at most 4");
+  if (auto named = lease::check_name(values[0]); !named) return named;
+  into.fences.push_back({values[0], {}});
+  std::string_view token = values[1];
+  if (const size_t colon = token.find(':'); colon != token.npos) {
+    auto parsed =
+        parse_within("token", token.substr(0, colon), 1, book::kEpochMax, into.fences.back().epoch);
+    if (!parsed) return parsed;
+    token.remove_prefix(colon + 1);
+  }
+  return parse_position("token", token, into.fences.back().token);
+}
+
+Result<void> take_code(Instruction& into, Words values) {
+  uint32_t code = 0;
+  auto parsed = parse_within("CODE", values[0], 0, UINT32_MAX, code);
+  into.payment.code(code);
+  return parsed;
+}
+
+Result<void> take_reference(Instruction& into, Words values) {
+  into.payment.reference(values[0]);
+  return {};
+}
+
+Result<void> take_ttl(Instruction& into, Words values) {
+  return parse_ttl(values[0], kHoldForever, into.ttl);
+}
+
+Result<void> take_related(Instruction& into, Words values) {
+  return parse_id("OF", values[0], into.related);
+}
+
+Result<void> take_amount(Instruction& into, Words values) {
+  into.amount = values[0];
+  return {};
+}
+
+using PayOption = Option<Instruction>;
+
+template <class... More>
+constexpr auto pay_options_and(More... more) {
+  return std::array{PayOption{"debit", 2, take_leg<Side::debit>, true},
+                    PayOption{"credit", 2, take_leg<Side::credit>, true},
+                    PayOption{"ledger", 1, take_ledger, true},
+                    PayOption{"guard", 2, take_guard, true},
+                    PayOption{"code", 1, take_code},
+                    PayOption{"reference", 1, take_reference},
+                    kLevelOption<Instruction>,
+                    kTimeoutOption<Instruction>,
+                    more...};
+}
+
+// An account or a lease that is not there gets no handle, and the engine refuses it in its order of
+// precedence: after the first answer to this payment id.
+Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payment) {
+  if (leg.side == Side::debit && !call.user().has_over_account(Right::pay, leg.ledger, leg.account))
+    return call.user().lacks(Right::pay, leg.account.value.text());
+  const auto ledger = call.file->find_ledger(leg.ledger);
+  if (!ledger) return ledger.error();
+  const auto amount = parse_amount(leg.amount, (*ledger)->scale);
+  if (!amount) return amount.error();
+  const auto found = call.file->core().accounts.find(leg.account);
+  // The session may go on to the next file, where that handle could be another account's.
+  if (found && !call.file->is_handle_stable(*found))
+    return call.postpone(
+        base::error_of(Code::wait_timeout, "a majority lacks the account's opening"));
+  payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
+  return {};
+}
+
+Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
+  const Call& call = sent.call;
+  if (!call.user().has_over_lease(Right::read, fence.lease))
+    return call.user().lacks(Right::lease, fence.lease);
+  // Else the lock might move to another group, and have another holder there, before the commit.
+  if (call.slot && slot_of(fence.lease) != *call.slot)
+    sent.objection =
+        bad_word("GUARD", "a key in the slot of the first debit, by a common {tag}", fence.lease);
+  Lease guard{.token = *fence.token};
+  for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
+    if (holder.lease.token == guard.token || guard.place == Lease{}.place)
+      guard.place = holder.lease.place;
+  // A position of another group: no token here, though it may be the same number.
+  if (sent.objection || fence.epoch != epoch_of_key(call.service, fence.lease))
+    guard.token = kTokenThatMatchesNoLease;
+  sent.payment.guard(guard);
+  return {};
+}
+
+// Returns whether the request's id got its answer before this book joined a sharded deployment.
+bool was_answered_before_joining(const Instruction& sent, PaymentKind kind) {
+  const Book& book = sent.call.file->book();
+  const uint64_t joined = book::SlotTable(sent.call.file->core().store).head().placed;
+  if (kind == PaymentKind::hold_void) {
+    const auto hold = book.hold(sent.payment.id());
+    return hold && hold->state != HoldState::open && hold->ended.value <= joined;
+  }
+  const auto first = book.lookup(sent.payment.id());
+  return first && first->position.value != 0 && first->position.value <= joined;
+}
+
+Result<void> resolve(Instruction& sent, PaymentKind kind) {
+  Call& call = sent.call;
+  if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
+  const auto debit = std::ranges::find(sent.legs, Side::debit, &Instruction::Leg::side);
+  const auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  if (!routed && !was_answered_before_joining(sent, kind)) return routed;
+  if (!routed) sent.objection = routed.error();
+  for (const auto& leg : sent.legs)
+    if (auto added = add_posting(call, leg, sent.payment); !added) return added;
+  for (const auto& fence : sent.fences)
+    if (auto added = add_guard(sent, fence); !added) return added;
+  if (sent.objection && sent.fences.empty())
+    sent.payment.guard({.token = kTokenThatMatchesNoLease});
+  return {};
+}
+
+bool has_leg_elsewhere(const Instruction& sent) {
+  const book::SlotTable table(sent.call.file->core().store);
+  return std::ranges::any_of(sent.legs, [&, own = table.head().group](const Instruction::Leg& leg) {
+    return table.state(slot_of(leg.account)).group != own;
+  });
+}
+
+cluster::Order order_of(const Instruction& sent, PaymentKind kind) {
+  cluster::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
+  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
+  return order;
+}
+
+// The map may change between the look at it and the commit, which then does nothing.
+template <class Send>
+Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send send) {
+  Call& call = sent.call;
+  if (!has_leg_elsewhere(sent)) {
+    const Result<Receipt> receipt = send(call.file->session(), sent);
+    const Code code = receipt ? Code{} : receipt.error().code;
+    if (code == Code::slot_moved && sent.legs.empty() && check_route(call))
+      return base::bad_argument("the payment's accounts are in several groups by now: pay it back");
+    // Only the account's id can tell whether this is the retry of a payment to a missing account.
+    if (code == Code::account_missing)
+      if (const auto first = cluster::find_answer(call.file->core(), sent.payment.id(),
+                                                  order_of(sent, kind).content()))
+        return answer_payment(call, *first);
+    if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
+      return answer_payment(call, receipt);
+  }
+  if (auto own = check_route(call); !own) return own;
+  return answer_across(call, order_of(sent, kind));
+}
+
+// Runs "COMMAND id [ledger] options".
+template <class Send>
+Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOption> options,
+                             Send send) {
+  const size_t first_option = kind == PaymentKind::hold_void ? 2 : 3;
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  Instruction sent(call, id);
+  if (first_option > 2) sent.ledger = call.words[2];
+  if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)
+    return parsed;
+  if (auto resolved = resolve(sent, kind); !resolved) return resolved;
+  auto outcome = call.slot ? send_in_cluster(sent, kind, send)
+                           : answer_payment(call, send(call.file->session(), sent));
+  const Code code = outcome ? Code{} : outcome.error().code;
+  const bool has_failed_guard = code == Code::lease_missing || code == Code::lease_superseded;
+  if (sent.objection && has_failed_guard) return *sent.objection;
+  return outcome;
+}
+
+// A refund without postings takes money from the accounts that the original credited, and its
+// AMOUNT has the decimals of the ledger that the request names.
+Result<void> check_original(const Instruction& sent, const PaymentInfo& original) {
+  if (!sent.legs.empty()) return {};
+  const auto is_debited = [&](const Posting& posting) {
+    return posting.side == Side::credit && is_of_slot(sent.call, posting.account);
+  };
+  if (sent.call.slot && std::ranges::none_of(book::postings_of(original), is_debited))
+    return base::bad_argument("ACCOUNT: expected one that the payment has credited in this group");
+  for (const Posting& posting : book::postings_of(original)) {
+    if (posting.side != Side::credit) continue;
+    const auto account = check_account(sent.call, posting.account, Right::pay);
+    if (!account) return account.error();
+    if (sent.amount && account->ledger != sent.ledger) return Code::ledger_mismatch;
+  }
+  return {};
+}
+
+// The payment that this book now has under the original's id may be that of another slot's payer.
+std::optional<Result<Receipt>> find_first_refund(const Instruction& sent, const Refund& refund) {
+  const cluster::Order order{
+      sent.payment, {}, {PaymentKind::refund, refund.of, refund.amount.value_or(0)}};
+  const uint64_t hash = order.content() & book::kContentHashMask;
+  const uint64_t slot = uint64_t{*sent.call.slot} << book::kContentSlotShift;
+  return cluster::find_answer(sent.call.file->core(), sent.payment.id(), slot | hash);
+}
+
+Result<Receipt> send_refund(Session& session, const Instruction& sent) {
+  Call& call = sent.call;
+  Refund refund{.of = sent.related};
+  if (refund.of == PaymentId{}) return base::bad_argument("OF: expected the id of a payment");
+  const auto ledger = call.file->find_ledger(sent.ledger);
+  if (!ledger) return ledger.error();
+  if (sent.amount) {
+    const auto amount = parse_amount(*sent.amount, (*ledger)->scale);
+    if (!amount) return amount.error();
+    refund.amount = *amount;
+  }
+  const auto original = find_payment(call, refund.of, Reach::journal);
+  if (!original && original.error().code != Code::payment_missing) return original.error();
+  if (original && original->record_held) {
+    const auto allowed = check_original(sent, *original);
+    if (!allowed && allowed.error().code == Code::bad_argument)
+      if (const auto first = find_first_refund(sent, refund)) return *first;
+    if (!allowed) return allowed.error();
+    refund.original = *original;
+  }
+  // Without the original there is only the first answer to give again.
+  if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
+  return session.refund(refund, sent.payment);
+}
+
+Result<Receipt> send_void(Session& session, const Instruction& sent) {
+  const auto before = sent.call.file->book().hold(sent.payment.id());
+  if (!before) return before.error();
+  if (!is_of_slot(sent.call, before->account)) return book::hold_missing(sent.payment.id());
+  if (auto own = check_account(sent.call, before->account, Right::pay); !own) return own.error();
+  const auto hold = session.void_hold(sent.payment.id());
+  if (!hold) return hold.error();
+  return Receipt{hold->ended, hold->ended_ms, before->state != HoldState::open};
+}
+
+constexpr PayOption kOfOption{"of", 1, take_related};
+
+Result<void> run_pay(Call& call) {
+  static constexpr auto kOptions = pay_options_and();
+  return run_instruction(
+      call, PaymentKind::payment, kOptions,
+      [](Session& session, const Instruction& sent) { return session.pay(sent.payment); });
+}
+
+Result<void> run_hold(Call& call) {
+  static constexpr auto kOptions = pay_options_and(PayOption{"ttl", 1, take_ttl});
+  return run_instruction(call, PaymentKind::hold, kOptions,
+                         [](Session& session, const Instruction& sent) {
+                           return session.hold(sent.payment, sent.ttl);
+                         });
+}
+
+Result<void> run_capture(Call& call) {
+  static constexpr auto kOptions = pay_options_and(kOfOption);
+  return run_instruction(call, PaymentKind::capture, kOptions,
+                         [](Session& session, const Instruction& sent) {
+                           return session.capture(sent.related, sent.payment);
+                         });
+}
+
+Result<void> run_refund(Call& call) {
+  static constexpr auto kOptions =
+      pay_options_and(kOfOption, PayOption{"amount", 1, take_amount}, kAccountOption<Instruction>);
+  return run_instruction(call, PaymentKind::refund, kOptions, send_refund);
+}
+
+Result<void> run_void(Call& call) {
+  static constexpr PayOption kOptions[] = {kLevelOption<Instruction>, kTimeoutOption<Instruction>,
+                                           kAccountOption<Instruction>};
+  return run_instruction(call, PaymentKind::hold_void, kOptions, send_void);
+}
+
+// The key is the payer, where the postings begin with its debit.
+constexpr Command kPaymentCommands[] = {
+    {"casbook.pay", -3, run_pay, kWrites, {4, 4, 1}},
+    {"casbook.hold", -3, run_hold, kWrites, {4, 4, 1}},
+    {"casbook.capture", -3, run_capture, kWrites, {6, 6, 1}},
+    {"casbook.refund", -3, run_refund, kWrites, kOneKey},
+    {"casbook.void", -2, run_void, kWrites, kOneKey},
+};
+
+}  // namespace
+
+Commands payment_commands() { return kPaymentCommands; }
+
+}  // namespace casbook::gateway

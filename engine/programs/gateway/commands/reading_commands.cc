@@ -1,0 +1,194 @@
+// CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
+#include "book/postings.h"
+#include "gateway/commands/lookups.h"
+#include "gateway/commands/options.h"
+#include "gateway/commands/routing.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr uint32_t kHistoryLinesMax = 1000;
+
+struct Query {
+  Call& call;
+  std::optional<Position> after{}, since{};
+  uint32_t count = 100;
+  uint32_t group = 0;  // of those positions
+  std::optional<AccountId> account{};
+};
+
+Result<void> take_after(Query& into, Words values) {
+  return parse_position("AFTER", values[0], into.after);
+}
+
+Result<void> take_since(Query& into, Words values) {
+  return parse_position("SINCE", values[0], into.since);
+}
+
+Result<void> take_count(Query& into, Words values) {
+  return parse_within("COUNT", values[0], 1, kHistoryLinesMax, into.count);
+}
+
+Result<void> take_group(Query& into, Words values) {
+  return parse_within("GROUP", values[0], 1, kGroupsMax, into.group);
+}
+
+constexpr Option<Query> kHistoryOptions[] = {kTimeoutOption<Query>,    kLevelOption<Query>,
+                                             {"group", 1, take_group}, {"after", 1, take_after},
+                                             {"since", 1, take_since}, {"count", 1, take_count}};
+constexpr std::span<const Option<Query>> kReadOptions{kHistoryOptions, 4};
+constexpr std::span<const Option<Query>> kWaitOptions{kHistoryOptions, 3};
+constexpr Option<Query> kPaymentOptions[] = {kReadOptions[0], kReadOptions[1], kReadOptions[2],
+                                             kReadOptions[3], kAccountOption<Query>};
+
+Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
+  Call& call = query.call;
+  if (auto parsed = parse_options(call.words.subspan(2), options, query); !parsed) return parsed;
+  if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
+  if (auto routed = route_by(call, query.account); !routed) return routed;
+  if (auto own = check_route(call); !own) return own;
+  if (!call.slot || query.group == slots_of(call.service)->head().group)
+    return call.enter_to_read(query.after);
+  if (query.since.value_or(Position{}).value != 0)
+    return base::bad_argument(
+        "SINCE: expected with GROUP, and of the group that has the account now");
+  // That position says nothing here; the leader has all that was answered.
+  return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
+}
+
+Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options) {
+  Call& call = query.call;
+  AccountId& id = query.account.emplace();
+  if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
+  if (auto begun = begin_reading(query, options); !begun) return begun.error();
+  const auto account = call.file->core().accounts.find(id);
+  return account ? check_account(call, *account, Right::read) : account.error();
+}
+
+Result<void> run_balance(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kReadOptions);
+  if (!account) return account.error();
+  // An account that has not changed since held the same then.
+  const Position before = log::last_position(call.file->core().store);
+  const auto balance = call.file->book().balance(account->account);
+  if (!balance) return balance.error();
+  Reply& reply = call.reply.map(call.slot ? 5 : 4);
+  if (call.slot) reply.text("group").integer(slots_of(call.service)->head().group);
+  reply.text("available").text(format_amount(balance->available, account->scale));
+  reply.text("held").text(format_amount(balance->held, account->scale));
+  reply.text("ledger").text(account->ledger);
+  return answered(reply.text("position").position(std::max(before, balance->position)));
+}
+
+// Begins the map of a payment, with room for `more` pairs if its record is held.
+void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
+  reply.map(payment.record_held ? 8 + more : 4);
+  reply.text("id").text(payment.id.value.text());
+  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
+  reply.text("position").position(payment.position);
+  reply.text("time_ms").integer(payment.time_ms);
+  if (!payment.record_held) return;
+  reply.text("kind").text(payment_kind_name(payment.kind));
+  reply.text("related").text(payment.related == PaymentId{} ? "" : payment.related.value.text());
+  reply.text("code").integer(payment.code);
+  reply.text("reference").text(payment.reference());
+}
+
+// Reads the whole ring at worst: in a lane.
+Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
+                                                   Position since, uint32_t count) {
+  if (since.value == 0) return book.history(account, {}, count);
+  auto lines = book.history(account, {since.value + 1}, count);
+  // Book::history() skips what has left the ring: a page must not hide a gap.
+  if (const auto reader = book.read_log(since, Level::memory); !reader) return reader.error();
+  return lines;
+}
+
+Result<void> run_history(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kHistoryOptions);
+  if (!account) return account.error();
+  const auto lines = call.offload(call.service.ring_lane, std::to_string(call.service.file_number),
+                                  [book = call.file->share_book(), of = account->account,
+                                   since = query.since.value_or(Position{}), count = query.count] {
+                                    return read_history_page(*book, of, since, count);
+                                  });
+  if (!lines) return lines.error();
+  Reply& reply = call.reply.array(lines->size());
+  for (const HistoryLine& line : *lines) {
+    write_payment(reply, line.payment, 3);
+    reply.text("change").text(format_amount(line.change, account->scale));
+    reply.text("held_change").text(format_amount(line.held_change, account->scale));
+    reply.text("available").text(format_amount(line.available_after, account->scale));
+  }
+  return {};
+}
+
+// A user who may read one of a payment's accounts may read the payment.
+Result<void> run_payment(Call& call) {
+  Query query{call};
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
+  const auto payment = find_payment(call, id, Reach::window);
+  if (!payment) return payment.error();
+  write_payment(call.reply, *payment, 1);
+  if (payment->record_held) call.reply.text("postings").array(payment->posting_count);
+  bool may_read = call.user().has_everywhere(Right::read);
+  for (const Posting& posting : book::postings_of(*payment)) {
+    const auto account = call.file->core().accounts.info(posting.account);
+    if (!account) return account.error();
+    may_read |= call.user().has_over_account(Right::read, account->ledger, account->id);
+    call.reply.array(4).text(posting.side == Side::debit ? "debit" : "credit");
+    call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
+    call.reply.text(account->ledger);
+  }
+  return may_read ? Result<void>() : call.user().lacks(Right::read);
+}
+
+// Waits for the best level also where the connection has asked for less: that is what it is for.
+Result<void> run_wait(Call& call) {
+  Query query{call};
+  call.patience.level.reset();
+  if (auto parsed = parse_position("position", call.words[1], query.after); !parsed) return parsed;
+  if (query.after->value == 0) return bad_word("position", "that of a commit", call.words[1]);
+  if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions, query); !parsed)
+    return parsed;
+  if (slots_of(call.service)) {
+    if (query.group == 0)
+      return base::bad_argument("GROUP: expected in a cluster, as the receipt has it");
+    call.group = query.group;
+  }
+  if (auto entered = call.enter_to_read(query.after); !entered) return entered;
+  if (log::standing_of(call.file->core().store, *query.after) != log::Standing::held)
+    return base::error_of(Code::outcome_unknown, "its term ended more than 64 terms ago");
+  call.condition.lsn = query.after->lsn();
+  return answered(call.reply.ok());
+}
+
+Result<void> run_level(Call& call) {
+  Query query{call};
+  if (auto parsed = parse_level(call.words[1], call.patience); !parsed) return parsed;
+  if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions.first(1), query); !parsed)
+    return parsed;
+  call.client.patience = call.patience;
+  return answered(call.reply.ok());
+}
+
+constexpr Command kReadingCommands[] = {
+    {"casbook.balance", -2, run_balance, 0, kOneKey},
+    {"casbook.history", -2, run_history, 0, kOneKey},
+    {"casbook.payment", -2, run_payment, 0, kOneKey},
+    {"casbook.wait", -2, run_wait, 0, kOneKey},
+    {"casbook.level", -2, run_level},
+};
+
+}  // namespace
+
+Commands reading_commands() { return kReadingCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,88 @@
+#include "gateway/commands/receipts.h"
+
+#include "gateway/commands/options.h"
+#include "gateway/commands/routing.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// A table of holds that crossings have filled has room again when they end.
+constexpr uint64_t kRoomPatienceMs = 5000;
+
+// `group`: that of its position, in a cluster.
+void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group) {
+  reply.map(group == 0 ? 4 : 5);
+  reply.text("position").position(receipt.position);
+  reply.text("replayed").integer(receipt.replayed);
+  reply.text("time_ms").integer(receipt.time_ms);
+  reply.text("level").text(level_name(level));
+  if (group != 0) reply.text("group").integer(group);
+}
+
+bool is_crossing(const Result<Receipt>& answer) {
+  return !answer && answer.error().code == Code::outcome_unknown;
+}
+
+struct AwaitedCrossing {
+  const api::Core& core;  // A3 of answer_queue.h
+  PaymentId id;
+  uint64_t content;
+  Protocol protocol;
+  Level level;
+  bool is_replay;
+
+  std::optional<LateAnswer> operator()() const {
+    auto answer = cluster::find_answer(core, id, content);
+    if (!answer || is_crossing(*answer)) return std::nullopt;
+    Reply reply;
+    reply.set_protocol(protocol);
+    if (!*answer) {
+      Error refusal = answer->error();
+      refusal.replayed &= is_replay;
+      return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
+                        Position{refusal.position}.lsn()};
+    }
+    Receipt& receipt = **answer;
+    receipt.replayed = is_replay;
+    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group);
+    return LateAnswer{std::string(reply.bytes()), receipt.position.lsn()};
+  }
+};
+
+}  // namespace
+
+Result<void> answer_payment(Call& call, const Result<Receipt>& receipt) {
+  const bool is_new =
+      receipt ? !receipt->replayed : receipt.error().recorded && !receipt.error().replayed;
+  if (is_new) call.needs_confirmation = false;
+  if (!receipt) return receipt.error();
+  const uint32_t group = call.slot ? book::SlotTable(call.file->core().store).head().group : 0;
+  write_receipt(call.reply, *receipt, call.condition.level, group);
+  return {};
+}
+
+Result<void> answer_across(Call& call, const cluster::Order& order) {
+  const api::Core& core = call.file->core();
+  const uint64_t content = order.content();
+  const auto first = cluster::find_answer(core, order.payment.id(), content);
+  if (first && !is_crossing(*first)) return answer_payment(call, *first);
+  if (!first) {
+    const auto seat = call.file->seat();
+    const auto group = seat ? cluster::begin_crossing(**seat, order) : seat.error();
+    if (!group && api::is_shut(group.error())) return api::why_shut(core, group.error());
+    const Code code = group ? Code{} : group.error().code;
+    Service& service = call.service;
+    if (code == Code::book_full &&
+        service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs)
+      return call.postpone(group.error());
+    if (!group && code != Code::outcome_unknown) return group.error();
+    if (group) service.board.wake(*group), service.crossing_begun_ms = service.loop.now_ms();
+  }
+  call.condition.promise = std::make_shared<Promise>(
+      AwaitedCrossing{core, order.payment.id(), content, call.client.protocol, call.condition.level,
+                      first.has_value()});
+  return {};
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,52 @@
+// What all commands share. Used by the loop's thread only.
+#pragma once
+
+#include "gateway/commands/client.h"
+#include "gateway/commands/grants.h"
+#include "gateway/commands/topology.h"
+#include "gateway/lua/scripts.h"
+#include "gateway/peers/agent_board.h"
+#include "gateway/protocol/passwords.h"
+
+namespace casbook::gateway {
+
+// Since the start; shown by INFO.
+struct Tally {
+  uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
+  uint64_t requests = 0, errors = 0, logins_refused = 0;
+  uint64_t confirmation_rounds = 0;
+};
+
+struct Service {
+  Loop& loop;
+  const GatewayConfig config;
+
+  Result<std::unique_ptr<BookFile>> attached = Code::book_missing;
+  uint64_t file_number = 0;                 // counts the files that were attached
+  std::optional<uint64_t> shut_since_ms{};  // since when requests have found the book moving
+  uint64_t crossing_begun_ms = 0;           // the last one
+  Topology topology{config};
+  AgentBoard board{};
+
+  Users users{};
+  VerifiedPasswords passwords{};
+  Scripts scripts{};
+  JobLane password_lane{loop}, ring_lane{loop}, journal_lane{loop};
+
+  std::map<uint64_t, Client*> clients{};
+  GrantMemory grants{clients};
+  size_t client_bytes = 0;
+  Tally tally{};
+
+  BookFile* file() const { return attached ? attached->get() : nullptr; }
+  Topology& observe_topology() {
+    topology.observe(file(), loop.now_ms());
+    return topology;
+  }
+  std::shared_ptr<const User> find_user(std::string_view name) const {
+    const auto found = users.find(name);
+    return found == users.end() ? nullptr : found->second;
+  }
+};
+
+}  // namespace casbook::gateway

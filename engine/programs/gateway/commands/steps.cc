@@ -1,0 +1,227 @@
+#include "gateway/commands/steps.h"
+
+#include "gateway/commands/routing.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr size_t kQueueBytesMax = 1 << 20;
+constexpr uint32_t kStepTriesMax = 1000;  // the other clients wait meanwhile
+
+// Runs a command of a script or a transaction, in the step of `outer`.
+Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
+  const auto command = resolve_command(words);
+  if (!command) return command.error();
+  if (!(*command)->is(needed)) return bad_word("script", "a command on leases", words[0]);
+  Call inner{.service = outer.service,
+             .client = outer.client,
+             .words = words,
+             .reply = reply,
+             .step = outer.step,
+             .changes = outer.changes,
+             .request = outer.request ? outer.request : &outer};
+  return (*command)->run(inner);
+}
+
+// An expiry is no commit, and a failover gives each lease its TTL again: "it is free" would be
+// undone. So the step commits the expiry. This writes nothing where the lease was released.
+void keep_free(Call& call, std::string_view key) {
+  call.step->release(key);
+  if (!call.request) return;
+  std::vector<std::string>& keys = call.request->free_keys;
+  if (std::find(keys.begin(), keys.end(), key) == keys.end()) keys.emplace_back(key);
+}
+
+// A script that fails commits nothing, and its error may yet tell what it saw.
+Error keep_free_after_failure(Call& call, const Error& failure) {
+  const auto kept = call.file->session().change_leases([&](LeaseStep& step) {
+    for (const std::string& key : call.free_keys)
+      if (const auto view = step.read(key); view && !view->held) step.release(key);
+  });
+  return kept ? failure : kept.error();
+}
+
+Result<Transaction::Watch> read_watch(Call& call, std::string_view key) {
+  const auto view = read_key(call, key, Right::read);
+  if (!view) return view.error();
+  return Transaction::Watch{call.service.file_number, view->version, view->held};
+}
+
+Result<void> run_watch(Call& call) {
+  Transaction& transaction = call.client.transaction;
+  if (transaction.is_open) return redis_error("ERR WATCH inside MULTI is not allowed");
+  auto watches = transaction.watches;
+  const auto note_versions = [&](Call&) -> Result<void> {
+    watches = transaction.watches;
+    for (const std::string_view key : call.words.subspan(1)) {
+      const auto watch = read_watch(call, key);
+      if (!watch) return watch.error();
+      watches.emplace(key, *watch);
+    }
+    if (watches.size() > kLeaseStepNamesMax)
+      return base::bad_argument("WATCH: expected at most 16 keys");
+    return answered(call.reply.ok());
+  };
+  // The first step may commit an expiry, which changes the version that it has read.
+  for (int step = 0; step < 2; ++step)
+    if (auto noted = run_step(call, note_versions); !noted) return noted;
+  transaction.watches = std::move(watches);
+  return {};
+}
+
+Result<void> run_unwatch(Call& call) {
+  // Within EXEC they are needed for another try, and end with it anyway.
+  if (!call.client.transaction.is_open) call.client.transaction.watches.clear();
+  return answered(call.reply.ok());
+}
+
+Result<void> run_multi(Call& call) {
+  if (std::exchange(call.client.transaction.is_open, true))
+    return redis_error("ERR MULTI calls can not be nested");
+  return answered(call.reply.ok());
+}
+
+Result<void> run_discard(Call& call) {
+  if (!call.client.transaction.is_open) return redis_error("ERR DISCARD without MULTI");
+  return answered(call.reply.ok());
+}
+
+Result<void> run_queue(Call& call) {
+  const Transaction& transaction = call.client.transaction;
+  for (const auto& [key, then] : transaction.watches) {
+    const auto now = read_watch(call, key);
+    if (!now) return now.error();
+    if (*now != then) return answered(call.reply.nil_array());
+  }
+  call.reply.array(transaction.queue.size());
+  std::vector<std::string_view> words;
+  for (const auto& request : transaction.queue) {
+    words.assign(request.begin(), request.end());
+    if (auto ran = run_inner(call, kQueueable, words, call.reply); !ran) return ran;
+  }
+  return {};
+}
+
+Result<void> run_exec(Call& call) {
+  const Transaction& transaction = call.client.transaction;
+  if (!transaction.is_open) return redis_error("ERR EXEC without MULTI");
+  if (transaction.is_spoilt)
+    return redis_error("EXECABORT Transaction discarded because of previous errors.");
+  for (const auto& request : transaction.queue) {
+    const std::vector<std::string_view> words(request.begin(), request.end());
+    call.routing_key = find_command(words[0])->first_key(words);
+    if (!call.routing_key.empty()) break;
+  }
+  return run_step(call, run_queue);
+}
+
+Result<void> evaluate(Call& call, std::string_view sha) {
+  const Words rest = call.words.subspan(3);
+  size_t key_count = 0;
+  if (auto parsed = parse_within("numkeys", call.words[2], 0, rest.size(), key_count); !parsed)
+    return parsed;
+  return call.service.scripts.run(sha, {rest.first(key_count), rest.subspan(key_count), call.reply,
+                                        [&call](Words words, Reply& reply) {
+                                          return run_inner(call, kScriptable, words, reply);
+                                        }});
+}
+
+Result<void> run_eval(Call& call) {
+  if (!call.user().has(Right::lease)) return call.user().lacks(Right::lease);
+  const auto sha = call.service.scripts.load(call.words[1]);
+  return sha ? evaluate(call, *sha) : sha.error();
+}
+
+Result<void> run_evalsha(Call& call) {
+  if (!call.user().has(Right::lease)) return call.user().lacks(Right::lease);
+  return evaluate(call, call.words[1]);
+}
+
+Result<void> run_script(Call& call) {
+  Scripts& scripts = call.service.scripts;
+  const Right needed = is_subcommand(call.words, "flush", -2) ? Right::operate : Right::lease;
+  if (!call.user().has(needed)) return call.user().lacks(needed);
+  if (needed == Right::operate) {
+    call.reply.ok();
+    return scripts.flush();
+  }
+  if (is_subcommand(call.words, "load", 3)) {
+    const auto sha = scripts.load(call.words[2]);
+    return sha ? answered(call.reply.text(*sha)) : sha.error();
+  }
+  if (!is_subcommand(call.words, "exists", -3)) return unknown_subcommand(call.words);
+  call.reply.array(call.words.size() - 2);
+  for (const std::string_view sha : call.words.subspan(2)) call.reply.integer(scripts.has(sha));
+  return {};
+}
+
+constexpr Command kStepCommands[] = {
+    {"evalsha", -3, run_evalsha, kInStep | kQueueable | kCountsKeys | kWrites},
+    {"eval", -3, run_eval, kInStep | kQueueable | kCountsKeys | kWrites},
+    {"script", -2, run_script},
+    {"multi", 1, run_multi, kImmediate},
+    {"exec", 1, run_exec, kImmediate | kEndsTransaction},
+    {"discard", 1, run_discard, kImmediate | kEndsTransaction},
+    {"watch", -2, run_watch, kImmediate, kAllKeys},
+    {"unwatch", 1, run_unwatch, kQueueable},
+};
+
+}  // namespace
+
+Commands step_commands() { return kStepCommands; }
+
+Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
+  if (!call.routing_key.empty() && slots_of(call.service)) call.slot = slot_of(call.routing_key);
+  if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
+  call.service.scripts.renew_budget();
+  uint32_t tries = 0;
+  std::optional<StepChanges> changes;
+  const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
+    if (++tries > kStepTriesMax)
+      return redis_error("TRYAGAIN other processes keep changing these keys");
+    call.reply.clear();
+    call.free_keys.clear();
+    call.step = &step;
+    call.changes = &changes.emplace(call.client.id);
+    return work(call);
+  });
+  call.step = nullptr;
+  call.changes = nullptr;
+  if (position) {
+    changes->finish(*position, call.reply, call.service.grants);
+    if (changes->needs_commit()) call.needs_confirmation = false;
+    return {};
+  }
+  return call.free_keys.empty() ? position.error()
+                                : keep_free_after_failure(call, position.error());
+}
+
+Result<void> queue_command(Call& call, const Command& command) {
+  Transaction& transaction = call.client.transaction;
+  if (!command.is(kQueueable))
+    return bad_word("MULTI", "commands on leases (pipeline the others without it)", command.name);
+  const BookFile* const file = call.service.file();
+  if (command.is(kInStep) && file && !file->leads()) return Code::not_leader;
+  size_t bytes = transaction.queue_bytes;
+  for (const std::string_view word : call.words) bytes += sizeof(std::string) + word.size();
+  if (bytes > kQueueBytesMax) return base::bad_argument("MULTI: expected at most 1MiB of commands");
+  transaction.queue_bytes = bytes;
+  transaction.queue.emplace_back(call.words.begin(), call.words.end());
+  return answered(call.reply.status("QUEUED"));
+}
+
+Result<LeaseView> read_key(Call& call, std::string_view key, Right right) {
+  if (!call.user().has_over_lease(right, key)) return call.user().lacks(right, key);
+  auto view = call.step->read(key);
+  if (!view) return view;
+  if (!view->held) keep_free(call, key);
+  if (view->shares != 0 || (!view->held && view->awaited)) {
+    view->held = view->native = true;
+    view->remaining = kNoEndRemaining;
+  }
+  if (view->native) view->value = "casbook:" + std::to_string(view->lease.token.value);
+  return view;
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,52 @@
+// The group as Redis Cluster clients see it: the leader has its slots, the other hosts are
+// its replicas. A host alone is a cluster of one, node 0.
+#pragma once
+
+#include "gateway/commands/book_file.h"
+#include "gateway/protocol/config.h"
+
+namespace casbook::gateway {
+
+struct Peer {
+  uint64_t node = 0;
+  Endpoint gateway;
+  bool is_self = false;
+};
+
+// `here` is the address by which the asking client has reached this gateway.
+class Topology {
+ public:
+  explicit Topology(const GatewayConfig& config) : peers_(config.peers), daemons_(config.daemons) {}
+
+  // Reads who leads. Null: the book is between two files.
+  void observe(const BookFile* file, uint64_t now_ms);
+  bool is_group() const { return status_.clustered; }
+  bool has_leader() const { return !is_group() || leader_ != 0; }
+  bool leads() const { return !is_group() || leader_ == own_node(); }
+  uint64_t own_node() const { return status_.node; }
+  uint64_t term() const { return status_.leader_term; }
+
+  // Returns whether who leads may be about to change: an election is on, or the leader is another
+  // host and was not heard within the last `span_ms`.
+  bool is_in_doubt(uint64_t span_ms) const;
+  // Returns nothing unless another host is known to lead.
+  std::optional<Endpoint> find_leader(const Endpoint& here) const;
+  Peer own_peer(const Endpoint& here) const {
+    return {own_node(), *find_gateway(own_node(), here), true};
+  }
+  // Returns the members whose gateways are known, first the one that clients shall ask. During an
+  // election that is this one, which is sure to answer. A host that has lost its daemon or its
+  // group would keep clients for good that way, so it names the others in turn.
+  std::vector<Peer> list_peers(const Endpoint& here);
+
+ private:
+  std::optional<Endpoint> find_gateway(uint64_t node, const Endpoint& here) const;
+
+  const std::map<uint64_t, Endpoint> peers_;
+  std::map<uint64_t, std::string> daemons_;
+  ClusterStatus status_;
+  uint64_t leader_ = 0, last_led_ms_ = 0, guesses_ = 0;
+  bool is_cut_off_ = false;
+};
+
+}  // namespace casbook::gateway

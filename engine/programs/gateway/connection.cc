@@ -1,0 +1,191 @@
+#include "gateway/connection.h"
+
+#include "base/clock.h"
+#include "gateway/commands/dispatch.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// After so much of one client's pipeline the others go first.
+constexpr uint64_t kSliceMs = 5;
+constexpr size_t kSliceAnswerBytes = 128 << 10;
+constexpr uint64_t kDrainMs = 1000;
+constexpr uint64_t kRetryPauseMsMax = 100;
+
+}  // namespace
+
+Connection::Connection(Service& service, Workbench& bench, Channel channel, Client client)
+    : service_(service),
+      bench_(bench),
+      channel_(std::move(channel)),
+      poll_(service.loop, this, uv_poll_init, channel_.fd()),
+      client_(std::move(client)) {
+  service_.clients.emplace(id(), &client_);
+  update_poll();
+}
+
+Connection::~Connection() {
+  service_.clients.erase(id());
+  service_.client_bytes -= memory_bytes_;
+}
+
+void Connection::resume() {
+  if (!resume_ms_) return;
+  if (service_.loop.now_ms() < *resume_ms_ && !(client_.job && client_.job->is_done)) return;
+  input_.erase(0, run_requests(input_));
+  update_memory();
+  bench_.shed_memory();
+}
+
+void Connection::send(const Watermarks& watermarks) {
+  if (state_ != State::serving) return;
+  if (!answers_.settle(watermarks, service_.loop.now_ms())) client_.is_dismissed = true;
+  if (!answers_.sendable().empty()) {
+    const auto sent = channel_.write(answers_.sendable());
+    if (sent.has_ended) return close();
+    if (sent.bytes != 0) active_ms_ = service_.loop.now_ms();
+    answers_.note_sent(sent.bytes);
+  }
+  if (client_.is_dismissed) {
+    input_.clear();
+    resume_ms_.reset();
+  }
+  if (client_.is_dismissed && answers_.is_empty()) {
+    if (has_hung_up_) return close();
+    channel_.end_writing();
+    state_ = State::draining;
+    active_ms_ = service_.loop.now_ms();
+  }
+  update_memory();
+  update_poll();
+}
+
+bool Connection::try_leave_agenda() {
+  is_on_agenda_ = resume_ms_ || awaited();
+  return !is_on_agenda_;
+}
+
+void Connection::check_standing() {
+  const uint64_t now_ms = service_.loop.now_ms();
+  if (!client_.user && (has_spoken_ || !find_implicit_user()) &&
+      now_ms > opened_ms_ + kLoginTimeMax.count())
+    return close();
+  const uint64_t idle_max_ms =
+      state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
+  if (!is_on_agenda_ && now_ms > active_ms_ + idle_max_ms) return close();
+  if (client_.is_dismissed) join_agenda();
+}
+
+void Connection::evict() {
+  // An error in place of a lost answer would pass for the refusal of a request that was run.
+  if (!answers_.is_empty() || client_.is_dismissed) return close();
+  input_.clear();
+  client_.transaction = {};
+  refuse("OOM the gateway's max_memory is reached");
+  update_memory();
+  join_agenda();
+}
+
+void Connection::handle_readiness(int status, int events) {
+  if (status != 0) return close();
+  join_agenda();
+  if (((events & UV_READABLE) != 0 || channel_.must_write_to_read()) && !resume_ms_) receive();
+}
+
+void Connection::receive() {
+  const auto got = channel_.read(bench_.received);
+  if (got.has_ended && state_ == State::draining) return close();
+  if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
+  if (got.bytes == 0 || client_.is_dismissed) return;
+  if (!std::exchange(has_spoken_, true)) client_.user = find_implicit_user();
+  const std::string_view bytes(bench_.received.data(), got.bytes);
+  if (input_.empty()) {
+    input_ = bytes.substr(run_requests(bytes));
+  } else {
+    input_ += bytes;
+    input_.erase(0, run_requests(input_));
+  }
+  update_memory();
+  bench_.shed_memory();
+}
+
+// Returns the user that needs no AUTH: that of the client's certificate, or an open default user.
+std::shared_ptr<const User> Connection::find_implicit_user() const {
+  auto user = service_.find_user(channel_.certified_name());
+  if (user && user->credentials.by_certificate) return user;
+  user = service_.find_user(kDefaultUser);
+  return user && user->credentials.is_open && client_.is_local ? user : nullptr;
+}
+
+// Returns how many bytes it has consumed.
+size_t Connection::run_requests(std::string_view input) {
+  RequestReader& reader = bench_.reader;
+  const uint64_t now_ms = service_.loop.now_ms();
+  const int64_t began_ms =
+      base::wall_clock_ms();  // the cheapest clock; a jump ends one slice early
+  size_t consumed = 0, answer_bytes = 0;
+  resume_ms_.reset();
+  while (consumed < input.size() && !client_.is_dismissed) {
+    if (answer_bytes > kSliceAnswerBytes ||
+        (consumed != 0 && static_cast<uint64_t>(base::wall_clock_ms() - began_ms) > kSliceMs)) {
+      resume_ms_ = now_ms;
+      break;
+    }
+    const auto status = reader.read(input.substr(consumed));
+    if (status == RequestReader::Status::malformed) refuse("ERR Protocol error: " + reader.fault());
+    if (status != RequestReader::Status::complete) break;
+    if (!reader.words().empty()) {
+      const auto condition = dispatch(service_, client_, reader.words(), bench_.reply);
+      if (!condition) {
+        resume_ms_ = now_ms + std::min(1 + (now_ms - *client_.postponed_ms) / 4, kRetryPauseMsMax);
+        break;
+      }
+      answers_.push(bench_.reply.bytes(), *condition);
+      answer_bytes += bench_.reply.bytes().size();
+      active_ms_ = now_ms;
+    }
+    consumed += reader.bytes();
+  }
+  return consumed;
+}
+
+void Connection::refuse(std::string_view error) {
+  answers_.push(Reply().error(error).bytes());
+  client_.is_dismissed = true;
+}
+
+// It reads on while answers pile up: clients send a whole pipeline before they read any.
+void Connection::update_poll() {
+  const bool reads = !resume_ms_ && !has_hung_up_;
+  const bool writes = !answers_.sendable().empty() || (reads && channel_.must_write_to_read());
+  const int events = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
+  if (std::exchange(polled_events_, events) == events) return;
+  uv_poll_start(poll_.get(), events, [](uv_poll_t* poll, int status, int ready) {
+    owner_of<Connection>(poll).handle_readiness(status, ready);
+  });
+}
+
+void Connection::update_memory() {
+  if (input_.capacity() > 4 * input_.size() + 1024) input_.shrink_to_fit();
+  const size_t bytes = input_.size() + answers_.memory_bytes() + client_.transaction.queue_bytes;
+  service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
+}
+
+void Connection::join_agenda() {
+  if (!std::exchange(is_on_agenda_, true)) bench_.agenda.push_back(this);
+}
+
+// The end of the turn destroys it.
+void Connection::close() {
+  state_ = State::closed;
+  uv_poll_stop(poll_.get());
+  resume_ms_.reset();
+  input_.clear();
+  answers_ = {};
+  client_.transaction = {};
+  update_memory();
+  join_agenda();
+}
+
+}  // namespace casbook::gateway

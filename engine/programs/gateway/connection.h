@@ -1,0 +1,76 @@
+// One client: reads its requests, runs them in order, and sends their answers when they may leave.
+//
+//   serving -> dismissed: its answers are still sent -> draining -> closed
+//
+// Draining reads until the client closes: a socket that is closed with unread input is reset, and
+// the client would lose its last answers.
+#pragma once
+
+#include "gateway/commands/answer_queue.h"
+#include "gateway/commands/service.h"
+#include "gateway/protocol/channel.h"
+
+namespace casbook::gateway {
+
+class Connection;
+
+// What the connections share beside the service. One runs at a time, so one set of buffers does.
+struct Workbench {
+  RequestReader reader;
+  std::function<void()> shed_memory;
+  Reply reply{};
+  std::vector<char> received = std::vector<char>(32 << 10);
+  std::vector<Connection*> agenda{};  // those that the end of this turn has to look at
+};
+
+class Connection {
+ public:
+  Connection(Service& service, Workbench& bench, Channel channel, Client client);
+  ~Connection();
+
+  uint64_t id() const { return client_.id; }
+  size_t memory_bytes() const { return memory_bytes_; }
+  bool is_closed() const { return state_ == State::closed; }
+  const Condition* awaited() const { return answers_.awaited(); }
+  // Returns when resume() has work: a request is postponed, or others were let go first.
+  std::optional<uint64_t> resume_ms() const { return resume_ms_; }
+
+  void resume();
+  void send(const Watermarks& watermarks);
+  // Returns whether it has left the agenda, for only its socket can give it work again.
+  bool try_leave_agenda();
+  // Ends it if it was dismissed, or idle for too long. Called a few times a second.
+  void check_standing();
+  // Frees its memory at once. Its unsent answers are lost, as when the network fails.
+  void evict();
+
+ private:
+  enum class State { serving, draining, closed };
+
+  void handle_readiness(int status, int events);
+  void receive();
+  std::shared_ptr<const User> find_implicit_user() const;
+  size_t run_requests(std::string_view input);
+  void refuse(std::string_view error);
+  void update_poll();
+  void update_memory();
+  void join_agenda();
+  void close();
+
+  Service& service_;
+  Workbench& bench_;
+  Channel channel_;
+  Handle<uv_poll_t> poll_;
+  Client client_;
+  State state_ = State::serving;
+  std::string input_;  // received, and not run yet
+  AnswerQueue answers_;
+  std::optional<uint64_t> resume_ms_;
+  const uint64_t opened_ms_ = service_.loop.now_ms();
+  uint64_t active_ms_ = opened_ms_;
+  size_t memory_bytes_ = 0;
+  int polled_events_ = 0;
+  bool has_spoken_ = false, has_hung_up_ = false, is_on_agenda_ = false;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,49 @@
+// What `casbook gateway` becomes, with the arguments that it has parsed:
+//
+//   casbook-gateway serve BOOK|CONFIG DIR [KEY VALUE]...
+//   casbook-gateway hash
+#include <csignal>
+#include <iostream>
+
+#include <sodium.h>
+
+#include "gateway/protocol/passwords.h"
+#include "gateway/server.h"
+
+namespace casbook::gateway {
+namespace {
+
+Result<void> print_password_hash() {
+  std::string password;
+  std::getline(std::cin, password);
+  if (password.ends_with('\r')) password.pop_back();
+  if (password.empty()) return base::bad_argument("expected a password on standard input");
+  const auto hash = hash_password(password);
+  if (!hash) return hash.error();
+  return std::cout << "password=" << *hash << std::endl ? Result<void>() : Code::io_error;
+}
+
+Result<void> run_program(const std::vector<std::string>& words) {
+  if (sodium_init() < 0) return base::error_of(Code::io_error, "libsodium cannot start");
+  if (words.size() == 2 && words[1] == "hash") return print_password_hash();
+  if (words.size() < 4 || words.size() % 2 != 0 || words[1] != "serve")
+    return base::bad_argument("this program is started by: casbook gateway");
+  ConfigTexts options;
+  for (size_t i = 4; i < words.size(); i += 2) options[words[i]].push_back(words[i + 1]);
+  auto config = read_gateway_config(words[2], words[3], std::move(options));
+  return config ? serve(std::move(*config)) : config.error();
+}
+
+}  // namespace
+}  // namespace casbook::gateway
+
+// NOLINTNEXTLINE(bugprone-exception-escape): as a kill, which loses nothing
+int main(int count, char** words) {
+  constexpr int kUsage = 2, kEnvironment = 3;  // as the command's exit codes
+  signal(SIGPIPE, SIG_IGN);
+  const auto ran = casbook::gateway::run_program({words, words + count});
+  if (ran) return 0;
+  const bool is_usage = ran.error().code == casbook::Code::bad_argument;
+  std::cerr << "casbook: " << (is_usage ? ran.error().detail : ran.error().message()) << '\n';
+  return is_usage ? kUsage : kEnvironment;
+}

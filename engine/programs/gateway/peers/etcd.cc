@@ -1,0 +1,140 @@
+#include "gateway/peers/etcd.h"
+
+#include <memory>
+
+#include <curl/curl.h>
+#include <sodium.h>
+#include <nlohmann/json.hpp>
+
+#include "base/error.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr long kEtcdTimeoutMs = 3000, kWatchTimeoutMs = 30'000;
+constexpr size_t kEtcdAnswerBytesMax = 4 << 20;
+constexpr int kBase64 = sodium_base64_VARIANT_ORIGINAL;
+
+std::string to_base64(std::string_view bytes) {
+  std::string text(sodium_base64_encoded_len(bytes.size(), kBase64), '\0');
+  sodium_bin2base64(text.data(), text.size(), reinterpret_cast<const uint8_t*>(bytes.data()),
+                    bytes.size(), kBase64);
+  text.pop_back();
+  return text;
+}
+
+std::string from_base64(const std::string& text) {
+  std::string bytes(text.size(), '\0');
+  size_t count = 0;
+  const int failure =
+      sodium_base642bin(reinterpret_cast<uint8_t*>(bytes.data()), bytes.size(), text.data(),
+                        text.size(), nullptr, &count, nullptr, kBase64);
+  return bytes.substr(0, failure == 0 ? count : 0);
+}
+
+Error not_etcd(const std::exception& failure) {
+  return base::error_of(Code::io_error,
+                        std::string("etcd's answer is not understood: ") + failure.what());
+}
+
+}  // namespace
+
+struct Etcd::Transfer {
+  const Etcd& etcd;
+  bool is_watch;
+  std::string answer{};
+
+  // A watch answers once that it was created, and then with each change.
+  bool has_news() const { return is_watch && std::ranges::count(answer, '\n') > 1; }
+
+  static size_t take(char* bytes, size_t, size_t count, void* self) {
+    auto& transfer = *static_cast<Transfer*>(self);
+    transfer.answer.append(bytes, count);
+    return transfer.has_news() || transfer.answer.size() > kEtcdAnswerBytesMax ? 0 : count;
+  }
+  static int check(void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+    const Etcd& etcd = static_cast<Transfer*>(self)->etcd;
+    return etcd.is_cancelled_ && etcd.is_cancelled_();
+  }
+};
+
+Etcd::Etcd(std::vector<std::string> urls, const std::string& key,
+           std::function<bool()> is_cancelled)
+    : urls_(std::move(urls)), key_(to_base64(key)), is_cancelled_(std::move(is_cancelled)) {}
+
+Result<std::string> Etcd::post_to(const std::string& url, const std::string& body, bool is_watch) {
+  const std::unique_ptr<CURL, void (*)(CURL*)> handle(curl_easy_init(), curl_easy_cleanup);
+  if (!handle) return Code::no_memory;
+  Transfer transfer{*this, is_watch};
+  const auto set = [&](CURLoption option, auto value) {
+    curl_easy_setopt(handle.get(), option, value);
+  };
+  set(CURLOPT_URL, url.c_str()), set(CURLOPT_POSTFIELDS, body.c_str());
+  set(CURLOPT_PROXY, ""), set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_CONNECTTIMEOUT_MS, kEtcdTimeoutMs);
+  set(CURLOPT_TIMEOUT_MS, is_watch ? kWatchTimeoutMs : kEtcdTimeoutMs);
+  set(CURLOPT_WRITEFUNCTION, &Transfer::take), set(CURLOPT_WRITEDATA, &transfer);
+  set(CURLOPT_XFERINFOFUNCTION, &Transfer::check), set(CURLOPT_XFERINFODATA, &transfer);
+  set(CURLOPT_NOPROGRESS, 0L);
+  for (const auto& [option, variable] : {std::pair{CURLOPT_CAINFO, "ETCDCTL_CACERT"},
+                                         {CURLOPT_SSLCERT, "ETCDCTL_CERT"},
+                                         {CURLOPT_SSLKEY, "ETCDCTL_KEY"}})
+    if (const char* const path = getenv(variable)) set(option, path);
+  const CURLcode done = curl_easy_perform(handle.get());
+  long status = 0;
+  curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
+  const bool has_watched = transfer.has_news() || (is_watch && done == CURLE_OPERATION_TIMEDOUT);
+  if (status == 200 && (is_watch ? has_watched : done == CURLE_OK))
+    return std::move(transfer.answer);
+  return base::error_of(
+      Code::io_error,
+      "etcd at " + url + ": " +
+          (done != CURLE_OK ? curl_easy_strerror(done) : "status " + std::to_string(status)));
+}
+
+Result<std::string> Etcd::post(const char* path, const std::string& body, bool is_watch) {
+  Result<std::string> answer = base::bad_argument("etcd: expected the URL of a member");
+  for (size_t tries = 0; tries < urls_.size(); ++tries, ++member_) {
+    answer = post_to(urls_[member_ % urls_.size()] + path, body, is_watch);
+    if (answer || (is_cancelled_ && is_cancelled_())) break;
+  }
+  return answer;
+}
+
+Result<StoredLayout> Etcd::read() try {
+  const auto answer = post("/v3/kv/range", nlohmann::json{{"key", key_}}.dump(), false);
+  if (!answer) return answer.error();
+  const auto json = nlohmann::json::parse(*answer);
+  StoredLayout stored{.seen = std::stoull(json.at("header").at("revision").get<std::string>())};
+  if (!json.contains("kvs")) return stored;
+  const auto& entry = json.at("kvs").at(0);
+  auto layout = cluster::Layout::parse(from_base64(entry.value("value", "")));
+  if (!layout) return layout.error();
+  stored.layout = std::move(*layout);
+  stored.changed = std::stoull(entry.at("mod_revision").get<std::string>());
+  return stored;
+} catch (const std::exception& failure) {
+  return not_etcd(failure);
+}
+
+Result<void> Etcd::write(const cluster::Layout& layout, const StoredLayout& read) try {
+  nlohmann::json request;
+  request["compare"].push_back({{"key", key_}, {"target", "MOD"}, {"mod_revision", read.changed}});
+  request["success"][0]["request_put"] = {{"key", key_}, {"value", to_base64(layout.text())}};
+  const auto answer = post("/v3/kv/txn", request.dump(), false);
+  if (!answer) return answer.error();
+  if (nlohmann::json::parse(*answer).value("succeeded", false)) return {};
+  return base::error_of(Code::settings_changed, "the layout in etcd; run the command again");
+} catch (const std::exception& failure) {
+  return not_etcd(failure);
+}
+
+Result<void> Etcd::wait_for_change(const StoredLayout& read) {
+  nlohmann::json request;
+  request["create_request"] = {{"key", key_}, {"start_revision", read.seen + 1}};
+  const auto answer = post("/v3/watch", request.dump(), true);
+  return answer ? Result<void>() : answer.error();
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,46 @@
+// The way to the other groups: CASBOOK.GROUP at their gateways, as any client would send it. Finds
+// each leader by redirects, and tries the hosts in turn. Blocking; one thread.
+#pragma once
+
+#include "gateway/protocol/channel.h"
+#include "protocol/messages.h"
+
+namespace casbook::gateway {
+
+struct PeerAccess {
+  std::string user, password;
+  TlsContext tls;
+};
+// Reads the files that the configuration names.
+Result<PeerAccess> load_peer_access(const GatewayConfig& config);
+
+class PeerLink final : public cluster::Link {
+ public:
+  // `hosts_of` returns GroupHosts::hosts.
+  PeerLink(PeerAccess access, std::function<std::string(uint32_t)> hosts_of)
+      : access_(std::move(access)), hosts_of_(std::move(hosts_of)) {}
+
+  // Returns the gateway that was asked last, or is to be asked next: the leader's, if it answered.
+  std::optional<Endpoint> endpoint_of(uint32_t group) { return ways_[group].endpoint; }
+
+ private:
+  using Deadline = std::chrono::steady_clock::time_point;
+  struct Way {
+    std::optional<Endpoint> endpoint;
+    std::optional<Channel> channel;
+    size_t turn = 0;
+    std::string hosts;  // for which the endpoint was chosen
+  };
+
+  Result<std::string> exchange(uint32_t group, const std::string& request,
+                               std::chrono::milliseconds timeout) override;
+  // Returns the answer as RESP2 has it, with its first byte and without its length.
+  Result<std::string> try_exchange(Way& way, const std::string& request, Deadline deadline);
+  void take_next_host(uint32_t group, Way& way);
+
+  const PeerAccess access_;
+  const std::function<std::string(uint32_t)> hosts_of_;
+  std::map<uint32_t, Way> ways_;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,139 @@
+#include "gateway/protocol/channel.h"
+
+#include <cerrno>
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <sys/socket.h>
+
+#include "base/assert.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+Error tls_file_error(const std::string& key, const std::string& path) {
+  char reason[256];
+  ERR_error_string_n(ERR_get_error(), reason, sizeof reason);
+  ERR_clear_error();
+  return base::bad_argument(key + ": expected a readable PEM file that fits the others, got " +
+                            path + " (" + reason + ")");
+}
+
+Channel::Transfer transfer_of(ssize_t count) {
+  if (count > 0) return {static_cast<size_t>(count)};
+  return {.has_ended = count == 0 || (errno != EAGAIN && errno != EINTR)};
+}
+
+bool is_tls_over(int status) {
+  return status != SSL_ERROR_NONE && status != SSL_ERROR_WANT_READ &&
+         status != SSL_ERROR_WANT_WRITE;
+}
+
+Result<void> set_up_tls(SSL_CTX* tls, const TlsFiles& files) {
+  ERR_clear_error();
+  SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
+  // Without resumption each connection shows its certificate to the authorities of that moment.
+  SSL_CTX_set_options(tls,
+                      SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(tls, 0);
+  SSL_CTX_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                            SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return 0; });  // never prompts
+  if (files.certificate.empty()) return {};
+  if (SSL_CTX_use_certificate_chain_file(tls, files.certificate.c_str()) != 1)
+    return tls_file_error("tls_certificate", files.certificate);
+  if (SSL_CTX_use_PrivateKey_file(tls, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(tls) != 1)
+    return tls_file_error("tls_key", files.key);
+  return {};
+}
+
+}  // namespace
+
+Result<TlsContext> load_tls(const TlsFiles& files) {
+  if (files.certificate.empty()) return TlsContext();
+  TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  SSL_CTX* const tls = context.get();
+  if (!tls) return Code::no_memory;
+  if (auto loaded = set_up_tls(tls, files); !loaded) return loaded.error();
+  if (files.client_ca.empty()) return context;
+  if (SSL_CTX_load_verify_file(tls, files.client_ca.c_str()) != 1)
+    return tls_file_error("tls_client_ca", files.client_ca);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  return context;
+}
+
+Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& authorities) {
+  if (files.certificate.empty() && authorities.empty()) return TlsContext();
+  TlsContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+  SSL_CTX* const tls = context.get();
+  if (!tls) return Code::no_memory;
+  if (auto loaded = set_up_tls(tls, files); !loaded) return loaded.error();
+  const int is_loaded = authorities.empty() ? SSL_CTX_set_default_verify_paths(tls)
+                                            : SSL_CTX_load_verify_file(tls, authorities.c_str());
+  if (is_loaded != 1) return tls_file_error("peer_ca", authorities);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, nullptr);
+  return context;
+}
+
+Channel::Channel(arena::OsFile socket, SSL_CTX* tls, const std::string& host)
+    : Channel(std::move(socket), tls) {
+  if (!tls) return;
+  const bool is_set_up = SSL_set1_host(tls_.get(), host.c_str()) == 1;  // an address too
+  CASBOOK_ASSERT(is_set_up);
+  SSL_set_connect_state(tls_.get());
+}
+
+Channel::Channel(arena::OsFile socket, SSL_CTX* tls)
+    : socket_(std::move(socket)), tls_(tls ? SSL_new(tls) : nullptr, SSL_free) {
+  if (!tls) return;
+  const bool is_set_up = tls_ && SSL_set_fd(tls_.get(), fd()) == 1;
+  CASBOOK_ASSERT(is_set_up);  // out of memory; never go on in plain text
+  SSL_set_accept_state(tls_.get());
+}
+
+Channel::Transfer Channel::read(std::span<char> buffer) {
+  if (!tls_) return transfer_of(recv(fd(), buffer.data(), buffer.size(), 0));
+  size_t bytes = 0;
+  ERR_clear_error();
+  const int status =
+      SSL_get_error(tls_.get(), SSL_read_ex(tls_.get(), buffer.data(), buffer.size(), &bytes));
+  must_write_to_read_ = status == SSL_ERROR_WANT_WRITE;
+  return {status == SSL_ERROR_NONE ? bytes : 0, is_tls_over(status)};
+}
+
+Channel::Transfer Channel::write(std::string_view bytes) {
+  if (!tls_) return transfer_of(send(fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
+  size_t taken = 0;
+  ERR_clear_error();
+  const int status =
+      SSL_get_error(tls_.get(), SSL_write_ex(tls_.get(), bytes.data(), bytes.size(), &taken));
+  return {status == SSL_ERROR_NONE ? taken : 0, is_tls_over(status)};
+}
+
+bool Channel::must_read_to_write() const { return tls_ && SSL_want_read(tls_.get()); }
+
+std::string Channel::describe_failure() const {
+  const long verdict = tls_ ? SSL_get_verify_result(tls_.get()) : X509_V_OK;
+  return verdict == X509_V_OK ? "" : std::string(": ") + X509_verify_cert_error_string(verdict);
+}
+
+void Channel::end_writing() {
+  if (tls_ && SSL_is_init_finished(tls_.get())) SSL_shutdown(tls_.get());
+  tls_.reset();
+  must_write_to_read_ = false;
+  shutdown(fd(), SHUT_WR);
+}
+
+std::string Channel::certified_name() const {
+  const X509* const certificate = tls_ ? SSL_get0_peer_certificate(tls_.get()) : nullptr;
+  if (!certificate || SSL_get_verify_result(tls_.get()) != X509_V_OK) return {};
+  char name[256];  // longer than any user's, so a name that is cut off matches none
+  const int bytes = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName,
+                                              name, sizeof name);
+  return {name, static_cast<size_t>(std::max(bytes, 0))};
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,54 @@
+// A connected socket that does not block, with or without TLS.
+#pragma once
+
+#include <memory>
+
+#include <openssl/types.h>
+
+#include "arena/os_file.h"
+#include "gateway/protocol/config.h"
+
+namespace casbook::gateway {
+
+using TlsContext = std::shared_ptr<SSL_CTX>;
+
+// Returns null where no TLS is configured. bad_argument names the file and OpenSSL's reason.
+Result<TlsContext> load_tls(const TlsFiles& files);
+// For a link to another gateway: TLS where that has a certificate or `authorities`. Without those
+// it trusts the system's.
+Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& authorities);
+
+class Channel {
+ public:
+  // No bytes and not ended: the socket is not ready.
+  struct Transfer {
+    size_t bytes = 0;
+    bool has_ended = false;
+  };
+
+  Channel(arena::OsFile socket, SSL_CTX* tls);
+  // Of a client, who expects a certificate for `host`.
+  Channel(arena::OsFile socket, SSL_CTX* tls, const std::string& host);
+
+  int fd() const { return socket_.fd(); }
+  // Precondition: room for a TLS record (16 KiB), so that no byte stays where epoll cannot see it.
+  Transfer read(std::span<char> buffer);
+  // A write that was not taken whole is repeated with at least the rest of its bytes.
+  Transfer write(std::string_view bytes);
+  // Returns whether read() goes on only when the socket is writable, as a handshake may.
+  bool must_write_to_read() const { return must_write_to_read_; }
+  bool must_read_to_write() const;
+  // Returns ": " and why the peer's certificate was refused, or nothing.
+  std::string describe_failure() const;
+  // From then on read() returns what arrives without decrypting it.
+  void end_writing();
+  // Returns the common name of the client's verified certificate; empty: none.
+  std::string certified_name() const;
+
+ private:
+  arena::OsFile socket_;
+  std::unique_ptr<SSL, void (*)(SSL*)> tls_;
+  bool must_write_to_read_ = false;
+};
+
+}  // namespace casbook::gateway

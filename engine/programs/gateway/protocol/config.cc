@@ -1,0 +1,154 @@
+#include "gateway/protocol/config.h"
+
+#include <toml++/toml.h>
+
+#include "base/byte_size.h"
+#include "base/duration.h"
+#include "daemon/runtime/config.h"
+#include "gateway/protocol/config_keys.h"
+#include "shared/listen_address.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+Result<void> set_size(std::string_view key, std::string_view text, size_t min, size_t max,
+                      size_t& into) {
+  const auto bytes = base::parse_bytes(text);
+  if (!bytes || *bytes < min || *bytes > max)
+    return bad_word(key, base::format_bytes(min) + " to " + base::format_bytes(max), text);
+  into = *bytes;
+  return {};
+}
+
+Result<void> set_time(std::string_view key, std::string_view text, std::chrono::milliseconds max,
+                      std::chrono::milliseconds& into) {
+  const auto time = base::parse_duration(text);
+  if (!time || time->count() < 1 || *time > max)
+    return bad_word(key, "1ms to " + base::format_duration(max), text);
+  into = *time;
+  return {};
+}
+
+Result<void> set_path(std::string_view key, std::string_view text, std::string& into) {
+  if (text.empty()) return bad_word(key, "a path", text);
+  into = text;
+  return {};
+}
+
+Result<void> add_address(const std::string& text, GatewayConfig& config) {
+  if (text == "none") return {};
+  if (!daemon::parse_listen_address(text))
+    return bad_word("listen", "an address like 127.0.0.1:7379 or [::1]:7379, or none", text);
+  config.listen.push_back(text);
+  return {};
+}
+
+Result<void> add_peer(std::string_view text, GatewayConfig& config) {
+  const size_t sign = text.find('=');
+  const auto node = parse_integer<uint64_t>(text.substr(0, sign));
+  const auto endpoint = Endpoint::parse(text.substr(sign + 1));
+  if (!node || !endpoint || !config.peers.emplace(*node, *endpoint).second)
+    return bad_word("peers", "NODE=HOST:PORT, each node once", text);
+  return {};
+}
+
+Result<void> add_etcd(const std::string& text, GatewayConfig& config) {
+  if (!(text.starts_with("http://") || text.starts_with("https://")) ||
+      text.find_first_of("@, ") != text.npos)
+    return base::bad_argument("etcd: expected one URL like http://10.0.0.9:2379, without a user");
+  config.etcd.push_back(text.substr(0, text.find_last_not_of('/') + 1));
+  return {};
+}
+
+Result<void> apply_key(std::string_view key, const std::string& text, GatewayConfig& to) {
+  if (key == "listen") return add_address(text, to);
+  if (key == "socket") return text == "none" ? Result<void>() : set_path(key, text, to.socket);
+  if (key == "peers") return add_peer(text, to);
+  if (key == "users") return set_path(key, text, to.users_file);
+  if (key == "tls_certificate") return set_path(key, text, to.tls.certificate);
+  if (key == "tls_key") return set_path(key, text, to.tls.key);
+  if (key == "tls_client_ca") return set_path(key, text, to.tls.client_ca);
+  if (key == "timeout") return set_time(key, text, kAnswerTimeoutMax, to.timeout);
+  if (key == "max_request") return set_size(key, text, 1 << 10, 128 << 10, to.request.bytes);
+  if (key == "max_arguments") return parse_within(key, text, 8, 8192, to.request.words);
+  if (key == "max_clients") return parse_within(key, text, 1, 1'000'000, to.clients_max);
+  if (key == "max_idle") return set_time(key, text, std::chrono::days(365), to.idle_max);
+  if (key == "max_memory") return set_size(key, text, 1 << 20, 1ull << 40, to.memory_bytes_max);
+  if (key == "etcd") return add_etcd(text, to);
+  if (key == "etcd_key") return set_path(key, text, to.etcd_key);
+  if (key == "peer_user") return to.peer_user = text, Result<void>();
+  if (key == "peer_password_file") return set_path(key, text, to.peer_password_file);
+  if (key == "peer_ca") return set_path(key, text, to.peer_ca);
+  if (key == "move_pause") return set_time(key, text, std::chrono::seconds(10), to.move_pause);
+  return bad_word("key", "one that casbook gateway --help lists", key);
+}
+
+Result<std::vector<std::string>> texts_of(std::string_view key, const toml::node& node) {
+  const bool is_list =
+      std::any_of(std::begin(kConfigKeys), std::end(kConfigKeys),
+                  [&](const ConfigKey& known) { return known.is_list && known.name == key; });
+  if (const auto text = node.value_exact<std::string>()) return std::vector{*text};
+  if (const auto number = node.value_exact<int64_t>()) return std::vector{std::to_string(*number)};
+  if (!is_list || !node.is_array())
+    return base::bad_argument(std::string(key) + ": expected a text in quotes, or a whole number");
+  std::vector<std::string> texts;
+  for (const toml::node& item : *node.as_array()) texts.push_back(item.value_or(std::string()));
+  return texts;
+}
+
+// Adds the keys of [gateway] that `texts` does not have yet.
+Result<void> read_gateway_table(const std::string& path, ConfigTexts& texts) try {
+  const toml::table file = toml::parse_file(path);
+  const toml::node* const table = file.get("gateway");
+  if (!table) return {};
+  if (!table->is_table()) return base::bad_argument(path + ": gateway: expected a table");
+  for (const auto& [key, node] : *table->as_table()) {
+    auto values = texts_of(key.str(), node);
+    if (!values) return values.error();
+    texts.emplace(key.str(), std::move(*values));
+  }
+  return {};
+} catch (const toml::parse_error& error) {
+  return base::bad_argument(path + ": " + std::string(error.description()));
+}
+
+}  // namespace
+
+std::optional<Endpoint> Endpoint::parse(std::string_view text) {
+  const size_t colon = text.rfind(':');
+  if (colon == text.npos) return std::nullopt;
+  std::string_view host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const auto port = parse_integer<uint16_t>(text.substr(colon + 1));
+  if (!port || *port == 0 || host.empty() || host.find_first_of(" ,=") != host.npos)
+    return std::nullopt;
+  return Endpoint{std::string(host), *port};
+}
+
+Result<GatewayConfig> read_gateway_config(const std::string& target, const std::string& directory,
+                                          ConfigTexts options) {
+  GatewayConfig config{.book = target, .directory = directory};
+  if (target.find('/') != target.npos || target.ends_with(".toml")) {
+    const auto file = daemon::read_config(target);
+    if (!file) return file.error();
+    config.book = file->book;
+    config.directory = file->create.directory;
+    config.log_level = file->log_level;
+    for (const auto& node : file->cluster.nodes) config.daemons[node.id] = node.address;
+    if (auto read = read_gateway_table(target, options); !read) return read.error();
+  }
+  options.insert({"listen", {"127.0.0.1:7379"}});
+  options.insert({"socket", {config.directory + "/casbook-gateway." + config.book + ".sock"}});
+  for (const auto& [key, texts] : options)
+    for (const std::string& text : texts)
+      if (auto applied = apply_key(key, text, config); !applied) return applied.error();
+  const TlsFiles& tls = config.tls;
+  if (tls.certificate.empty() != tls.key.empty() || (tls.key.empty() && !tls.client_ca.empty()))
+    return base::bad_argument("tls_certificate, tls_key: expected both, for any TLS");
+  if (config.listen.empty() && config.socket.empty())
+    return base::bad_argument("listen, socket: expected at least one");
+  return config;
+}
+
+}  // namespace casbook::gateway

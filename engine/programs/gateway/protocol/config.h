@@ -1,0 +1,55 @@
+// What a gateway is started with; config_keys.h says what each means.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <vector>
+
+#include "gateway/protocol/request_reader.h"
+
+namespace casbook::gateway {
+
+constexpr std::chrono::milliseconds kAnswerTimeoutMax = std::chrono::minutes(10);
+
+struct Endpoint {
+  std::string host;  // without brackets
+  uint16_t port = 0;
+
+  // Parses "HOST:PORT"; the host may be a name, which is not looked up.
+  static std::optional<Endpoint> parse(std::string_view text);
+  std::string text() const { return host + ":" + std::to_string(port); }
+};
+
+struct TlsFiles {
+  std::string certificate, key, client_ca;
+};
+
+struct GatewayConfig {
+  std::string book, directory;
+  std::string log_level = "info";
+  std::vector<std::string> listen;
+  std::string socket;                       // empty: none
+  std::map<uint64_t, Endpoint> peers;       // by node
+  std::map<uint64_t, std::string> daemons;  // cluster.nodes
+  std::string users_file;
+  TlsFiles tls;
+  std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
+  RequestLimits request;
+  size_t clients_max = 10'000, memory_bytes_max = 256 << 20;
+  // In a cluster.
+  std::vector<std::string> etcd;
+  std::string etcd_key = "/casbook/layout";
+  std::string peer_user = "default", peer_password_file, peer_ca;
+  std::chrono::milliseconds move_pause{60};
+
+  bool has_users_in_book() const { return users_file == "book"; }
+};
+
+using ConfigTexts = std::map<std::string, std::vector<std::string>>;
+
+// `target` is a book in `directory`, or the daemon's configuration if it has a slash or ends with
+// ".toml". The options win over the file. bad_argument names the key and what was expected.
+Result<GatewayConfig> read_gateway_config(const std::string& target, const std::string& directory,
+                                          ConfigTexts options);
+
+}  // namespace casbook::gateway

@@ -1,0 +1,83 @@
+#include "gateway/protocol/reply.h"
+
+#include <charconv>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/error.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr char kVerbatimMark = '\r';  // begins no detail of the engine
+constexpr size_t kDigitsMax = 20;     // of 64 bits, with the sign
+// About as long as a token, so that the limit on the size of a script's result counts it.
+constexpr size_t kPlaceholderBytes = 32;
+
+const char* retry_name(const Error& error) {
+  // The change that it asks for, opening the book again, is the gateway's to make.
+  if (error.code == Code::book_moved || error.retry() == Retry::now) return "now";
+  return error.retry() == Retry::never ? "never" : "after_change";
+}
+
+}  // namespace
+
+Reply& Reply::position(Position position) {
+  char digits[kDigitsMax];
+  return text({digits, std::to_chars(digits, digits + kDigitsMax, position.value).ptr});
+}
+
+Reply& Reply::pending_token(uint32_t number) {
+  pending_tokens_.push_back({.offset = bytes_.size(), .number = number});
+  bytes_.append(kPlaceholderBytes, ' ');
+  return *this;
+}
+
+void Reply::complete_tokens(std::span<const std::optional<std::string>> tokens) {
+  const std::string draft = std::exchange(bytes_, {});
+  size_t copied = 0;
+  for (const auto [offset, number] : std::exchange(pending_tokens_, {})) {
+    CASBOOK_ASSERT(number < tokens.size());
+    bytes_.append(draft, copied, offset - copied);
+    if (tokens[number])
+      text(*tokens[number]);
+    else
+      nil();
+    copied = offset + kPlaceholderBytes;
+  }
+  bytes_.append(draft, copied);
+}
+
+Reply& Reply::head(char type, int64_t number) {
+  char bytes[1 + kDigitsMax + 2] = {type};
+  char* end = std::to_chars(bytes + 1, bytes + 1 + kDigitsMax, number).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  return append({bytes, end});
+}
+
+// A line break in the text would be read as the answer to the next request.
+Reply& Reply::line(char type, std::string_view text) {
+  bytes_ += type;
+  for (const char c : text) bytes_ += c == '\r' || c == '\n' ? ' ' : c;
+  return append("\r\n");
+}
+
+Error redis_error(std::string_view line) {
+  return base::bad_argument(std::string(1, kVerbatimMark).append(line));
+}
+
+std::string error_line(const Error& error) {
+  if (error.detail.starts_with(kVerbatimMark)) return error.detail.substr(1);
+  std::string line = error.code == Code::no_permission ? "NOPERM " : "CASBOOK ";
+  line.append(code_name(error.code)).append(" retry=").append(retry_name(error));
+  if (error.recorded) line.append(" position=").append(std::to_string(error.position));
+  if (error.replayed) line.append(" replayed=1");
+  if (error.posting) line.append(" posting=").append(std::to_string(*error.posting));
+  line.append(" - ").append(code_text(error.code));
+  if (!error.detail.empty()) line.append(" (").append(error.detail).append(")");
+  return line;
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,49 @@
+// Reads requests of the Redis protocol: arrays of bulk strings, and inline lines with quotes.
+//
+// It keeps nothing between calls, so one reader serves all connections. An incomplete request is
+// read again from its start, which costs at most its number of arguments, or one search of a line.
+#pragma once
+
+#include <vector>
+
+#include "gateway/protocol/words.h"
+
+namespace casbook::gateway {
+
+struct RequestLimits {
+  size_t bytes = 64 << 10;
+  size_t words = 1024;
+};
+
+class RequestReader {
+ public:
+  enum class Status { complete, incomplete, malformed };
+
+  explicit RequestReader(RequestLimits limits) : limits_(limits) {}
+
+  // Reads the first request of `input`. One that announces more than the limits is malformed at
+  // once, and `limits.bytes` of input are never incomplete.
+  Status read(std::string_view input);
+
+  // Of a complete request; valid until the input changes or the next read(). It may have no words.
+  Words words() const { return words_; }
+  size_t bytes() const { return at_; }
+  // Of a malformed one.
+  const std::string& fault() const { return fault_; }
+
+ private:
+  Status read_array();
+  Status read_length(char type, size_t& length);
+  Status read_line();
+  bool try_unquote(std::string_view& line);
+  Status reject(std::string fault);
+  Status reject_beyond(size_t limit, const char* unit);
+
+  const RequestLimits limits_;
+  std::string_view input_;
+  size_t at_ = 0;
+  std::vector<std::string_view> words_;
+  std::string unquoted_, fault_;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,142 @@
+#include "gateway/protocol/users.h"
+
+#include <array>
+
+#include "gateway/protocol/words.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr std::array<std::string_view, 5> kRightNames = {"read", "lease", "pay", "operate",
+                                                         "cluster"};
+constexpr size_t kUserNameBytesMax = 64;
+constexpr size_t kHashBytesMax = 127;
+
+// Takes what stands before the first of `separators`, and that separator.
+std::string_view take_until(std::string_view& text, std::string_view separators) {
+  const std::string_view taken = text.substr(0, text.find_first_of(separators));
+  text.remove_prefix(std::min(text.size(), taken.size() + 1));
+  return taken;
+}
+
+// Returns an empty word at the end, and at a comment.
+std::string_view take_user_word(std::string_view& text) {
+  constexpr std::string_view kBlanks = " \t\r";
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kBlanks)));
+  return text.starts_with('#') ? std::string_view() : take_until(text, kBlanks);
+}
+
+// A colon with nothing after it is refused: an empty variable in a template must not grant all.
+std::optional<Permission> parse_permission(std::string_view word) {
+  bool has_more = word.find(':') != word.npos;
+  const auto* const known =
+      std::find(kRightNames.begin(), kRightNames.end(), take_until(word, ":"));
+  if (known == kRightNames.end()) return std::nullopt;
+  Permission permission{static_cast<Right>(known - kRightNames.begin())};
+  if (!has_more) return permission;
+  if (permission.right >= Right::operate) return std::nullopt;
+  if (permission.right != Right::lease) {
+    has_more = word.find(':') != word.npos;
+    const std::string_view ledger = take_until(word, ":");
+    if (ledger.empty()) return std::nullopt;
+    if (ledger != "*") permission.ledger = ledger;
+  }
+  if (has_more && (word.empty() || word.ends_with('*'))) return std::nullopt;
+  permission.prefix = word;
+  return permission;
+}
+
+// Returns what was expected; null: the word is taken.
+const char* add_user_word(std::string_view word, User& user) {
+  Credentials& credentials = user.credentials;
+  if (word == "nopass") {
+    credentials.is_open = true;
+  } else if (word == "certificate") {
+    credentials.by_certificate = true;
+  } else if (word.starts_with("password=")) {
+    take_until(word, "=");
+    if (!word.starts_with("$argon2id$") || std::count(word.begin(), word.end(), '$') != 5 ||
+        word.size() > kHashBytesMax || !credentials.password_hash.empty())
+      return "one password, as casbook gateway --hash-password prints it";
+    credentials.password_hash = word;
+  } else if (auto permission = parse_permission(word)) {
+    user.permissions.push_back(std::move(*permission));
+  } else {
+    return "password=HASH, certificate, nopass, read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
+           "lease[:PREFIX], operate or cluster; a prefix is no pattern";
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+bool User::has(Right right) const {
+  return std::any_of(permissions.begin(), permissions.end(),
+                     [&](const Permission& one) { return one.right == right; });
+}
+
+bool User::has_everywhere(Right right) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == right && one.ledger.empty() && one.prefix.empty();
+  });
+}
+
+// By the canonical form, so that no spelling of an id has more rights than another.
+bool User::has_over_account(Right right, std::string_view ledger, const AccountId& id) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&
+           (one.prefix.empty() || id.value.canonical().text().starts_with(one.prefix));
+  });
+}
+
+bool User::has_over_lease(Right right, std::string_view lease) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return (one.right == right || one.right == Right::lease) && one.ledger.empty() &&
+           lease.starts_with(one.prefix);
+  });
+}
+
+Error User::lacks(Right right, std::string_view object) const {
+  std::string detail = "user " + name + " lacks the right ";
+  detail += kRightNames[static_cast<size_t>(right)];
+  if (!object.empty()) detail += " over " + base::quoted(object);
+  return base::error_of(Code::no_permission, std::move(detail));
+}
+
+Result<User> parse_user(std::string_view name, std::string_view text) {
+  const auto is_plain = [](char c) { return c > ' ' && c <= '~' && c != '='; };
+  if (name.empty() || name.size() > kUserNameBytesMax ||
+      !std::all_of(name.begin(), name.end(), is_plain))
+    return base::bad_argument("user: expected a name of 1 to 64 ASCII characters, without =");
+  User user{.name = std::string(name)};
+  size_t count = 0;
+  for (std::string_view word; !(word = take_user_word(text)).empty();) {
+    ++count;
+    if (const char* expected = add_user_word(word, user))
+      return base::bad_argument("user " + user.name + ", word " + std::to_string(count) +
+                                ": expected " + expected);
+  }
+  const Credentials& given = user.credentials;
+  if (given.is_open == (given.by_certificate || !given.password_hash.empty()))
+    return base::bad_argument("user " + user.name +
+                              ": expected password=HASH or certificate, or else nopass");
+  return user;
+}
+
+Result<Users> parse_users(std::string_view lines) {
+  Users users;
+  for (size_t number = 1; !lines.empty(); ++number) {
+    std::string_view line = take_until(lines, "\n");
+    const std::string_view name = take_user_word(line);
+    if (name.empty()) continue;
+    auto user = parse_user(name, line);
+    if (user && users.contains(name)) user = bad_word("user", "each name once", name);
+    if (!user)
+      return base::bad_argument("line " + std::to_string(number) + ": " + user.error().detail);
+    users.emplace(name, std::make_shared<const User>(std::move(*user)));
+  }
+  return users;
+}
+
+}  // namespace casbook::gateway

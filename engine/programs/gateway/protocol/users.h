@@ -1,0 +1,59 @@
+// Who may do what. A user is a name and one text, whose words docs/gateway.md explains:
+//
+//   password=HASH certificate nopass
+//   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <casbook/types.h>
+
+namespace casbook::gateway {
+
+// The user of a connection that has not authenticated, and of AUTH without a name.
+constexpr std::string_view kDefaultUser = "default";
+
+// Among the settings of a book, a user's name follows this.
+constexpr std::string_view kUserSettingPrefix = "gateway.user.";
+
+enum class Right { read, lease, pay, operate, cluster };
+
+struct Permission {
+  Right right;
+  std::string ledger{}, prefix{};  // empty: any
+};
+
+struct Credentials {
+  std::string password_hash;
+  bool by_certificate = false;  // one whose common name is the user's
+  bool is_open = false;         // nopass: counts on the loopback interface and the Unix socket only
+  bool operator==(const Credentials&) const = default;
+};
+
+struct User {
+  std::string name;
+  Credentials credentials{};
+  std::vector<Permission> permissions{};
+
+  // Returns whether it has the right over anything.
+  bool has(Right right) const;
+  bool has_everywhere(Right right) const;
+  bool has_over_account(Right right, std::string_view ledger, const AccountId& id) const;
+  // `lease` includes `read`.
+  bool has_over_lease(Right right, std::string_view lease) const;
+  // Returns no_permission, naming the right and its object, if there is one.
+  Error lacks(Right right, std::string_view object = {}) const;
+};
+
+using Users = std::map<std::string, std::shared_ptr<const User>, std::less<>>;
+
+// bad_argument says which word is wrong, and does not quote it: it may be a password.
+Result<User> parse_user(std::string_view name, std::string_view text);
+// Parses lines of "NAME TEXT"; a word that begins with # begins a comment. Errors name the line.
+Result<Users> parse_users(std::string_view lines);
+
+}  // namespace casbook::gateway

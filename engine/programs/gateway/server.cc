@@ -1,0 +1,304 @@
+// One turn of the loop: libuv polls, and each readable connection runs its requests. Then
+// end_turn() sends the answers that may leave, and asks the daemon once on behalf of the others.
+#include "gateway/server.h"
+
+#include <list>
+
+#include <sys/resource.h>
+
+#include "gateway/access.h"
+#include "gateway/connection.h"
+#include "gateway/listener.h"
+#include "gateway/peers/agents.h"
+#include "shared/event_log.h"
+#include "shared/listen_address.h"
+#include "shared/service_manager.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+using daemon::log_event;
+using daemon::Severity;
+
+constexpr uint64_t kTickMs = 100;
+constexpr uint64_t kAttachPauseMs = 10;
+constexpr rlim_t kOwnDescriptors = 64;
+
+// Returns how many clients there are descriptors for, at most `wanted`.
+size_t make_room_for_clients(size_t wanted) {
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  limit.rlim_cur = std::clamp<rlim_t>(wanted + kOwnDescriptors, limit.rlim_cur, limit.rlim_max);
+  setrlimit(RLIMIT_NOFILE, &limit);
+  return std::min<size_t>(wanted, limit.rlim_cur - std::min(kOwnDescriptors, limit.rlim_cur / 2));
+}
+
+class GatewayServer {
+ public:
+  explicit GatewayServer(GatewayConfig config) : service_{loop_, std::move(config)} {}
+
+  Result<void> start();
+  void run();
+
+ private:
+  struct Entrance {
+    bool is_local, is_tcp;
+  };
+
+  const GatewayConfig& config() const { return service_.config; }
+  Result<void> load_access();
+  Result<void> listen();
+  void add_listener(arena::OsFile socket, const std::string& path, bool is_local);
+  void admit(arena::OsFile socket, Entrance entrance);
+  void attach();
+  void follow_book();
+  void end_turn();
+  Watermarks send_answers(bool is_leaving_file);
+  void arrange_wake(const Watermarks& seen);
+  void shed_memory();
+  void tick();
+  void handle_signal(int number);
+  bool has_finished() const;
+
+  Loop loop_;
+  Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
+  Service service_;
+  Workbench bench_{RequestReader(config().request), [this] { shed_memory(); }};
+  TlsContext tls_;
+  BookUsers book_users_;
+  PeerAccess peer_access_;
+  Agents agents_{config(), service_.board, [this] { uv_async_send(wake_.get()); }};
+  std::map<uint64_t, Connection> connections_;
+  std::list<Listener> listeners_;
+  std::list<Handle<uv_signal_t>> signals_;
+  Handle<uv_prepare_t> before_poll_{loop_, this, uv_prepare_init};
+  Handle<uv_timer_t> ticker_{loop_, this, uv_timer_init}, alarm_{loop_, this, uv_timer_init};
+  Endpoint first_address_{"localhost"};  // told to clients of the Unix socket
+  uint64_t attach_ms_ = 0;               // of the next try
+  std::optional<uint64_t> stop_ms_;      // when the last clients are cut off
+};
+
+Result<void> GatewayServer::start() {
+  for (const int number : {SIGTERM, SIGINT, SIGHUP})
+    uv_signal_start(
+        signals_.emplace_back(loop_, this, uv_signal_init).get(),
+        [](uv_signal_t* handle, int got) { owner_of<GatewayServer>(handle).handle_signal(got); },
+        number);
+  if (auto loaded = load_access(); !loaded) return loaded;
+  auto peer_access = load_peer_access(config());
+  if (!peer_access) return peer_access.error();
+  peer_access_ = std::move(*peer_access);
+  attach();
+  if (!service_.attached) return service_.attached.error();
+  if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
+    log_event(Severity::warn, "peers_unknown",
+              {{"advice", "give CONFIG or --peers, so that clients learn of the other hosts"}});
+  agents_.staff(service_.file()->core(), peer_access_);
+  return listen();
+}
+
+void GatewayServer::run() {
+  uv_prepare_start(before_poll_.get(),
+                   [](uv_prepare_t* handle) { owner_of<GatewayServer>(handle).end_turn(); });
+  uv_timer_start(
+      ticker_.get(), [](uv_timer_t* handle) { owner_of<GatewayServer>(handle).tick(); }, kTickMs,
+      kTickMs);
+  log_event(Severity::info, "gateway_ready",
+            {{"book", config().book}, {"max_clients", config().clients_max}});
+  daemon::notify_ready();
+  uv_run(loop_.get(), UV_RUN_DEFAULT);
+  log_event(Severity::info, "gateway_stopped");
+}
+
+// Takes all files or none.
+Result<void> GatewayServer::load_access() {
+  auto tls = load_tls(config().tls);
+  if (!tls) return tls.error();
+  if (!config().has_users_in_book()) {
+    auto users = read_users(config());
+    if (!users) return users.error();
+    if (auto safe = check_exposure(config(), *users); !safe) return safe;
+    install_users(service_, std::move(*users));
+  }
+  tls_ = std::move(*tls);
+  return {};
+}
+
+Result<void> GatewayServer::listen() {
+  for (const std::string& address : config().listen) {
+    auto socket = daemon::listen_at(address);
+    if (!socket) return socket.error();
+    const Endpoint bound = own_endpoint(socket->fd());
+    const bool is_local = daemon::parse_listen_address(address)->is_loopback;
+    if (listeners_.empty()) first_address_ = bound;
+    log_event(Severity::info, "listening", {{"address", bound.text()}});
+    if (config().users_file.empty())
+      log_event(Severity::warn, "open_to_this_host",
+                {{"advice", "every local user may pay: give --users"}});
+    if (!is_local && !tls_)
+      log_event(Severity::warn, "passwords_in_plain_text", {{"address", address}});
+    add_listener(std::move(*socket), {}, is_local);
+  }
+  if (config().socket.empty()) return {};
+  auto socket = listen_at_path(config().socket, service_.file()->core().mapping->path());
+  if (!socket) return socket.error();
+  log_event(Severity::info, "listening", {{"socket", config().socket}});
+  add_listener(std::move(*socket), config().socket, true);
+  return {};
+}
+
+void GatewayServer::add_listener(arena::OsFile socket, const std::string& path, bool is_local) {
+  const Entrance entrance{is_local, path.empty()};
+  listeners_.emplace_back(loop_, std::move(socket), path, [this, entrance](arena::OsFile client) {
+    admit(std::move(client), entrance);
+  });
+}
+
+void GatewayServer::admit(arena::OsFile socket, Entrance entrance) {
+  SSL_CTX* const tls = entrance.is_tcp ? tls_.get() : nullptr;
+  if (connections_.size() >= config().clients_max) {
+    ++service_.tally.connections_refused;
+    Channel refused(std::move(socket), nullptr);
+    if (!tls) refused.write("-ERR max number of clients reached\r\n");
+    refused.read(bench_.received);  // unread input would turn the close into a reset
+    return;
+  }
+  const uint64_t id = ++service_.tally.connections;
+  Client client{.id = id,
+                .here = entrance.is_tcp ? own_endpoint(socket.fd()) : first_address_,
+                .there = peer_endpoint(socket.fd()),
+                .is_local = entrance.is_local,
+                .patience = {.timeout = config().timeout}};
+  connections_.try_emplace(id, service_, bench_, Channel(std::move(socket), tls),
+                           std::move(client));
+}
+
+void GatewayServer::attach() {
+  attach_ms_ = loop_.now_ms() + kAttachPauseMs;
+  service_.attached = BookFile::open(config().directory, config().book, wake_.get());
+  if (!service_.attached) return;
+  ++service_.file_number;
+  service_.board.with([&](auto& state) { state.core = service_.file()->share_core(); });
+  service_.board.wake_all();
+  service_.shut_since_ms.reset();
+  service_.observe_topology();
+  if (config().has_users_in_book()) book_users_.follow(service_);
+  log_event(Severity::info, "book_attached", {{"book", config().book}});
+}
+
+// Also when no client asks: a host may need the old file's memory to build the next.
+void GatewayServer::follow_book() {
+  if (service_.file() && service_.file()->is_abandoned()) {
+    send_answers(true);
+    service_.attached = Code::book_missing;
+    service_.board.with([](auto& state) { state.core.reset(); });
+    service_.board.wake_all();
+    log_event(Severity::info, "book_left", {{"book", config().book}});
+  }
+  if (!service_.file() && loop_.now_ms() >= attach_ms_) attach();
+}
+
+void GatewayServer::end_turn() {
+  follow_book();
+  // By index: an eviction adds to the agenda.
+  for (size_t i = 0; i < bench_.agenda.size(); ++i) bench_.agenda[i]->resume();
+  const Watermarks seen = send_answers(false);
+  std::erase_if(bench_.agenda, [this](Connection* connection) {
+    return connection->is_closed() ? connections_.erase(connection->id()) != 0
+                                   : connection->try_leave_agenda();
+  });
+  arrange_wake(seen);
+  if (has_finished()) uv_stop(loop_.get());
+}
+
+// The last client first, as Redis does: the other order wakes clients while the gateway still has
+// work for their processor. Returns the watermarks by which the answers were judged.
+Watermarks GatewayServer::send_answers(bool is_leaving_file) {
+  if (bench_.agenda.empty()) return {};
+  Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};
+  watermarks.are_final |= is_leaving_file;  // A3 of answer_queue.h
+  watermarks.is_file_left = is_leaving_file;
+  for (size_t i = bench_.agenda.size(); i-- > 0;) bench_.agenda[i]->send(watermarks);
+  return watermarks;
+}
+
+// Waits only for what `seen` lacks: a demand that is already met would wake the loop at once.
+void GatewayServer::arrange_wake(const Watermarks& seen) {
+  constexpr uint64_t kNone = UINT64_MAX;
+  uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = kNone;
+  for (const Connection* connection : bench_.agenda) {
+    resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
+    const Condition* const awaited = connection->awaited();
+    if (!awaited || awaited->promise) continue;
+    if (!seen.confirm(awaited->round)) round = std::min(round, awaited->round);
+    if (seen.cover(awaited->level, awaited->lsn)) continue;
+    uint64_t& first = awaited->level == Level::quorum ? quorum_lsn : durable_lsn;
+    first = std::min(first, awaited->lsn);
+  }
+  if (service_.file() && service_.file()->request_reserved_round())
+    ++service_.tally.confirmation_rounds;
+  if (round != kNone) service_.file()->await_round(round);
+  if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
+  if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
+  if (resume_ms != kNone)
+    uv_timer_start(
+        alarm_.get(), [](uv_timer_t*) {}, resume_ms - std::min(resume_ms, loop_.now_ms()), 0);
+}
+
+// Progress: a connection holds nothing after its second eviction.
+void GatewayServer::shed_memory() {
+  while (service_.client_bytes > config().memory_bytes_max) {
+    auto& [id, largest] = *std::max_element(
+        connections_.begin(), connections_.end(),
+        [](auto& a, auto& b) { return a.second.memory_bytes() < b.second.memory_bytes(); });
+    ++service_.tally.connections_evicted;
+    log_event(Severity::warn, "client_evicted",
+              {{"client", id}, {"bytes", largest.memory_bytes()}});
+    largest.evict();
+  }
+}
+
+void GatewayServer::tick() {
+  service_.observe_topology();
+  if (config().has_users_in_book()) book_users_.follow(service_);
+  if (service_.file()) agents_.staff(service_.file()->core(), peer_access_);
+  for (Listener& listener : listeners_) listener.resume();
+  for (auto& [id, connection] : connections_) {
+    connection.check_standing();
+    if (stop_ms_ && loop_.now_ms() > *stop_ms_) connection.evict();
+  }
+}
+
+void GatewayServer::handle_signal(int number) {
+  if (number == SIGHUP) {
+    const auto loaded = load_access();
+    if (loaded)
+      return log_event(Severity::info, "access_reloaded", {{"users", service_.users.size()}});
+    return log_event(Severity::error, "access_not_reloaded", {{"error", loaded.error().message()}});
+  }
+  // Requests that were run get their answers; a second signal does not wait for that.
+  stop_ms_ = stop_ms_ ? 0 : loop_.now_ms() + config().timeout.count();
+  daemon::notify_stopping();
+  listeners_.clear();
+  for (const auto& [id, client] : service_.clients) client->is_dismissed = true;
+  tick();
+}
+
+bool GatewayServer::has_finished() const {
+  return stop_ms_ && connections_.empty() && service_.password_lane.is_idle() &&
+         service_.ring_lane.is_idle() && service_.journal_lane.is_idle();
+}
+
+}  // namespace
+
+Result<void> serve(GatewayConfig config) {
+  if (auto opened = daemon::open_event_log(config.log_level); !opened) return opened;
+  config.clients_max = make_room_for_clients(config.clients_max);
+  GatewayServer server(std::move(config));
+  if (auto started = server.start(); !started) return started;
+  server.run();
+  return {};
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,162 @@
+// casbook groups add. It may be run again at any step, and for books whose layout etcd has lost.
+#include <thread>
+
+#include "base/random_word.h"
+#include "groups/desk.h"
+#include "protocol/audit.h"
+#include "shared/output.h"
+
+namespace casbook::groups {
+
+namespace {
+
+// Before etcd is told: a group that is in the layout stays there.
+Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Description& book) {
+  const bool is_listed = desk.stored.layout && desk.stored.layout->groups.contains(group);
+  if (!book.admission.is_admitted)
+    return base::error_of(Code::not_admitted, "use casbook groups admit for it");
+  if (book.membership != book::Membership::none) {
+    if (desk.stored.layout && book.cluster != desk.layout.cluster)
+      return base::bad_argument("gateways: that book is of another cluster");
+    if (book.group == group) return {};
+    return base::bad_argument("gateways: that book is group " + std::to_string(book.group));
+  }
+  if (!desk.stored.layout && group != 1)
+    return base::bad_argument("group: expected 1 as the first");
+  if (group != 1 && book.accounts != 0)
+    return base::bad_argument(
+        "gateways: expected a book without accounts; only group 1 brings some");
+  // An empty book must not stand in for one that has, or had, money. An add that was interrupted
+  // has left its group as the last change, at these gateways, and without slots but for the first.
+  if (!is_listed) return {};
+  const cluster::Layout& before = *desk.stored.layout;
+  const book::GroupHosts same{desk.layout.groups.at(group).hosts, before.revision};
+  if (before.groups.at(group) == same &&
+      (before.revision == 1 || std::ranges::count(before.owners, group) == 0))
+    return {};
+  return base::bad_argument("group " + std::to_string(group) +
+                            " is another book; expected a new number");
+}
+
+void warn_of_differences(uint32_t group, const cluster::Terms& terms, uint32_t other_group,
+                         const cluster::Terms& other) {
+  const std::string pair =
+      "groups " + std::to_string(group) + " and " + std::to_string(other_group);
+  if (!terms.is_known() || !other.is_known())
+    cli::print_error("warning: the settings of " + pair +
+                     " were not compared, because a gateway runs release 0.2");
+  else if (terms.is_replicated != other.is_replicated)
+    cli::print_error("warning: only one of " + pair +
+                     " is replicated; the other has no level quorum, and keeps its accounts on "
+                     "one disk");
+}
+
+// Compares a book that is to join with each group that answers. One has to.
+Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Description& book) {
+  if (book.membership != book::Membership::none || !desk.stored.layout) return {};
+  const cluster::Directory& listed = desk.stored.layout->groups;
+  std::optional<Error> failure;
+  bool has_compared = false;
+  for (const auto& [number, hosts] : listed) {
+    if (number == group) continue;
+    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kPatience);
+    if (!other) {
+      failure = other.error();
+      continue;
+    }
+    has_compared = true;
+    if (!listed.contains(group) && other->groups.contains(group))
+      return base::bad_argument("group " + std::to_string(group) +
+                                " is another book, which group " + std::to_string(number) +
+                                " knows although etcd does not; expected a new number");
+    if (auto same = cluster::check_same_terms(number, other->terms, group, book.terms); !same)
+      return same;
+    warn_of_differences(number, other->terms, group, book.terms);
+  }
+  if (failure && !has_compared) return *failure;
+  return {};
+}
+
+// A book that was cut off while its replacement was admitted does not know of that yet.
+Result<void> check_not_replaced(Desk& desk, uint32_t group, const cluster::Description& book) {
+  if (book.membership == book::Membership::none || !desk.stored.layout) return {};
+  for (const auto& [number, hosts] : desk.stored.layout->groups) {
+    if (number == group) continue;
+    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kGlance);
+    if (!other) continue;
+    const auto newest = other->admission.known.find(group);
+    if (newest != other->admission.known.end() && newest->second > book.admission.own)
+      return book::replaced_refusal();
+  }
+  return {};
+}
+
+Result<void> wait_until_placed(Desk& desk, uint32_t group) {
+  const auto deadline = std::chrono::steady_clock::now() + desk.timeout;
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(20))) {
+    const auto book = desk.link.ask(desk.layout.cluster, group, cluster::Describe{}, kPatience);
+    if (!book) return book.error();
+    if (book->membership == book::Membership::placed) return {};
+    if (std::chrono::steady_clock::now() > deadline)
+      return base::error_of(Code::wait_timeout, "the book is still joining. " + book->trouble);
+  }
+}
+
+}  // namespace
+
+Result<std::string> join_hosts(std::span<const std::string> words) {
+  std::string hosts;
+  for (const std::string& word : words) {
+    if (!gateway::Endpoint::parse(word)) return gateway::bad_word("gateway", "HOST:PORT", word);
+    hosts += (hosts.empty() ? "" : ",") + word;
+  }
+  if (!hosts.empty() && hosts.size() <= book::kHostsBytesMax) return hosts;
+  return base::bad_argument("gateways: expected HOST:PORT of each host, up to 224 bytes in all");
+}
+
+// A cluster's books have all that its layout needs, but for a map that was not reached yet.
+void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book) {
+  const book::GroupHosts given = layout.groups.at(group);
+  layout.cluster = book.cluster;
+  layout.groups = book.groups;
+  for (const auto& [number, hosts] : book.groups)
+    layout.revision = std::max(layout.revision, hosts.revision);
+  layout.groups[group] = given;
+  for (const cluster::SlotRun& run : book.runs) {
+    layout.revision = std::max(layout.revision, run.epoch);
+    for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot)
+      layout.owners[slot] = run.group;
+  }
+}
+
+Result<cli::ExitCode> add_group(Desk& desk) {
+  uint32_t group = 0;
+  if (auto parsed = gateway::parse_within("group", desk.operands.at(0), 1, kGroupsMax, group);
+      !parsed)
+    return parsed.error();
+  const auto hosts = join_hosts(std::span(desk.operands).subspan(1));
+  if (!hosts) return hosts.error();
+  cluster::Layout& layout = desk.layout;
+  const bool is_news = std::exchange(layout.groups[group].hosts, *hosts) != *hosts;
+  const auto book = desk.link.ask(layout.cluster, group, cluster::Describe{}, kPatience);
+  if (!book) return book.error();
+  if (auto fits = check_book(desk, group, *book); !fits) return fits.error();
+  if (auto current = check_not_replaced(desk, group, *book); !current) return current.error();
+  if (auto fits = check_against_groups(desk, group, *book); !fits) return fits.error();
+  if (!desk.stored.layout) layout.cluster = base::random_word();
+  if (!desk.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);
+  if (is_news) {
+    layout.groups[group].revision = ++layout.revision;
+    if (auto written = desk.etcd.write(layout, desk.stored); !written) return written.error();
+  }
+  if (auto joined = desk.link.ask(layout.cluster, group, cluster::Join{layout.groups}, kPatience);
+      !joined)
+    return joined.error();
+  if (auto placed = wait_until_placed(desk, group); !placed) return placed.error();
+  cli::print_object(
+      {{"group", group}, {"gateways", cluster::split_hosts(*hosts)}, {"revision", layout.revision}},
+      desk.as_json);
+  return cli::ExitCode::done;
+}
+
+}  // namespace casbook::groups

@@ -1,0 +1,91 @@
+// What `casbook groups` becomes, with the arguments that it has parsed:
+//
+//   casbook-groups COMMAND json|text [KEY VALUE]...
+#include <csignal>
+
+#include "base/duration.h"
+#include "groups/desk.h"
+#include "shared/output.h"
+
+namespace casbook::groups {
+namespace {
+
+using Keys = gateway::ConfigTexts;
+
+const std::map<std::string, Result<cli::ExitCode> (*)(Desk&)> kCommands{
+    {"add", add_group},     {"show", show_groups},   {"plan", plan_slots},   {"apply", apply_plan},
+    {"where", show_routes}, {"audit", audit_groups}, {"admit", admit_groups}};
+
+std::vector<std::string> take_key(Keys& keys, const char* key) {
+  auto node = keys.extract(key);
+  return node ? std::move(node.mapped()) : std::vector<std::string>();
+}
+
+Result<std::set<uint32_t>> parse_drained(const std::vector<std::string>& words,
+                                         const cluster::Layout& layout) {
+  std::set<uint32_t> groups;
+  for (const std::string& word : words) {
+    const auto group = gateway::parse_integer<uint32_t>(word);
+    if (!group || !layout.groups.contains(*group))
+      return gateway::bad_word("--drain", "the number of a group of the cluster", word);
+    groups.insert(*group);
+  }
+  return groups;
+}
+
+Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys keys) {
+  const auto operands = take_key(keys, "operand"), drained = take_key(keys, "drain");
+  const auto timeouts = take_key(keys, "timeout"), files = take_key(keys, "config");
+  const bool only_checks = !take_key(keys, "check").empty();
+  const bool accepts_differences = !take_key(keys, "accept-differences").empty();
+  const char* const usual_timeout = command == "admit" ? "30s" : "10m";
+  const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
+  if (!timeout) return gateway::bad_word("--timeout", "a time such as 30s", timeouts[0]);
+  const std::string file = files.empty()                             ? ""
+                           : files[0].find('/') == std::string::npos ? "./" + files[0]
+                                                                     : files[0];
+  const auto config = gateway::read_gateway_config(file, "", std::move(keys));
+  if (!config) return config.error();
+  if (config->etcd.empty())
+    return base::bad_argument("expected --etcd URL, or a --config that has it");
+  const auto access = gateway::load_peer_access(*config);
+  if (!access) return access.error();
+  gateway::Etcd etcd(config->etcd, config->etcd_key);
+  const auto stored = etcd.read();
+  if (!stored) return stored.error();
+  if (!stored->layout && command != "add" && command != "admit")
+    return base::error_of(Code::setting_missing,
+                          "etcd has no " + config->etcd_key + ": casbook groups add 1 makes it");
+  cluster::Layout layout = stored->layout.value_or(cluster::Layout{});
+  gateway::PeerLink link(*access, [&](uint32_t group) { return layout.groups.at(group).hosts; });
+  const auto groups = parse_drained(drained, layout);
+  if (!groups) return groups.error();
+  Desk desk{etcd,    *stored,  layout,  link,        operands,
+            *groups, *timeout, as_json, only_checks, accepts_differences};
+  return kCommands.at(command)(desk);
+}
+
+Result<cli::ExitCode> run_program(const std::vector<std::string>& words) {
+  if (words.size() < 3 || words.size() % 2 == 0 || !kCommands.contains(words[1]))
+    return base::bad_argument("this program is started by: casbook groups");
+  Keys keys;
+  for (size_t i = 3; i < words.size(); i += 2) keys[words[i]].push_back(words[i + 1]);
+  return run_groups(words[1], words[2] == "json", std::move(keys));
+}
+
+}  // namespace
+}  // namespace casbook::groups
+
+// NOLINTNEXTLINE(bugprone-exception-escape): as a kill, which leaves nothing half done
+int main(int count, char** words) {
+  using namespace casbook;
+  signal(SIGPIPE, SIG_IGN);
+  const auto ended = groups::run_program({words, words + count});
+  if (ended) return static_cast<int>(cli::finish_output() ? *ended : cli::ExitCode::environment);
+  const Error& error = ended.error();
+  cli::flush_output();
+  cli::print_error(error.code == Code::bad_argument || error.code == Code::io_error
+                       ? error.detail
+                       : error.message());
+  return static_cast<int>(cli::exit_code_of(error.code));
+}

@@ -1,0 +1,30 @@
+# One book on several hosts: consensus, its transport, and a node's state machine. It starts no threads.
+
+enable_language(C)  # the shim to libraft
+pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+pkg_check_modules(raft IMPORTED_TARGET raft>=0.22.1)
+if(NOT raft_FOUND)
+  message(FATAL_ERROR
+    "libraft 0.22.1 or later is needed. Run scripts/setup: it installs it, on Debian 12 from "
+    "bookworm-backports. An earlier one, as in Debian 12 itself, breaks Raft's safety "
+    "(engine/replication/raft/README.md): a payment that was reported durable could be lost.\n"
+    "The library alone needs none of this: -DCASBOOK_COMMAND=OFF.")
+endif()
+set(raft_with_asserts ${PROJECT_SOURCE_DIR}/build/libraft-asserts/libraft.a)
+add_library(casbook_raft INTERFACE)
+if(CASBOOK_LIBRAFT_ASSERTS AND EXISTS ${raft_with_asserts})
+  target_include_directories(casbook_raft INTERFACE ${raft_INCLUDE_DIRS})
+  target_link_libraries(casbook_raft INTERFACE ${raft_with_asserts})
+else()
+  if(CASBOOK_LIBRAFT_ASSERTS)
+    message(STATUS "libraft: linking the packaged one, which is built without asserts. "
+                   "scripts/libraft-asserts builds one with them; then configure again")
+  endif()
+  target_link_libraries(casbook_raft INTERFACE PkgConfig::raft)
+endif()
+
+casbook_add_layer(replication ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS raft transport node ON storage
+  PRIVATE casbook_raft PkgConfig::libsodium)
+foreach(variant IN ITEMS "" ${casbook_twin})
+  target_sources(casbook_replication${variant} PRIVATE raft/raft_shim.c)
+endforeach()

@@ -1,0 +1,80 @@
+#include "node/book_standing.h"
+
+#include "base/assert.h"
+#include "base/probe.h"
+
+namespace casbook::replicate {
+
+Task BookStanding::next_task() {
+  CASBOOK_ASSERT(standing_ == Standing::following);
+  if (has_entry()) {
+    EntryPtr entry = log_.at_hand(applied_ + 1);
+    if (!entry) return {};  // it is being read back
+    return {.kind = Task::Kind::apply, .entry = std::move(entry)};
+  }
+  // B1: with its own barrier committed, a leader has all that earlier ones acknowledged.
+  const raft::Rules& rules = consensus_.rules();
+  if (rules.role() != Role::leader || log_.term_at(consensus_.settled_index()) != rules.term())
+    return {};
+  standing_ = Standing::promoting, led_term_ = rules.term();
+  return {.kind = Task::Kind::promote, .term = led_term_};
+}
+
+void BookStanding::note_applied(uint64_t index) {
+  CASBOOK_ASSERT(index == applied_ + 1);
+  applied_ = index;
+}
+
+void BookStanding::note_promoted() {
+  CASBOOK_ASSERT(standing_ == Standing::promoting);
+  standing_ = Standing::leading;
+  // Deposed meanwhile, perhaps before the gate was open: it is sealed once more.
+  if (consensus_.rules().role() != Role::leader || consensus_.rules().term() != led_term_)
+    step_down();
+}
+
+void BookStanding::follow_from(uint64_t applied) {
+  CASBOOK_ASSERT(!is_open());
+  if (standing_ == Standing::sealed) standing_ = Standing::following;
+  applied_ = applied, published_ = {};
+}
+
+void BookStanding::step_down() {
+  book_.tell_leading_until(0);
+  if (is_open() && !base::mutated(base::Mutant::seal_skipped)) book_.seal(led_term_);
+  if (standing_ == Standing::leading)
+    standing_ = quarantine_ ? Standing::quarantined : Standing::sealed;
+}
+
+void BookStanding::enter_quarantine(Quarantine quarantine) {
+  if (standing_ == Standing::promoting && quarantine.error) standing_ = Standing::following;
+  if (quarantine_ || (standing_ != Standing::leading && standing_ != Standing::following)) return;
+  quarantine_ = std::move(quarantine);
+  if (standing_ == Standing::leading) book_.tell_leading_until(0);
+  book_.quarantine(quarantine_->divergence);
+  if (standing_ == Standing::following) standing_ = Standing::quarantined;
+}
+
+void BookStanding::publish_reached(uint64_t quorum_index) {
+  if (standing_ == Standing::sealed) return;
+  if (standing_ == Standing::quarantined) return log_.used(consensus_.settled_index());
+  // Deposed while it is promoted, it has nothing of the next leader's entries. Its gate may have
+  // opened since, and the task waits for room until the term is sealed.
+  if (is_open() && consensus_.rules().term() != led_term_) return step_down();
+  const uint64_t index = is_open() ? consensus_.rules().commit_index() : applied_;
+  const Position durable = log_.position_at(index);
+  if (durable > published_.durable) book_.tell_durable(published_.durable = durable);
+  const Position quorum =
+      is_open() && quorum_index > index ? log_.position_at(quorum_index) : durable;
+  if (quorum > published_.quorum) book_.tell_quorum(published_.quorum = quorum);
+  log_.used(index);
+}
+
+void BookStanding::publish_leader(const std::optional<Server>& leader) {
+  const uint64_t term = consensus_.rules().term();
+  if (leader == published_.leader && term == published_.term) return;
+  published_.leader = leader, published_.term = term;
+  book_.tell_leader(leader, term);
+}
+
+}  // namespace casbook::replicate

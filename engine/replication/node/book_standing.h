@@ -1,0 +1,93 @@
+// Where a node's book stands, what its thread does next, and what its sessions were told. It
+// outlives roles.
+//
+//   following --elected, all up to the barrier applied--> promoting --OPEN(term)--> leading
+//       ^                                                                             |
+//       |                                              deposed: SEAL(term), at once   |
+//       +------- a new arena, up to what is committed ------------ sealed <-----------+
+//
+//   following, leading --found to be another book, or by hand--> quarantined, for good: the node
+//   votes and keeps the log; one that leads hands over first
+#pragma once
+
+#include "node/hosted_book.h"
+#include "raft/consensus.h"
+
+namespace casbook::replicate {
+
+enum class Standing { following, promoting, leading, sealed, quarantined };
+
+// Why a node's book is not used any more.
+struct Quarantine {
+  std::optional<Divergence> divergence{};  // nothing: by hand, or as `error` says
+  bool is_of_majority = false;             // that found the divergence
+  std::optional<Error> error{};
+};
+
+// Work on the book, done without the node's mutex and brought back to Node::finish().
+struct Task {
+  enum class Kind {
+    none,
+    apply,    // `entry` to the book
+    promote,  // OPEN(term) and what belongs to it
+    rebuild,  // a new arena, up to `committed` or to its checkpoint
+    digest,   // by `plan`, into `made`
+    compare,  // with `digest`, into `compared`
+  };
+  Kind kind = Kind::none;
+  EntryPtr entry{};
+  uint64_t term = 0;
+  Position committed{};
+  DigestPlan plan{};
+  std::shared_ptr<const Digest> digest{};
+  Digest made{};
+  Comparison compared{};
+};
+
+class BookStanding {
+ public:
+  BookStanding(HostedBook& book, raft::Log& log, const raft::Consensus& consensus)
+      : book_(book), log_(log), consensus_(consensus) {}
+
+  Standing get() const { return standing_; }
+  // Promoting too: the records that renew the leases need the room of the ring.
+  bool is_open() const {
+    return standing_ == Standing::leading || standing_ == Standing::promoting;
+  }
+  bool has_entry() const {
+    return standing_ == Standing::following && applied_ < consensus_.settled_index();
+  }
+  // Returns the term that the book was opened for last. Consensus may be ahead of it.
+  uint64_t led_term() const { return led_term_; }
+  uint64_t applied_index() const { return applied_; }
+  const std::optional<Quarantine>& quarantine() const { return quarantine_; }
+
+  // Returns what to apply or promote next, of a book that follows.
+  Task next_task();
+  void note_applied(uint64_t index);
+  void note_promoted();
+  // Follows with an arena that has the entries up to `applied`, and that was told nothing yet.
+  void follow_from(uint64_t applied);
+  // Seals the term: no session claims a commit that a majority will never have.
+  void step_down();
+  // Leaves a book alone that is being rebuilt, or promoted without an error.
+  void enter_quarantine(Quarantine quarantine);
+
+  void publish_reached(uint64_t quorum_index);
+  void publish_leader(const std::optional<Server>& leader);
+
+ private:
+  HostedBook& book_;
+  raft::Log& log_;
+  const raft::Consensus& consensus_;
+  Standing standing_ = Standing::sealed;
+  uint64_t led_term_ = 0, applied_ = 0;
+  std::optional<Quarantine> quarantine_;
+  struct Published {
+    Position quorum, durable;
+    std::optional<Server> leader;
+    uint64_t term = 0;
+  } published_;
+};
+
+}  // namespace casbook::replicate

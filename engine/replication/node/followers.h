@@ -1,0 +1,61 @@
+// What each follower has, as its present run acknowledged it in this leader's term; majorities;
+// who lags (laggards.h), and who was removed and has to hear of it.
+#pragma once
+
+#include <map>
+
+#include "node/node_parts.h"
+
+namespace casbook::replicate {
+
+class Followers {
+ public:
+  explicit Followers(NodeParts& node) : node_(node), laggards_(node.options.lag) {}
+
+  // Follows the configuration and the peers' runs: a follower that started again counts for nothing
+  // until it acknowledges anew, since its disk may have gone back.
+  void refresh();
+  void note_received(uint64_t from, const Received& received);
+  void note_result(uint64_t from, const AppendResult& result);
+
+  uint64_t received_index(uint64_t node) const;
+  // Return the greatest index, or round, that a majority of the voters has, this leader included.
+  uint64_t majority_in_memory() const;
+  uint64_t majority_round(uint64_t own) const;
+  std::vector<uint64_t> voters() const;
+
+  // Withholds entries from followers that are out of the stream, and offers them a copy.
+  void spare_laggards(std::vector<Outgoing>& messages) const;
+  // Offers a copy to followers that wait for compacted entries: they reject nothing, so the Rules
+  // never learn of it.
+  void offer_copies(std::vector<Outgoing>& messages) const;
+  Laggards& laggards() { return laggards_; }
+  const Laggards& laggards() const { return laggards_; }
+
+  // Sends removed members the entry that says so, for a while; the Rules send them nothing.
+  void bid_farewell(uint64_t round);
+  std::vector<uint64_t> leaving() const;
+
+ private:
+  struct Follower {
+    uint64_t boot = 0, received = 0, round = 0;
+    AppendResult result{};  // the last that was no rejection
+    int64_t heard_ns = 0;   // by the Rules
+    bool is_voter = false;
+  };
+  struct Leaving {
+    uint64_t match = 0, index = 0;
+    int64_t until_ns = 0, next_ns = 0;
+  };
+
+  template <class Value>
+  uint64_t majority_of(uint64_t own, bool do_all_count, Value value_of) const;
+  void prove_contact(uint64_t from, Follower& follower);
+
+  NodeParts& node_;
+  std::map<uint64_t, Follower> followers_;
+  std::map<uint64_t, Leaving> leaving_;
+  Laggards laggards_;
+};
+
+}  // namespace casbook::replicate

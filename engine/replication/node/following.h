@@ -1,0 +1,46 @@
+// One leader, followed in one term: what was received and acknowledged, its offer of a copy, its
+// digests. Made by the first AppendEntries that the Rules take from it, gone with another leader,
+// another term, or its silence.
+#pragma once
+
+#include "node/digest_check.h"
+#include "node/node_parts.h"
+
+namespace casbook::replicate {
+
+class Following {
+ public:
+  Following(NodeParts& node, uint64_t leader)
+      : node_(node), leader_(leader), term_(node.rules().term()) {}
+
+  bool is_of(uint64_t leader, uint64_t term) const { return leader == leader_ && term == term_; }
+  // Takes a message of that leader and term; an AppendEntries once the Rules have accepted it.
+  void receive(Message&& message);
+  // Acknowledges memory where the disk takes too long, and drops that where the disk has answered.
+  void tick();
+  int64_t deadline_ns() const { return answer_due_ns_; }
+
+  // Returns whether the disk has all that this leader had committed, an entry of its term included.
+  bool has_caught_up() const;
+  // Returns the base of the leader's log while this log lacks it; else 0.
+  uint64_t missing_base() const;
+
+  bool is_comparison_due() const { return check_.is_due(node_.standing.applied_index()); }
+  Task next_comparison();
+  void send_comparison(const Comparison& comparison);
+
+ private:
+  void acknowledge(const AppendEntries& append);
+  void send_received();
+  void take_digest(Digest&& digest);
+
+  NodeParts& node_;
+  const uint64_t leader_, term_;
+  uint64_t round_ = 0, matched_ = 0;
+  uint64_t goal_ = 0;  // of catching up: a commit index of the leader
+  int64_t answer_due_ns_ = INT64_MAX;
+  Offer offer_;
+  DigestCheck check_;
+};
+
+}  // namespace casbook::replicate

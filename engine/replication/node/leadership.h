@@ -1,0 +1,73 @@
+// One term as leader: collects the book's records into entries, counts acknowledgements, proves by
+// rounds that it still leads, and judges digests. Made in the event that wins the election, gone in
+// the one that ends the lead; so nothing of one term is counted in another.
+#pragma once
+
+#include "node/digest_judge.h"
+#include "node/followers.h"
+
+namespace casbook::replicate {
+
+class Leadership {
+ public:
+  explicit Leadership(NodeParts& node)
+      : node_(node),
+        term_(node.rules().term()),
+        followers_(node),
+        judge_(term_, node.options.digest_bytes_per_second) {}
+
+  uint64_t term() const { return term_; }
+  Followers& followers() { return followers_; }
+  const Followers& followers() const { return followers_; }
+
+  // Takes a message of this term, behind the Rules where it is one of theirs.
+  void receive(uint64_t from, const Message& message);
+  void tick();
+  int64_t deadline_ns() const { return next_round_ns_; }
+  // Submits the next entry of records. False: there is none, or it has to wait.
+  Result<bool> collect();
+  // Adds the round to what the Rules send, and spares laggards.
+  void complete(std::vector<Outgoing>& messages) const;
+  // Returns the last entry that a majority has in memory.
+  uint64_t quorum_index() const;
+  // Lets sessions pay as long as the last proven round allows.
+  void publish_lead();
+  // Lets no session pay any more in this term.
+  void stop_payments();
+  // Hands the lead to the voter that has most; to another one each time, until one takes it.
+  void hand_over();
+  // Does what Membership asks for, and tells it what became of that.
+  void carry_out(const MembershipStep& step);
+
+  bool is_digest_due() const;
+  Task plan_digest();
+  void send_digest(const Digest& digest);
+
+ private:
+  struct Round {
+    uint64_t number = 0, asked = 0;
+    int64_t sent_ns = 0;
+  };
+
+  bool is_alone() const { return node_.rules().configuration().voters() == 1; }
+  bool may_take_entry() const;
+  void request_sync(uint64_t index, Waits waits);
+  void request_sync_of_sent_entries();
+  uint64_t count_questions() const;
+  void begin_round();
+  void note_rounds();
+  void judge(uint64_t from, const DigestAnswer& answer);
+
+  NodeParts& node_;
+  const uint64_t term_;
+  Followers followers_;
+  DigestJudge judge_;
+  uint64_t sync_requested_ = 0;  // up to this index
+  Round sent_, proven_;          // the last one; the last one that a majority answered
+  std::deque<Round> rounds_;     // between them
+  int64_t next_round_ns_ = 0, next_hand_over_ns_ = 0;
+  uint64_t last_heir_ = 0;
+  bool are_payments_stopped_ = false;
+};
+
+}  // namespace casbook::replicate

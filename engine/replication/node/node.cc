@@ -1,0 +1,422 @@
+#include "node/node.h"
+
+#include "base/probe.h"
+#include "base/trace.h"
+#include "journal/resize_order.h"
+
+namespace casbook::replicate {
+
+using base::kNsPerMs;
+
+namespace {
+
+constexpr int64_t kRefusedNs = 300 * kNsPerMs;
+// After so many election timeouts without a leader a node hears removed members too.
+constexpr int64_t kLonely = 4;
+// The file `runs` lags the commit index by so much. While a voter is away, a single older disk is
+// enough to elect a leader without the latest entries.
+constexpr int64_t kProofLagNs = 1000 * kNsPerMs, kProofLagDegradedNs = 100 * kNsPerMs;
+
+}  // namespace
+
+Node::Node(const NodeOptions& options, const NodeStart& start, transport::PeerDisks disks)
+    : disks_(std::move(disks)),
+      parts_{.options = options,
+             .log = start.log,
+             .book = start.book,
+             .consensus{start.storage, start.state, start.log, options.write},
+             .runs{start.storage, start.log}} {
+  transport::TransportOptions link = options.transport;
+  link.storage_id = start.state.storage_id, link.disks = &disks_, link.runs = &parts_.runs;
+  parts_.transport = std::make_unique<transport::Transport>(
+      link, start.keys, start.network, start.log,
+      [this](uint64_t from, Message&& message) { inbox_.emplace_back(from, std::move(message)); });
+  if (!start.needs_rebuild) parts_.standing.follow_from(start.applied);
+}
+
+Result<std::unique_ptr<Node>> Node::open(const NodeOptions& options, const NodeStart& start,
+                                         int64_t now_ns) {
+  auto disks = transport::PeerDisks::open(start.storage);
+  if (!disks) return disks.error();
+  auto node = std::unique_ptr<Node>(new Node(options, start, std::move(*disks)));
+  NodeParts& parts = node->parts_;
+  parts.now_ns = now_ns;
+  auto done = parts.runs.open(start.state.cluster, start.state.storage_id, options.transport.boot);
+  if (done)
+    done = parts.consensus.recover(options.consensus, options.configuration, start.applied, now_ns);
+  if (done) done = node->settle();
+  if (!done) return done.error();
+  // The operator's file is tried first: a peer may have moved since the log named it.
+  for (const Server& server : options.configuration.servers)
+    parts.transport->locate(server.id, server.address, now_ns);
+  return node;
+}
+
+// --- events ---
+
+Result<void> Node::receive(std::span<const std::byte> datagram, int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  parts_.transport->receive(datagram, now_ns);
+  if (auto done = deliver_inbox(); !done) return done;
+  return parts_.consensus.write_due(now_ns);
+}
+
+Result<void> Node::tick(int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  parts_.transport->tick(now_ns);
+  if (auto done = deliver_inbox(); !done || refused_since_ns_ != 0) return done;
+  if (now_ns >= rules().deadline_ms() * kNsPerMs) (void)parts_.consensus.timeout(now_ns);
+  if (auto done = settle(); !done) return done;
+  if (leadership_) leadership_->tick();
+  if (following_) following_->tick();
+  history_.tick();
+  note_progress_of_disk();
+  forgive_removed();
+  if (auto done = tend_members(); !done) return done;
+  return end_event();
+}
+
+int64_t Node::deadline_ns() const {
+  int64_t deadline = transport().deadline_ns();
+  if (refused_since_ns_ != 0) return std::min(deadline, parts_.now_ns + 10 * kNsPerMs);
+  if (!parts_.membership.is_idle()) deadline = std::min(deadline, parts_.now_ns + kNsPerMs);
+  if (leadership_) deadline = std::min(deadline, leadership_->deadline_ns());
+  if (following_) deadline = std::min(deadline, following_->deadline_ns());
+  return std::min(deadline, parts_.consensus.deadline_ns());
+}
+
+Result<bool> Node::collect(int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  if (consensus().failure()) return *consensus().failure();
+  auto collected = leadership_ ? leadership_->collect() : false;
+  if (!collected) return collected;
+  auto done = *collected ? end_event() : parts_.consensus.write_due(now_ns);
+  return done ? collected : done.error();
+}
+
+Result<void> Node::disk_moved(int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  if (auto done = parts_.consensus.write_due(now_ns); !done) return done;
+  if (auto done = parts_.consensus.note_synced(now_ns); !done) return done;
+  if (following_) following_->tick();
+  return end_event();
+}
+
+Result<void> Node::write_at_once(int64_t now_ns) {
+  parts_.consensus.write_delay().ask_up_to(UINT64_MAX);
+  return disk_moved(now_ns);
+}
+
+Result<void> Node::set_able(bool is_able, int64_t now_ns) {
+  parts_.now_ns = now_ns, is_able_ = is_able;
+  note_progress_of_disk();
+  return end_event();
+}
+
+Result<bool> Node::compacted(uint64_t index, int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  const bool is_compacted = static_cast<bool>(parts_.consensus.compact(index, now_ns));
+  if (auto done = settle(); !done) return done.error();
+  return is_compacted;
+}
+
+// --- messages ---
+
+Result<void> Node::deliver_inbox() {
+  auto done = check_own_disk();
+  // A handshake may have shown another run of a follower, or that this disk is an older one.
+  if (done && refused_since_ns_ == 0 && parts_.transport->take_handshakes()) {
+    history_.tick();
+    done = settle();
+  }
+  for (auto& [from, message] : inbox_)
+    if (done && refused_since_ns_ == 0) done = deliver(from, std::move(message));
+  inbox_.clear();
+  return done;
+}
+
+Result<void> Node::deliver(uint64_t from, Message&& message) {
+  if (const auto* const notice = std::get_if<DiskNotice>(&message)) history_.note(from, *notice);
+  if (const auto* const answer = std::get_if<HistoryAnswer>(&message)) {
+    auto held = history_.judge(from, *answer);
+    if (leadership_ && history_.is_refusing()) leadership_->stop_payments();
+    return held ? deliver_to_rules(from, std::move(*held)) : settle();
+  }
+  if (!std::holds_alternative<Offer>(message))
+    if (auto rpc = take_rpc(message)) return deliver_to_rules(from, std::move(*rpc));
+  const uint64_t term = term_of(message);
+  if (leadership_ && leadership_->term() == term) {
+    if (const auto* const question = std::get_if<HistoryQuestion>(&message))
+      history_.answer(from, *question);
+    leadership_->receive(from, message);
+  } else if (following_ && following_->is_of(from, term)) {
+    following_->receive(std::move(message));
+  }
+  return settle();
+}
+
+// Drops what a peer says against the rules; a fatal error comes out of settle().
+Result<void> Node::deliver_to_rules(uint64_t from, raft::Rpc&& rpc) {
+  auto* const append = std::get_if<AppendEntries>(&rpc);
+  if (append && !history_.admit(from, *append)) return {};
+  if (std::holds_alternative<raft::VoteRequest>(rpc) &&
+      (parts_.runs.is_older() || history_.is_refusing()))
+    return {};
+  raft::Consensus& consensus = parts_.consensus;
+  const bool is_accepted =
+      consensus.receive(from, rpc, parts_.now_ns) && !consensus.has_rejection();
+  if (auto done = settle(); !done || !is_accepted) return done;
+  if (const auto* const result = std::get_if<AppendResult>(&rpc))
+    if (leadership_ && leadership_->term() == result->term) leadership_->receive(from, *result);
+  if (!append || !following_ || !following_->is_of(from, append->term)) return {};
+  // First what takes longest, where a caller waits for it; else behind the acknowledgement.
+  if (consensus.write_delay().is_awaited())
+    if (auto done = consensus.write_due(parts_.now_ns); !done) return done;
+  following_->receive(std::move(*append));
+  return {};
+}
+
+// --- the end of each event ---
+
+// The only way out for a message of Raft. Term, vote and entries are where they have to be, and a
+// deposed leader seals its term before anything is sent (B3).
+Result<void> Node::settle() {
+  if (!consensus().failure()) change_role();
+  if (consensus().failure()) return *consensus().failure();
+  if (auto done = name_peers(); !done) return done;
+  std::vector<Outgoing> messages;
+  for (raft::OutgoingRpc& rpc : parts_.consensus.take_messages())
+    messages.push_back(transport::to_outgoing(std::move(rpc)));
+  if (leadership_) leadership_->complete(messages);
+  if (!messages.empty()) parts_.transport->send(messages, parts_.now_ns);
+  parts_.standing.publish_leader(leader());
+  parts_.standing.publish_reached(leadership_ ? leadership_->quorum_index() : 0);
+  parts_.consensus.set_may_lead(wants_to_lead() && standing() != Standing::sealed);
+  return {};
+}
+
+// The disk comes last: followers write meanwhile.
+Result<void> Node::end_event() {
+  if (leadership_ && !wants_to_lead()) leadership_->hand_over();
+  if (auto done = settle(); !done) return done;
+  return parts_.consensus.write_due(parts_.now_ns);
+}
+
+void Node::change_role() {
+  const Role role = rules().role();
+  const uint64_t term = rules().term();
+  if (traced_ != std::pair(role, term)) {
+    traced_ = {role, term};
+    CASBOOK_TRACE(elect, parts_.options.self.id, term, static_cast<uint32_t>(role));
+  }
+  if (leadership_ && (role != Role::leader || leadership_->term() != term)) {
+    leadership_.reset(), ++counts_.step_downs;
+    parts_.standing.step_down();
+  }
+  if (role == Role::leader && !leadership_) leadership_.emplace(parts_), ++counts_.elections;
+  if (leadership_) leadership_->followers().refresh();
+  const auto leader = role == Role::follower ? rules().leader() : std::nullopt;
+  if (!leader)
+    following_.reset();
+  else if (!following_ || !following_->is_of(leader->id, term))
+    following_.emplace(parts_, leader->id);
+}
+
+bool Node::wants_to_lead() const {
+  return is_able_ && !parts_.runs.is_older() && !history_.is_refusing() &&
+         (!book().quarantine() || base::mutated(base::Mutant::quarantined_stands));
+}
+
+// --- disks ---
+
+// Under an id that another disk had, this node would vote twice and deny what it acknowledged. It
+// takes part in nothing any more, and ends when its peers have learned of it.
+Result<void> Node::check_own_disk() {
+  if (disks_.failure()) return *disks_.failure();
+  const uint64_t by = transport().refused_by();
+  if (by == 0) return {};
+  if (refused_since_ns_ == 0) refused_since_ns_ = parts_.now_ns;
+  if (parts_.now_ns - refused_since_ns_ < kRefusedNs) return {};
+  return Error{.code = Code::foreign_journal,
+               .detail = "node " + std::to_string(by) + " knows node " +
+                         std::to_string(parts_.options.self.id) +
+                         " with another disk: one that lost its disk needs a new id"};
+}
+
+void Node::note_progress_of_disk() {
+  const Configuration& members = rules().configuration();
+  const bool is_degraded = std::ranges::any_of(members.servers, [this](const Server& server) {
+    return server.is_voter() && server.id != parts_.options.self.id && !parts_.is_there(server.id);
+  });
+  parts_.runs.note_committed(consensus().settled_index(),
+                             parts_.now_ns + (is_degraded ? kProofLagDegradedNs : kProofLagNs));
+  // A single voter has no leader to catch up with.
+  if (parts_.runs.is_older() &&
+      (following_ ? following_->has_caught_up() : leadership_ && members.voters() == 1))
+    parts_.runs.note_caught_up();
+}
+
+// --- the book's tasks ---
+
+bool Node::has_task() const {
+  if (standing() == Standing::following)
+    return leadership_ || (following_ && following_->is_comparison_due());
+  return standing() == Standing::sealed || (leadership_ && leadership_->is_digest_due());
+}
+
+Task Node::next_task() {
+  if (standing() == Standing::sealed) {
+    const uint64_t index = std::max(consensus().settled_index(), parts_.runs.committed_index());
+    return {.kind = Task::Kind::rebuild, .committed = parts_.log.position_at(index)};
+  }
+  if (leadership_ && leadership_->is_digest_due()) return leadership_->plan_digest();
+  if (standing() != Standing::following) return {};
+  if (following_ && following_->is_comparison_due()) return following_->next_comparison();
+  return parts_.standing.next_task();
+}
+
+Result<void> Node::finish(const Task& task, const Result<void>& done, int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  BookStanding& standing = parts_.standing;
+  if (!done) {
+    const Code code = done.error().code;
+    if (task.kind == Task::Kind::rebuild || (code != Code::quarantined && code != Code::damaged))
+      return done;
+    standing.enter_quarantine({.error = done.error()});
+  } else if (task.kind == Task::Kind::apply) {
+    standing.note_applied(task.entry->index);
+    if (journal::decode_resize_order(task.entry->body)) standing.follow_from(task.entry->index);
+  } else if (task.kind == Task::Kind::promote) {
+    standing.note_promoted();
+    if (leadership_) leadership_->publish_lead();
+  } else if (task.kind == Task::Kind::rebuild) {
+    standing.follow_from(parts_.log.applied_index(parts_.book.end_lsn()));
+  } else if (task.kind == Task::Kind::digest && leadership_ &&
+             leadership_->term() == task.made.term) {
+    ++counts_.digests, counts_.digest_position = task.made.position;
+    leadership_->send_digest(task.made);
+  } else if (task.kind == Task::Kind::compare && following_) {
+    ++counts_.digests;
+    if (task.compared.answer.differing == DigestAnswer::kNothing)
+      counts_.digest_position = task.compared.divergence.position;
+    following_->send_comparison(task.compared);
+  }
+  return settle();
+}
+
+Result<void> Node::quarantine(int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  parts_.standing.enter_quarantine({});
+  return settle();
+}
+
+// --- members ---
+
+// Names the members of the last configuration and, until it is committed, of the one before; a node
+// without any hears those that its file names. An id stands for one disk while it is a peer.
+Result<void> Node::name_peers() {
+  decltype(named_) now{rules().configuration_version(), {}};
+  if (leadership_) now.second = leadership_->followers().leaving();
+  if (now == named_) return {};
+  named_ = now;
+  std::vector<Server> servers = rules().committed_configuration().servers;
+  std::ranges::copy(rules().configuration().servers, std::back_inserter(servers));
+  if (servers.empty()) servers = parts_.options.configuration.servers;
+  std::vector<uint64_t>& peers = now.second;
+  for (const Server& server : servers)
+    if (server.id != parts_.options.self.id) peers.push_back(server.id);
+  parts_.transport->set_peers(peers, parts_.now_ns);
+  for (const Server& server : servers)
+    parts_.transport->locate(server.id, server.address, parts_.now_ns);
+  return disks_.keep_only(peers);
+}
+
+// This node's log may end with the removal of one that was added again since, and leads now.
+void Node::forgive_removed() {
+  const bool is_led = leadership_ || following_;
+  if (is_led || leaderless_since_ns_ == 0) leaderless_since_ns_ = is_led ? 0 : parts_.now_ns;
+  if (is_led || parts_.now_ns - leaderless_since_ns_ < kLonely * parts_.election_timeout_ns())
+    return;
+  parts_.transport->forgive_removed();
+  leaderless_since_ns_ = parts_.now_ns;
+}
+
+Result<uint64_t> Node::ask(const MemberRequest& request, int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  return parts_.membership.ask(request, membership_view());
+}
+
+Result<void> Node::tend_members() {
+  // Bounded by the requests that wait; each step is taken or refused.
+  while (leadership_ || !parts_.membership.is_idle()) {
+    const MembershipStep step = parts_.membership.next(membership_view());
+    if (step.kind == MembershipStep::Kind::none || !leadership_) break;
+    leadership_->carry_out(step);
+    if (auto done = settle(); !done) return done;
+  }
+  return {};
+}
+
+MembershipView Node::membership_view() const {
+  const Server& self = parts_.options.self;
+  return {.self = self.id,
+          .term = rules().term(),
+          .commit = rules().commit_index(),
+          .last_index = parts_.log.last_index(),
+          .leads = leadership_.has_value(),
+          .may_change = standing() == Standing::leading && rules().may_change(),
+          .is_transferring = rules().is_transferring(),
+          .is_drained = parts_.book.end_lsn() <= parts_.log.next_lsn(),
+          .configuration = rules().configuration(),
+          .leader = leader(),
+          .match = [this](uint64_t node) { return rules().match_index(node); },
+          .is_there = [this](uint64_t node) { return parts_.is_there(node); },
+          .term_at = [this](uint64_t index) { return parts_.log.term_at(index); },
+          .now_ns = parts_.now_ns,
+          .election_timeout_ns = parts_.election_timeout_ns(),
+          .address_of =
+              [this, &self](uint64_t node) {
+                return node == self.id ? self.address : transport().introduced_at(node);
+              }};
+}
+
+// --- what is known ---
+
+std::optional<Server> Node::leader() const {
+  if (leadership_) return parts_.options.self;
+  auto leader = rules().leader();
+  if (!leader && history_.deaf_leader() != 0) leader = Server{history_.deaf_leader(), {}};
+  if (!leader) return leader;
+  // The log may not have the leader yet, or not its new address.
+  if (std::string address = transport().address_of(leader->id); !address.empty())
+    leader->address = std::move(address);
+  return leader;
+}
+
+std::optional<Node::CatchUp> Node::catch_up_wanted() const {
+  const uint64_t base = following_ ? following_->missing_base() : 0;
+  const auto from = leader();
+  if (base == 0 || !from || from->address.empty()) return std::nullopt;
+  return CatchUp{*from, base};
+}
+
+std::vector<Node::MemberState> Node::nodes() const {
+  std::vector<MemberState> all{{.id = parts_.options.self.id,
+                                .received_index = parts_.log.last_index(),
+                                .synced_index = consensus().synced_index(),
+                                .heard_ns = parts_.now_ns}};
+  for (const Server& server : rules().configuration().servers) {
+    if (server.id == all.front().id)
+      all.front().role = server.role;
+    else
+      all.push_back(
+          {.id = server.id,
+           .received_index = leadership_ ? leadership_->followers().received_index(server.id) : 0,
+           .synced_index = rules().match_index(server.id),
+           .heard_ns = transport().heard_ns(server.id),
+           .role = server.role});
+  }
+  return all;
+}
+
+}  // namespace casbook::replicate

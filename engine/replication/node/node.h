@@ -1,0 +1,126 @@
+// This host in its group: passes events on to consensus and to the role that it has, a Leadership
+// or a Following. A candidate has no object; what it knows is the Rules'.
+//
+//   collect()    leader: records of the book -> an entry -> consensus -> network, disk
+//   receive()    datagrams -> consensus, acknowledgements -> what is reached
+//   disk_moved() what is synced -> consensus
+//   tick()       heartbeats, elections, repairs, rounds of proof
+//   next_task()  what the book's own thread does: apply, promote, rebuild, compare
+//
+// A state machine: one caller at a time, no threads, no clock. After an error of an event the node
+// cannot go on (its disk, consensus out of memory, the last term). PROTOCOL.md has the rules.
+#pragma once
+
+#include "node/following.h"
+#include "node/history_check.h"
+#include "node/leadership.h"
+#include "transport/peer_disks.h"
+
+namespace casbook::replicate {
+
+// What a node begins with. All references must outlive it.
+struct NodeStart {
+  journal::Storage& storage;
+  journal::JournalState state;  // as read from the storage, of this group and node
+  raft::Log& log;
+  transport::Network& network;
+  transport::ClusterKeys keys;
+  HostedBook& book;
+  uint64_t applied = 0;        // the book has the entries up to this index
+  bool needs_rebuild = false;  // it may have more than the log, or there is none
+};
+
+class Node {
+ public:
+  static Result<std::unique_ptr<Node>> open(const NodeOptions& options, const NodeStart& start,
+                                            int64_t now_ns);
+
+  Result<void> receive(std::span<const std::byte> datagram, int64_t now_ns);
+  Result<void> tick(int64_t now_ns);
+  int64_t deadline_ns() const;
+  // Returns true where there may be more at once.
+  Result<bool> collect(int64_t now_ns);
+  Result<void> disk_moved(int64_t now_ns);
+  // Ends the write delay, for a node that is going to stop.
+  Result<void> write_at_once(int64_t now_ns);
+  void set_keys(const transport::ClusterKeys& keys) const { parts_.transport->set_keys(keys); }
+  // False: it has no room on its disk, or stops. It hands the lead over and does not stand.
+  Result<void> set_able(bool is_able, int64_t now_ns);
+  // Queues a request about the members (membership.h); a later event brings the answer.
+  Result<uint64_t> ask(const MemberRequest& request, int64_t now_ns);
+  std::optional<Result<void>> take_answer(uint64_t ticket) {
+    return parts_.membership.take_answer(ticket);
+  }
+  // Lets the log lose its entries up to `index`. False: consensus still needs them.
+  Result<bool> compacted(uint64_t index, int64_t now_ns);
+
+  // Returns whether next_task() may have another task than an entry to apply.
+  bool has_task() const;
+  // Returns the next task; the one before has to be finished, or was an entry that is due again.
+  Task next_task();
+  // Quarantines a book that does not take what the group committed; returns any other error.
+  Result<void> finish(const Task& task, const Result<void>& done, int64_t now_ns);
+  // Notes that the book was found quarantined.
+  Result<void> quarantine(int64_t now_ns);
+
+  // The log of the leader begins behind what this node has: a copy has to come from there.
+  struct CatchUp {
+    Server leader;
+    uint64_t base_index = 0;
+  };
+  std::optional<CatchUp> catch_up_wanted() const;
+  // Returns the leader as far as it is known; its address may be empty.
+  std::optional<Server> leader() const;
+  struct MemberState {
+    uint64_t id = 0, received_index = 0, synced_index = 0;  // of others only on the leader
+    int64_t heard_ns = 0;
+    std::optional<ServerRole> role;  // nothing: no member
+  };
+  // Returns this node, then the other members.
+  std::vector<MemberState> nodes() const;
+  struct Counts {
+    uint64_t elections = 0, step_downs = 0, digests = 0;
+    Position digest_position;  // of the last that was made, or in which nothing differed
+  };
+  const Counts& counts() const { return counts_; }
+  Standing standing() const { return parts_.standing.get(); }
+  const BookStanding& book() const { return parts_.standing; }
+  const raft::Consensus& consensus() const { return parts_.consensus; }
+  const raft::Rules& rules() const { return parts_.rules(); }
+  const transport::Transport& transport() const { return *parts_.transport; }
+  const HistoryCheck& history() const { return history_; }
+  const transport::PeerDisks& disks() const { return disks_; }
+  // Its owner calls sync() now and then, and at the end.
+  transport::DiskRuns& runs() { return parts_.runs; }
+
+ private:
+  Node(const NodeOptions& options, const NodeStart& start, transport::PeerDisks disks);
+
+  Result<void> deliver_inbox();
+  Result<void> deliver(uint64_t from, Message&& message);
+  Result<void> deliver_to_rules(uint64_t from, raft::Rpc&& rpc);
+  Result<void> settle();
+  Result<void> end_event();
+  void change_role();
+  bool wants_to_lead() const;
+  Result<void> check_own_disk();
+  void note_progress_of_disk();
+  Result<void> name_peers();
+  void forgive_removed();
+  Result<void> tend_members();
+  MembershipView membership_view() const;
+
+  transport::PeerDisks disks_;
+  NodeParts parts_;
+  std::optional<Leadership> leadership_;
+  std::optional<Following> following_;
+  HistoryCheck history_{parts_};
+  std::vector<std::pair<uint64_t, Message>> inbox_;
+  Counts counts_;
+  bool is_able_ = true;
+  std::pair<Role, uint64_t> traced_{};                                // role and term
+  std::pair<uint64_t, std::vector<uint64_t>> named_{UINT64_MAX, {}};  // configuration, who leaves
+  int64_t refused_since_ns_ = 0, leaderless_since_ns_ = 0;            // 0: not
+};
+
+}  // namespace casbook::replicate

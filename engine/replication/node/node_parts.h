@@ -1,0 +1,53 @@
+// What outlives the roles of a node, and what each role works with. The Node owns it.
+#pragma once
+
+#include "base/clock.h"
+#include "node/book_standing.h"
+#include "node/laggards.h"
+#include "node/membership.h"
+#include "transport/disk_runs.h"
+#include "transport/transport.h"
+
+namespace casbook::replicate {
+
+struct NodeOptions {
+  Server self;
+  // Where the log's own is not known: of a journal whose base is older than the file that keeps it
+  // (journal/configuration_file.h); whom a node without a log hears first.
+  Configuration configuration;
+  raft::ConsensusOptions consensus{};
+  transport::TransportOptions transport{};
+  uint64_t entry_bytes_max = 32 << 10;
+  // Not committed yet, at most; bounds what a deposed leader has to unlearn entry by entry (D4).
+  uint64_t window_entries = 4096;
+  uint64_t window_bytes = 4ull << 20;
+  LagLimits lag{};
+  raft::WriteDelayLimits write{};
+  uint64_t digest_bytes_per_second = 8ull << 20;  // of cells that are compared; 0: none are
+};
+
+struct NodeParts {
+  const raft::Rules& rules() const { return consensus.rules(); }
+  int64_t heartbeat_ns() const { return options.consensus.heartbeat_ms * base::kNsPerMs; }
+  int64_t election_timeout_ns() const {
+    return options.consensus.election_timeout_ms * base::kNsPerMs;
+  }
+  // Returns whether that peer was heard within an election timeout.
+  bool is_there(uint64_t node) const {
+    const int64_t heard_ns = transport->heard_ns(node);
+    return heard_ns != 0 && now_ns - heard_ns < election_timeout_ns();
+  }
+  void send(const Outgoing& message) const { transport->send({&message, 1}, now_ns); }
+
+  const NodeOptions options;
+  raft::Log& log;
+  HostedBook& book;
+  raft::Consensus consensus;
+  transport::DiskRuns runs;
+  BookStanding standing{book, log, consensus};
+  Membership membership{};
+  std::unique_ptr<transport::Transport> transport{};
+  int64_t now_ns = 0;  // of the event
+};
+
+}  // namespace casbook::replicate

@@ -1,0 +1,58 @@
+// Raft's messages. ../node/PROTOCOL.md has their bytes and rules.
+#pragma once
+
+#include <variant>
+
+#include "raft/entry.h"
+
+namespace casbook::raft {
+
+// `version` is libraft's own and has to travel: without it a pre-vote's answer counts as a vote.
+struct AppendEntries {
+  uint8_t version = 0;
+  uint64_t term = 0, prev_index = 0, prev_term = 0, commit = 0;
+  // The entries behind prev_index: outgoing by number only, the transport has them from an
+  // EntrySource; incoming as many as are there, from the first on.
+  uint32_t count = 0;
+  std::vector<EntryPtr> entries;
+  uint64_t round = 0;  // of the leader: counts its requests for proof that it leads
+};
+
+struct AppendResult {
+  uint8_t version = 0;
+  uint64_t term = 0, rejected = 0, last_index = 0;
+  uint16_t features = 0, capacity = 0;
+};
+
+struct VoteRequest {
+  uint8_t version = 0;
+  uint64_t term = 0, candidate = 0, last_index = 0, last_term = 0;
+  bool disrupt_leader = false, is_pre_vote = false;
+};
+
+struct VoteResult {
+  uint8_t version = 0;
+  uint64_t term = 0;
+  bool is_granted = false, is_pre_vote = false;
+  uint16_t features = 0, capacity = 0;
+};
+
+struct TimeoutNow {
+  uint8_t version = 0;
+  uint64_t term = 0, last_index = 0, last_term = 0;
+};
+
+// From the leader to a follower that lacks entries which the leader's log has no more: come and get
+// a copy (catch_up.h). Everything up to `base_index` is committed.
+struct Offer {
+  uint64_t term = 0, base_index = 0, base_term = 0;
+};
+
+using Rpc = std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow, Offer>;
+
+struct OutgoingRpc {
+  uint64_t to = 0;  // node
+  Rpc message;
+};
+
+}  // namespace casbook::raft

@@ -1,0 +1,69 @@
+#include "protocol/courier.h"
+
+#include "base/error.h"
+
+namespace casbook::cluster {
+
+namespace {
+
+constexpr ptrdiff_t kCreditsPerMessage = 128;  // of up to 330 bytes
+constexpr std::chrono::seconds kCourierPatience{2};
+// When no crossing has followed for so long, a message of its own frees the last decisions.
+constexpr std::chrono::milliseconds kSettlePause{50};
+
+}  // namespace
+
+// Oldest first: a payee sees them in the order in which they were sent.
+std::vector<book::Credit> Courier::collect() {
+  changes_.look();
+  changes_.visit(arena::CellTable::holds, [this](uint64_t cell) { cells_.insert(cell); });
+  std::vector<book::Credit> credits;
+  std::erase_if(cells_, [&](uint32_t cell) {
+    auto credit = seat_.crossings().read_credit(cell, target_);
+    if (credit && credit->attempt > stranded_until_) credits.push_back(std::move(*credit));
+    return !credit;
+  });
+  std::ranges::sort(credits, {}, &book::Credit::attempt);
+  return credits;
+}
+
+Result<size_t> Courier::deliver(const std::function<void()>& finished) {
+  const std::vector<book::Credit> credits = collect();
+  const auto now = std::chrono::steady_clock::now();
+  if (credits.empty() && (is_settled_ || now < asked_at_ + kSettlePause)) return size_t{0};
+  asked_at_ = now, is_settled_ = false;
+  // An attempt up to until() was seen, or has ended. Neither may be undone once the target is told.
+  Credits request{seat_.slots().head().group, changes_.until().value + 1};
+  request.level = read_terms(seat_.core()).best_level;
+  if (!credits.empty()) request.settled = std::min(request.settled, credits.front().attempt);
+  if (auto synced = seat_.sync(kCourierPatience); !synced) return synced.error();
+  size_t decided = 0;
+  do {
+    const auto first = credits.begin() + static_cast<ptrdiff_t>(decided);
+    request.credits.assign(first, first + std::min(credits.end() - first, kCreditsPerMessage));
+    const auto done = deliver_batch(request, decided);
+    if (finished) finished();
+    if (!done) return decided == 0 ? done.error() : Result<size_t>(decided);
+  } while (decided < credits.size());
+  is_settled_ = credits.empty();
+  return decided;
+}
+
+Result<void> Courier::deliver_batch(const Credits& request, size_t& decided) {
+  // Before the request: the book that answers has at least this admission.
+  const book::Speaker target{target_, seat_.slots().admission_of(target_)};
+  const auto answer = link_.ask(seat_.core(), target_, request, kCourierPatience);
+  if (!answer) return answer.error();
+  Result<void> outcome;
+  for (size_t i = 0; i < std::min(answer->decided.size(), request.credits.size()); ++i) {
+    const auto done = seat_.crossings().finish(target, request.credits[i], answer->decided[i]);
+    decided += static_cast<bool>(done);
+    if (outcome) outcome = done;
+  }
+  if (!outcome || answer->decided.size() >= request.credits.size()) return outcome;
+  if (answer->hindrance == Code::payment_too_old)
+    stranded_until_ = request.credits[answer->decided.size()].attempt;
+  return base::error_of(answer->hindrance, "in group " + std::to_string(target_));
+}
+
+}  // namespace casbook::cluster

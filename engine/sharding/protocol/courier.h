@@ -1,0 +1,40 @@
+// Takes the crossings of this book to one payee's group, and ends them by its decisions.
+//
+// It knows nothing that the book does not: a new one, on a new leader, goes on with what it finds.
+// Several at a time do no harm.
+#pragma once
+
+#include <set>
+
+#include "protocol/messages.h"
+#include "slots/cell_changes.h"
+#include "slots/seat.h"
+
+namespace casbook::cluster {
+
+class Courier {
+ public:
+  Courier(Seat& seat, Link& link, uint32_t target)
+      : seat_(seat), link_(link), target_(target), changes_(seat.core().store) {}
+
+  // Asks once for each open crossing, and calls `finished` after each batch of decisions. Returns
+  // how many were decided. An error leaves the rest to the next call.
+  Result<size_t> deliver(const std::function<void()>& finished = {});
+
+ private:
+  std::vector<book::Credit> collect();
+  Result<void> deliver_batch(const Credits& request, size_t& decided);
+
+  Seat& seat_;
+  Link& link_;
+  const uint32_t target_;
+  book::CellChanges changes_;
+  std::set<uint32_t> cells_;  // of the table of holds: those that may have a crossing to the target
+  std::chrono::steady_clock::time_point asked_at_;
+  // The target has settled the attempts up to this one. If a restore has brought such an attempt
+  // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.
+  uint64_t stranded_until_ = 0;
+  bool is_settled_ = false;  // the target keeps no decision for this book
+};
+
+}  // namespace casbook::cluster

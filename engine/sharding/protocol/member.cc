@@ -1,0 +1,192 @@
+#include "protocol/member.h"
+
+#include "base/error.h"
+#include "log/incarnations.h"
+#include "protocol/admission.h"
+#include "protocol/book_audit.h"
+#include "protocol/receiver.h"
+
+namespace casbook::cluster {
+
+namespace {
+
+constexpr uint32_t kOwnersPerCommit = 400;
+
+bool is_group(uint32_t group) { return group != 0 && group <= kGroupsMax; }
+
+Description describe(const api::Core& core, const Describe& request) {
+  const book::SlotTable table(core.store);
+  // Progress: another round means a commit on the table.
+  for (;;) {
+    const book::SlotHead head = table.head();
+    Description own{head.cluster, head.changes,    core.accounts.accounts_opened(),
+                    head.group,   head.membership, head.move};
+    if (head.is_member() && head.changes != request.known_changes) {
+      own.runs = runs_of(table.states());
+      for (uint32_t group = 1; group <= kGroupsMax; ++group)
+        if (auto hosts = table.hosts(group); hosts.revision != 0) own.groups[group] = hosts;
+    }
+    own.admission = read_admission(core);
+    own.terms = read_terms(core);
+    if (core.accounts.ledgers_opened() != request.known_ledgers)
+      own.terms.scales = read_scales(core);
+    if (table.version() == head.version) return own;
+  }
+}
+
+// Group 1 has all slots until it gives some away, so only that one brings accounts along.
+Result<void> join(Seat& seat, const Envelope& envelope, const Join& request) {
+  if (envelope.cluster == 0 || !is_group(envelope.to))
+    return base::bad_argument("group: expected 1 to 32");
+  auto joined = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+    book::SlotHead& head = edit.head();
+    if (head.is_member()) return false;
+    if (envelope.to != 1 && seat.core().accounts.accounts_opened() != 0)
+      return base::bad_argument("expected a book without accounts; only group 1 brings some");
+    head.cluster = envelope.cluster, head.group = envelope.to;
+    head.membership = book::Membership::joining;
+    edit.put_admitted_incarnation(log::current_incarnation(seat.core().store));
+    return true;
+  });
+  if (!joined) return joined;
+  if (auto own = check_addressee(seat.core(), envelope); !own) return own;
+  return learn_hosts(seat, request.groups);
+}
+
+Result<void> admit(Seat& seat, const Admit& request) {
+  if (auto learnt = learn_hosts(seat, request.groups); !learnt) return learnt;
+  if (request.incarnation != 0) return admit_self(seat, request);
+  return learn_admissions(seat, request.admissions);
+}
+
+// A book that is not admitted still answers what the audit and its admission ask.
+Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
+  const Request& request = envelope.request;
+  if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
+      !std::holds_alternative<MoveStep>(request))
+    return {};
+  if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
+      book::check_admitted(core.store))
+    return book::replaced_refusal();
+  return book::check_admitted(core.store);
+}
+
+Result<Decisions> decide(Seat& seat, const Credits& request, uint32_t admission) {
+  const book::Speaker source{request.source, admission};
+  const auto is_sound = [](const book::Credit& credit) {
+    return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
+           credit.reference.find('\0') == std::string::npos;
+  };
+  if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
+    return base::bad_argument("expected credits from a group");
+  if (auto done = seat.crossings().settle(source, request.settled); !done) return done.error();
+  if (!request.credits.empty() && read_terms(seat.core()).best_level < request.level)
+    return base::error_of(Code::level_unavailable,
+                          "it has no journal, and the payer's group promises the level durable: "
+                          "start casbook serve for it");
+  Decisions answer;
+  for (const book::Credit& credit : request.credits) {
+    const auto decision = seat.crossings().decide(source, credit);
+    if (!decision) return answer.hindrance = decision.error().code, answer;
+    answer.decided.push_back(*decision);
+  }
+  return answer;
+}
+
+// Hearsay neither gives this book a slot nor takes one: only a move does.
+bool plan_owner(const book::SlotTable& table, book::SlotEdit& edit, const SlotRun& run) {
+  const uint32_t own = edit.head().group;
+  bool has_news = false;
+  for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+    const book::SlotState state = table.state(slot);
+    if (state.epoch >= run.epoch || state.group == own || run.group == own) continue;
+    edit.put(slot, {run.group, run.epoch, state.is_moving});
+    has_news = true;
+  }
+  return has_news;
+}
+
+template <class Value>
+Result<Answer> as_answer(Result<Value> result) {
+  if (!result) return result.error();
+  if constexpr (std::is_void_v<Value>)
+    return Answer(Done{});
+  else
+    return Answer(std::move(*result));
+}
+
+}  // namespace
+
+Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
+  const book::SlotHead head = book::SlotTable(core.store).head();
+  const bool is_join = std::holds_alternative<Join>(envelope.request);
+  if (std::holds_alternative<Describe>(envelope.request) || (is_join && !head.is_member()))
+    return {};
+  if (head.cluster != envelope.cluster || !head.is_member())
+    return base::bad_argument(head.is_member() ? "that book is of another cluster"
+                                               : "that book has not joined: casbook groups add");
+  if (head.group != envelope.to)
+    return base::bad_argument("that book is group " + std::to_string(head.group));
+  if (auto allowed = check_may_act(core, envelope); !allowed) return allowed;
+  if (head.is_placed() || is_join) return {};
+  return base::error_of(Code::book_closed, "it is joining the cluster");
+}
+
+bool is_slow(const Request& request) {
+  const auto* const transit = std::get_if<ReadTransit>(&request);
+  return std::holds_alternative<Weigh>(request) || std::holds_alternative<AuditBook>(request) ||
+         (transit && transit->lists_crossings);
+}
+
+Result<Answer> answer_slow(const api::Core& core, const Request& request) {
+  if (std::holds_alternative<Weigh>(request))
+    return Answer(book::weigh_slots(core.store, core.tables));
+  if (std::holds_alternative<AuditBook>(request)) return as_answer(audit_book(core));
+  return Answer(read_transit(core, true));
+}
+
+Result<Answer> answer_quick(Seat& seat, const Envelope& envelope) {
+  const Request& request = envelope.request;
+  if (const auto* asked = std::get_if<Credits>(&request))
+    return as_answer(decide(seat, *asked, envelope.admission));
+  if (const auto* asked = std::get_if<Describe>(&request))
+    return Answer(describe(seat.core(), *asked));
+  if (const auto* asked = std::get_if<MoveStep>(&request))
+    return as_answer(take_move_step(seat, *asked, envelope.admission));
+  if (const auto* asked = std::get_if<Admit>(&request)) return as_answer(admit(seat, *asked));
+  if (const auto* asked = std::get_if<Join>(&request))
+    return as_answer(join(seat, envelope, *asked));
+  if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(seat.core(), false));
+  return Answer(Done{});
+}
+
+Result<void> learn_hosts(Seat& seat, const Directory& groups) {
+  for (const auto& entry : groups) {
+    const auto is_news = [&] {
+      return entry.second.revision > seat.slots().hosts(entry.first).revision;
+    };
+    if (!is_group(entry.first) || !is_news()) continue;
+    auto learnt = seat.edit([&](book::SlotEdit& edit) {
+      edit.put_hosts(entry.first, entry.second);
+      return is_news();
+    });
+    if (!learnt) return learnt;
+  }
+  return {};
+}
+
+Result<void> learn_owners(Seat& seat, const std::vector<SlotRun>& runs) {
+  for (const SlotRun& run : runs) {
+    if (!is_group(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
+      return base::bad_argument("expected slots, each with its group");
+    for (SlotRun part = run; part.first <= run.last && run.epoch != 0; part.first = part.last + 1) {
+      part.last = std::min(run.last, part.first + kOwnersPerCommit - 1);
+      auto learnt =
+          seat.edit([&](book::SlotEdit& edit) { return plan_owner(seat.slots(), edit, part); });
+      if (!learnt) return learnt;
+    }
+  }
+  return {};
+}
+
+}  // namespace casbook::cluster

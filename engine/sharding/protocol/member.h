@@ -1,0 +1,25 @@
+// How a group's leader answers the other groups and the command, and what it learns from them.
+#pragma once
+
+#include "protocol/messages.h"
+#include "slots/seat.h"
+
+namespace casbook::cluster {
+
+// Errors: bad_argument: the request is for another cluster or group; book_closed: still joining;
+// not_admitted: the request would have a restored or replaced book act as its group.
+Result<void> check_addressee(const api::Core& core, const Envelope& envelope);
+
+// Returns whether it reads whole tables. Such a request changes nothing.
+bool is_slow(const Request& request);
+// Precondition of both: check_addressee(). The caller holds the answer back until the end of the
+// log has the best level. Pause is the caller's to keep, Description::trouble the caller's to fill.
+Result<Answer> answer_slow(const api::Core& core, const Request& request);
+Result<Answer> answer_quick(Seat& seat, const Envelope& envelope);
+
+// Keeps in the book what is newer than it has: the gateways of groups, and who owns the slots that
+// are not its own. So it routes while etcd is away.
+Result<void> learn_hosts(Seat& seat, const Directory& groups);
+Result<void> learn_owners(Seat& seat, const std::vector<SlotRun>& runs);
+
+}  // namespace casbook::cluster

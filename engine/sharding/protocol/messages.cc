@@ -1,0 +1,196 @@
+#include "protocol/messages.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/error.h"
+#include "log/incarnations.h"
+
+// A struct is an array of its fields, so a later release may append some. Release 0.2 sends only
+// the first `required` ones, and the others keep their defaults then.
+#define CASBOOK_GROWN_FIELDS(Type, required, ...)                                                \
+  inline void to_json(nlohmann::json& json, const Type& of) {                                    \
+    json = nlohmann::json::array();                                                              \
+    std::apply([&](auto&... field) { (json.emplace_back(field), ...); }, std::tie(__VA_ARGS__)); \
+  }                                                                                              \
+  inline void from_json(const nlohmann::json& json, Type& of) {                                  \
+    const size_t count = std::max<size_t>(required, json.size());                                \
+    size_t at = 0;                                                                               \
+    const auto take = [&](auto& field) {                                                         \
+      if (at < count) json.at(at++).get_to(field);                                               \
+    };                                                                                           \
+    std::apply([&](auto&... field) { (take(field), ...); }, std::tie(__VA_ARGS__));              \
+  }
+#define CASBOOK_FIELDS(Type, ...) CASBOOK_GROWN_FIELDS(Type, SIZE_MAX, __VA_ARGS__)
+
+namespace casbook {
+
+inline void to_json(nlohmann::json& json, const ExternalId& id) {
+  json = {id.kind(), id.size(), id.words()};
+}
+inline void from_json(const nlohmann::json& json, ExternalId& id) {
+  id = ExternalId::of_words(json.at(0), json.at(1), json.at(2));
+  if (id.kind() == ExternalId::Kind::none) throw std::invalid_argument("an id that is none");
+}
+
+namespace book {
+
+CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
+CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
+CASBOOK_FIELDS(Credit, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount, of.code,
+               of.user_data, of.reference)
+CASBOOK_FIELDS(Decision, of.code, of.group)
+CASBOOK_FIELDS(CarriedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
+               of.max_available, of.available, of.held, of.user_data, of.opened_ms)
+CASBOOK_FIELDS(CarriedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
+               of.placed_ms, of.ended_ms, of.code, of.content)
+CASBOOK_FIELDS(CarriedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
+               of.answer.code, of.answer.time_ms, of.answer.content)
+CASBOOK_GROWN_FIELDS(CarriedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms)
+CASBOOK_FIELDS(Cargo, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
+CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
+
+}  // namespace book
+
+namespace cluster {
+
+CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
+CASBOOK_FIELDS(Terms, of.window_ms, of.best_level, of.is_replicated, of.scales)
+CASBOOK_FIELDS(AdmissionState, of.incarnation, of.is_admitted, of.own, of.known)
+CASBOOK_FIELDS(Admit, of.groups, of.admissions, of.incarnation)
+CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.group, of.membership,
+                     of.move, of.groups, of.runs, of.trouble, of.terms, of.admission)
+CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
+CASBOOK_FIELDS(Join, of.groups)
+CASBOOK_FIELDS(Decisions, of.decided, of.hindrance)
+CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level)
+CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page,
+                     of.cargo, of.terms)
+CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
+CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
+CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
+CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id)
+CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redirected, of.settled,
+                     of.heard, of.position, of.shared_position)
+CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
+
+namespace {
+
+using nlohmann::json;
+
+constexpr int kMessageFormat = 1;  // bump when a field changes its meaning
+
+template <class Variant>
+json pack_message(const Variant& message) {
+  const auto body_of = []<class Body>(const Body& body) {
+    if constexpr (std::is_empty_v<Body>)
+      return json();
+    else
+      return json(body);
+  };
+  return {{"type", message.index()}, {"body", std::visit(body_of, message)}};
+}
+
+template <class Variant, size_t Index = 0>
+Variant unpack_message(const json& message) {
+  if constexpr (Index == std::variant_size_v<Variant>) {
+    throw std::invalid_argument("a type that this release does not know");
+  } else {
+    using Body = std::variant_alternative_t<Index, Variant>;
+    if (message.at("type") != Index) return unpack_message<Variant, Index + 1>(message);
+    if constexpr (std::is_empty_v<Body>)
+      return Body{};
+    else
+      return message.at("body").get<Body>();
+  }
+}
+
+std::string to_bytes(const json& message) {
+  std::string bytes;
+  json::to_cbor(message, bytes);
+  return bytes;
+}
+
+// The library's reader is recursive.
+class ShallowReader : public nlohmann::detail::json_sax_dom_parser<json> {
+ public:
+  using json_sax_dom_parser::json_sax_dom_parser;
+
+  bool start_array(size_t size) { return enter() && json_sax_dom_parser::start_array(size); }
+  bool start_object(size_t size) { return enter() && json_sax_dom_parser::start_object(size); }
+  bool end_array() { return --depth_, json_sax_dom_parser::end_array(); }
+  bool end_object() { return --depth_, json_sax_dom_parser::end_object(); }
+
+ private:
+  bool enter() { return ++depth_ < 16; }
+  int depth_ = 0;
+};
+
+json from_bytes(std::string_view bytes) {
+  json message;
+  ShallowReader reader(message);
+  if (!json::sax_parse(bytes, &reader, json::input_format_t::cbor))
+    throw std::invalid_argument("nested too deeply");
+  return message;
+}
+
+Error bad_message(const std::exception& failure) {
+  return base::bad_argument(std::string("expected a message between groups: ") + failure.what());
+}
+
+}  // namespace
+
+Result<Envelope> address_from(const api::Core& core, uint32_t to, Request request) {
+  if (auto admitted = book::check_admitted(core.store); !admitted) return admitted.error();
+  const book::SlotTable table(core.store);
+  const book::SlotHead head = table.head();
+  return Envelope{.cluster = head.cluster,
+                  .to = to,
+                  .request = std::move(request),
+                  .incarnation = log::current_incarnation(core.store),
+                  .admission = head.admission,
+                  .to_admission = table.admission_of(to)};
+}
+
+std::string encode(const Envelope& envelope) {
+  json message = pack_message(envelope.request);
+  message.update({{"format", kMessageFormat}, {"cluster", envelope.cluster}, {"to", envelope.to}});
+  if (envelope.incarnation != 0)
+    message.update({{"incarnation", envelope.incarnation},
+                    {"admission", envelope.admission},
+                    {"to_admission", envelope.to_admission}});
+  return to_bytes(message);
+}
+
+Result<Envelope> decode_request(std::string_view bytes) try {
+  const json message = from_bytes(bytes);
+  if (message.at("format") != kMessageFormat) throw std::invalid_argument("another format");
+  return Envelope{.cluster = message.at("cluster"),
+                  .to = message.at("to"),
+                  .request = unpack_message<Request>(message),
+                  .incarnation = message.value("incarnation", uint64_t{0}),
+                  .admission = message.value("admission", uint32_t{0}),
+                  .to_admission = message.value("to_admission", uint32_t{0})};
+} catch (const std::exception& failure) {
+  return bad_message(failure);
+}
+
+std::string encode(const Result<Answer>& answer) {
+  if (answer) return to_bytes(pack_message(*answer));
+  return to_bytes({{"error", answer.error().code}, {"detail", answer.error().detail}});
+}
+
+Result<Answer> decode_answer(std::string_view bytes) try {
+  const json message = from_bytes(bytes);
+  if (message.contains("error")) return base::error_of(message.at("error"), message.at("detail"));
+  return unpack_message<Answer>(message);
+} catch (const std::exception& failure) {
+  return bad_message(failure);
+}
+
+Error Link::of_group(uint32_t group, Error error) {
+  error.detail.insert(0, "group " + std::to_string(group) + (error.detail.empty() ? "" : ": "));
+  return error;
+}
+
+}  // namespace cluster
+}  // namespace casbook

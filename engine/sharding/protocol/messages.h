@@ -1,0 +1,193 @@
+// What groups ask each other, and the command asks them: ../PROTOCOL.md. On the wire a message is CBOR
+// of {format, cluster, to, type, body}, from a group with {incarnation, admission, to_admission};
+// an answer is {body} or {error, detail}.
+//
+// Any request may be lost, doubled or late. An answer is given when all that it shows has the
+// book's best level.
+#pragma once
+
+#include <chrono>
+
+#include "book/pay/crossings.h"
+#include "slots/layout.h"
+#include "slots/slot_cargo.h"
+#include "slots/terms.h"
+
+namespace casbook::cluster {
+
+struct Done {};
+
+using Admissions = std::map<uint32_t, uint32_t>;  // by group: book::Speaker::admission
+
+struct AdmissionState {
+  uint64_t incarnation = 0;
+  bool is_admitted = true;
+  uint32_t own = 0;    // SlotHead::admission
+  Admissions known{};  // the newest of each group that has one
+};
+
+struct Description {
+  uint64_t cluster = 0, changes = 0, accounts = 0;
+  uint32_t group = 0;
+  book::Membership membership = book::Membership::none;
+  book::Move move;
+  Directory groups;  // this and the next: unless the asker knows them
+  std::vector<SlotRun> runs;
+  std::string trouble;  // why its last move failed
+  Terms terms{};        // with the scales, unless the asker knows as many ledgers
+  AdmissionState admission{};
+};
+// Any book answers it, whatever cluster and group were meant.
+struct Describe {
+  using Answer = Description;
+  uint64_t known_changes = 0, known_ledgers = 0;
+};
+
+struct Join {
+  using Answer = Done;
+  Directory groups;
+};
+
+// Tells a group of admissions. With an incarnation it admits the addressed book itself.
+struct Admit {
+  using Answer = Done;
+  Directory groups;
+  Admissions admissions;
+  uint64_t incarnation = 0;
+};
+
+// In order, up to the first that cannot be decided. Later ones would be kept until that one has
+// ended, and might take the room that its own decision needs.
+struct Decisions {
+  std::vector<book::Decision> decided;
+  Code hindrance{};
+};
+struct Credits {
+  using Answer = Decisions;
+  uint32_t source = 0;
+  uint64_t settled = 0;
+  std::vector<book::Credit> credits;
+  Level level = Level::memory;  // the source's best level, which its receipts promise
+};
+
+// The steps of a move, from its source.
+struct MoveStep {
+  using Answer = Done;
+  enum class Kind { receive, unload, adopt, withdraw } kind = Kind::receive;
+  uint32_t source = 0, epoch = 0;
+  uint64_t attempt = 0;
+  std::vector<uint32_t> slots{};  // of receive and adopt
+  uint32_t page = 0;              // of unload: counts up
+  book::Cargo cargo{};
+  Terms terms{};  // of the source, without the scales
+};
+
+// Asks for no further move, or no further crossing, for so long. A favour: no proof rests on it.
+struct Pause {
+  using Answer = Done;
+  uint32_t moves_ms = 0, crossings_ms = 0;
+};
+
+struct Weigh {
+  using Answer = book::SlotWeights;
+};
+
+struct BookReport {
+  uint64_t accounts = 0;  // in the slots that it serves
+  std::vector<std::string> problems;
+};
+struct AuditBook {
+  using Answer = BookReport;
+};
+
+struct TransitLine {
+  std::string ledger;
+  uint32_t scale = 0;
+  Amount balance = 0;
+  uint64_t version = 0;
+  bool operator==(const TransitLine&) const = default;
+};
+struct CrossingLine {
+  uint32_t peer = 0;
+  uint64_t attempt = 0;
+  std::string ledger{};  // of a credit
+  Amount amount = 0;
+  std::string id{};  // of an open one, quoted
+};
+struct TransitReport {
+  std::vector<TransitLine> transit;
+  std::vector<CrossingLine> open, credited;
+  std::vector<CrossingLine> redirected{};  // decided as slot_moved
+  // By source: its mark `settled`, and the highest of its positions that this group has heard of.
+  std::map<uint32_t, uint64_t> settled{}, heard{};
+  // The book's last position, and the last that it shares with the incarnation that was admitted.
+  uint64_t position = 0, shared_position = 0;
+};
+struct ReadTransit {
+  using Answer = TransitReport;
+  bool lists_crossings = false;
+};
+
+using Request =
+    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit>;
+using Answer =
+    std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport>;
+
+struct Envelope {
+  uint64_t cluster = 0;
+  uint32_t to = 0;
+  Request request;
+  // Of the sender; 0 from the command, and from a group that runs release 0.2.
+  uint64_t incarnation = 0;
+  uint32_t admission = 0;
+  uint32_t to_admission = 0;  // the addressed group's newest admission, as far as the sender knows
+};
+
+// Returns the envelope in which a book sends a request. Errors: not_admitted.
+Result<Envelope> address_from(const api::Core& core, uint32_t to, Request request);
+
+// Errors of both decoders: bad_argument.
+std::string encode(const Envelope& envelope);
+Result<Envelope> decode_request(std::string_view bytes);
+std::string encode(const Result<Answer>& answer);
+Result<Answer> decode_answer(std::string_view bytes);
+
+// The way to the leaders of a cluster's groups, for one thread.
+class Link {
+ public:
+  virtual ~Link() = default;
+
+  // Any error may mean that it was done, or will be.
+  template <class Question>
+  Result<typename Question::Answer> ask(uint64_t cluster, uint32_t group, Question question,
+                                        std::chrono::milliseconds timeout) {
+    return send<Question>({cluster, group, std::move(question)}, timeout);
+  }
+  // Asks on behalf of a book. Sends nothing unless that book is admitted.
+  template <class Question>
+  Result<typename Question::Answer> ask(const api::Core& sender, uint32_t group, Question question,
+                                        std::chrono::milliseconds timeout) {
+    const auto envelope = address_from(sender, group, std::move(question));
+    if (!envelope) return envelope.error();
+    return send<Question>(*envelope, timeout);
+  }
+
+ private:
+  template <class Question>
+  Result<typename Question::Answer> send(const Envelope& envelope,
+                                         std::chrono::milliseconds timeout) {
+    const uint32_t group = envelope.to;
+    const auto bytes = exchange(group, encode(envelope), timeout);
+    auto answer = bytes ? decode_answer(*bytes) : bytes.error();
+    if (!answer) return of_group(group, answer.error());
+    auto* const typed = std::get_if<typename Question::Answer>(&*answer);
+    if (!typed) return of_group(group, {.code = Code::damaged, .detail = "another answer"});
+    return std::move(*typed);
+  }
+
+  virtual Result<std::string> exchange(uint32_t group, const std::string& request,
+                                       std::chrono::milliseconds timeout) = 0;
+  static Error of_group(uint32_t group, Error error);
+};
+
+}  // namespace casbook::cluster

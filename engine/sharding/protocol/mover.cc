@@ -1,0 +1,241 @@
+#include "protocol/mover.h"
+
+#include <thread>
+
+#include "base/error.h"
+#include "slots/moved_leases.h"
+#include "slots/slot_store.h"
+
+namespace casbook::cluster {
+
+using book::Cargo;
+using book::MovePhase;
+using book::SlotState;
+
+namespace {
+
+constexpr std::chrono::milliseconds kMoverPatience{2000};
+constexpr size_t kCargoBytesPerMessage = 40 << 10;
+// Before the fence it copies until so little has changed meanwhile, or so often.
+constexpr size_t kFewChanges = 200, kCopiesMax = 8;
+
+size_t count_items(const Cargo& cargo) {
+  return cargo.accounts.size() + cargo.holds.size() + cargo.ids.size() + cargo.leases.size();
+}
+
+// Splits a cargo into messages, in order; one at least.
+std::vector<Cargo> split_cargo(const Cargo& cargo) {
+  std::vector<Cargo> pages(1);
+  size_t bytes = 0;
+  const auto add = [&](auto Cargo::*items, size_t item_bytes_max) {
+    for (const auto& item : cargo.*items) {
+      if ((bytes += item_bytes_max) > kCargoBytesPerMessage)
+        pages.emplace_back(), bytes = item_bytes_max;
+      (pages.back().*items).push_back(item);
+    }
+  };
+  add(&Cargo::accounts, 160), add(&Cargo::holds, 170), add(&Cargo::ids, 72),
+      add(&Cargo::leases, 170);
+  pages.back().date_floor_ms = cargo.date_floor_ms;
+  return pages;
+}
+
+book::SlotSet set_of(const std::vector<uint32_t>& slots) {
+  book::SlotSet set;
+  for (const uint32_t slot : slots) set.set(slot);
+  return set;
+}
+
+void unmark(SlotState& state, const book::Move&) { state.is_moving = false; }
+void give(SlotState& state, const book::Move& move) {
+  state.group = move.peer, state.epoch = move.epoch;
+}
+
+Result<bool> as_progress(const Result<void>& done) {
+  return done ? Result<bool>(true) : done.error();
+}
+
+}  // namespace
+
+Result<bool> Mover::advance(const Layout* wanted) {
+  given_.reset();
+  const book::SlotHead head = seat_.slots().head();
+  if (auto admitted = book::check_admitted(seat_.core().store); !admitted) return admitted.error();
+  if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
+  move_ = head.move;
+  switch (move_.phase) {
+    case MovePhase::none:
+      return wanted && wanted->cluster == head.cluster ? move_next(*wanted) : false;
+    case MovePhase::copying:
+    case MovePhase::fenced:
+      return as_progress(enter(MovePhase::withdrawn));
+    case MovePhase::withdrawn:
+      if (auto told = tell(MoveStep::Kind::withdraw); !told) return told.error();
+      return as_progress(enter(MovePhase::none, unmark));
+    case MovePhase::given:
+      return as_progress(hand_over());
+    case MovePhase::clearing:
+      return as_progress(clear());
+    case MovePhase::receiving:
+      break;
+  }
+  return false;
+}
+
+Result<void> Mover::join() {
+  if (auto named = book::name_accounts(seat_.writer(), seat_.core().tables); !named) return named;
+  return seat_.edit([](book::SlotEdit& edit) {
+    return std::exchange(edit.head().membership, book::Membership::placed) !=
+           book::Membership::placed;
+  });
+}
+
+// A slot moves once by each revision, and never by an older one than that by which it came.
+std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head) const {
+  std::vector<uint32_t> slots;
+  for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
+    const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
+    if (target == head.group || (!slots.empty() && target != wanted.owners[slots[0]])) continue;
+    const SlotState state = seat_.slots().state(slot);
+    if (state.group == head.group && state.epoch < wanted.revision) slots.push_back(slot);
+  }
+  return slots;
+}
+
+Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
+  const auto theirs = link_.ask(seat_.core(), target, Describe{}, kMoverPatience);
+  if (!theirs) return theirs.error();
+  Terms own = read_terms(seat_.core());
+  own.scales = read_scales(seat_.core());
+  return check_same_terms(head.group, own, target, theirs->terms);
+}
+
+Result<bool> Mover::move_next(const Layout& wanted) {
+  const book::SlotHead before = seat_.slots().head();
+  std::vector<uint32_t> slots = choose_slots(wanted, before);
+  if (slots.empty()) return false;
+  const uint32_t target = wanted.owners[slots[0]];
+  if (auto same = compare_terms(before, target); !same) {
+    next_slot_ = slots.back() + 1;
+    return same.error();
+  }
+  const auto begun = seat_.edit([&](book::SlotEdit& edit) {
+    book::SlotHead& head = edit.head();
+    slots = choose_slots(wanted, head);
+    if (head.move.phase != MovePhase::none || (!slots.empty() && wanted.owners[slots[0]] != target))
+      slots.clear();
+    if (slots.empty()) return false;
+    for (const uint32_t slot : slots)
+      edit.put(slot, {head.group, seat_.slots().state(slot).epoch, true});
+    head.move = move_ = {MovePhase::copying, target, wanted.revision, head.changes + 1};
+    return true;
+  });
+  if (!begun || slots.empty()) return begun ? Result<bool>(false) : begun.error();
+  next_slot_ = slots.back() + 1, pages_ = 0;
+  if (auto given = copy_and_give(slots); !given) {
+    slots_per_move_ = std::max(slots_per_move_ / 2, 1u);
+    (void)enter(MovePhase::withdrawn);  // or the next call does
+    return given.error();
+  }
+  slots_per_move_ = std::min(2 * slots_per_move_, kSlotsPerMoveMax);
+  if (auto handed = hand_over(); !handed) return handed.error();
+  given_ = {move_.peer, static_cast<uint32_t>(slots.size()),
+            std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - fenced_at_)};
+  return true;
+}
+
+Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
+  book::SlotLoader loader(seat_.writer(), seat_.core().tables, set_of(slots));
+  for (size_t copy = 0; copy < kCopiesMax; ++copy) {
+    Cargo cargo;
+    if (auto loaded = loader.load(cargo); !loaded) return loaded.error();
+    if (copy == 0)
+      if (auto told = tell(MoveStep::Kind::receive, slots); !told) return told;
+    if (auto sent = send_cargo(cargo); !sent) return sent;
+    if (copy > 0 && count_items(cargo) <= kFewChanges) break;
+  }
+  fenced_at_ = Clock::now();
+  if (auto fenced = enter(MovePhase::fenced); !fenced) return fenced;
+  if (auto copied = copy_behind_fence(loader, set_of(slots)); !copied) return copied;
+  return enter(MovePhase::given, give);  // LINEARIZATION POINT of the move
+}
+
+// Only the crossings that were open at the fence still change these slots.
+Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
+  for (;; std::this_thread::sleep_for(std::chrono::microseconds(200))) {
+    Cargo cargo;
+    const auto is_whole = loader.load(cargo);
+    if (!is_whole) return is_whole.error();
+    if (*is_whole) cargo.leases = load_leases(seat_, slots);
+    auto sent = *is_whole || count_items(cargo) != 0 ? send_cargo(cargo) : Result<void>();
+    if (*is_whole || !sent) return sent;
+    if (patience().count() == 0)
+      return base::error_of(Code::wait_timeout,
+                            "a payment from these slots waits for its payee's group");
+  }
+}
+
+Result<void> Mover::send_cargo(const Cargo& cargo) {
+  for (Cargo& page : split_cargo(cargo))
+    if (auto told = tell(MoveStep::Kind::unload, {}, std::move(page)); !told) return told;
+  return {};
+}
+
+Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, Cargo cargo) {
+  auto synced = seat_.sync(patience());
+  if (patience().count() == 0)
+    return base::error_of(Code::wait_timeout, "the last copy takes longer than move_pause");
+  if (!synced) return synced;
+  const book::SlotHead head = seat_.slots().head();
+  MoveStep step{kind, head.group,      move_.epoch, move_.attempt, std::move(slots),
+                0,    std::move(cargo)};
+  step.terms = read_terms(seat_.core());
+  if (kind == MoveStep::Kind::unload) step.page = ++pages_;
+  const auto told = link_.ask(seat_.core(), move_.peer, std::move(step), patience());
+  return told ? Result<void>() : told.error();
+}
+
+Result<void> Mover::hand_over() {
+  if (auto told = tell(MoveStep::Kind::adopt, list_moving()); !told) return told;
+  return enter(MovePhase::clearing);
+}
+
+Result<void> Mover::clear() {
+  const book::SlotSet slots = set_of(list_moving());
+  book::SlotStore store(seat_.writer(), seat_.core().tables, move_);
+  if (auto emptied = store.empty(slots); !emptied) return emptied;
+  if (auto released = release_leases(seat_, move_, slots); !released) return released;
+  return enter(MovePhase::none, unmark);
+}
+
+Result<void> Mover::enter(MovePhase phase, void (*change)(SlotState&, const book::Move&)) {
+  auto entered = seat_.edit([&](book::SlotEdit& edit) -> Result<bool> {
+    if (edit.head().move != move_)
+      return base::error_of(Code::undone, "another has ended the move");
+    edit.head().move.phase = phase;
+    for (const uint32_t slot : change ? list_moving() : std::vector<uint32_t>()) {
+      SlotState state = seat_.slots().state(slot);
+      change(state, move_);
+      edit.put(slot, state);
+    }
+    return true;
+  });
+  if (entered) move_.phase = phase;
+  return entered;
+}
+
+std::vector<uint32_t> Mover::list_moving() const {
+  std::vector<uint32_t> slots;
+  for (uint32_t slot = 0; slot < kSlotCount && slots.size() < kSlotsPerMoveMax; ++slot)
+    if (seat_.slots().state(slot).is_moving) slots.push_back(slot);
+  return slots;
+}
+
+std::chrono::milliseconds Mover::patience() const {
+  if (move_.phase != MovePhase::fenced) return kMoverPatience;
+  const auto left =
+      std::chrono::ceil<std::chrono::milliseconds>(fenced_at_ + fence_max_ - Clock::now());
+  return std::max(left, std::chrono::milliseconds(0));
+}
+
+}  // namespace casbook::cluster

@@ -1,0 +1,62 @@
+// Gives slots of this book to the groups that shall have them, and brings to its end whatever move
+// the book says that it is in. ../PROTOCOL.md has the phases.
+//
+// It never goes on with a copy that another has begun: that move goes back. So two at a time are
+// safe, but may undo each other's work.
+#pragma once
+
+#include "protocol/messages.h"
+#include "slots/seat.h"
+
+namespace casbook::cluster {
+
+constexpr uint32_t kSlotsPerMoveMax = 256;
+
+class Mover {
+ public:
+  // A move goes back if it is not decided `fence_max` after its slots stopped taking payments.
+  Mover(Seat& seat, Link& link, std::chrono::milliseconds fence_max)
+      : seat_(seat), link_(link), fence_max_(fence_max) {}
+
+  // Does the next thing that is due; with `wanted` that may be a new move. Returns false where
+  // nothing was due. After an error the book is in a phase from which the next call goes on.
+  Result<bool> advance(const Layout* wanted);
+
+  // Of the move that the last call has decided.
+  struct Given {
+    uint32_t group = 0, slots = 0;
+    std::chrono::microseconds pause{};  // from the fence until the target served them
+  };
+  const std::optional<Given>& given() const { return given_; }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head) const;
+  Result<void> compare_terms(const book::SlotHead& head, uint32_t target);
+  Result<bool> move_next(const Layout& wanted);
+  Result<void> copy_and_give(const std::vector<uint32_t>& slots);
+  Result<void> copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots);
+  Result<void> send_cargo(const book::Cargo& cargo);
+  Result<void> tell(MoveStep::Kind kind, std::vector<uint32_t> slots = {}, book::Cargo cargo = {});
+  Result<void> hand_over();
+  Result<void> clear();
+  Result<void> join();
+  // Goes from move_ to that phase, and lets `change` have each of the move's slots.
+  Result<void> enter(book::MovePhase phase,
+                     void (*change)(book::SlotState&, const book::Move&) = nullptr);
+  std::vector<uint32_t> list_moving() const;
+  std::chrono::milliseconds patience() const;
+
+  Seat& seat_;
+  Link& link_;
+  const std::chrono::milliseconds fence_max_;
+  book::Move move_;     // as the book has it
+  uint32_t pages_ = 0;  // sent in it
+  Clock::time_point fenced_at_;
+  uint32_t next_slot_ = 0;                      // slots that cannot move now hold up no others
+  uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure
+  std::optional<Given> given_;
+};
+
+}  // namespace casbook::cluster

@@ -1,0 +1,126 @@
+#include "protocol/receiver.h"
+
+#include "base/error.h"
+#include "protocol/mover.h"
+#include "slots/moved_leases.h"
+#include "slots/slot_store.h"
+
+namespace casbook::cluster {
+
+namespace {
+
+book::Move as_received(const MoveStep& step) {
+  return {book::MovePhase::receiving, step.source, step.epoch, step.attempt, step.page};
+}
+
+bool is_receiving(book::Move move, const MoveStep& step) {
+  move.page = step.page;
+  return move == as_received(step);
+}
+
+Error move_is_over() { return base::error_of(Code::undone, "that move of slots is over"); }
+
+Result<bool> plan_receive(const book::SlotTable& table, book::SlotEdit& edit,
+                          const MoveStep& step) {
+  book::SlotHead& head = edit.head();
+  if (is_receiving(head.move, step)) return false;
+  if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return move_is_over();
+  if (head.move.phase != book::MovePhase::none)
+    return base::error_of(Code::slot_moving, "it is in another move");
+  for (const uint32_t slot : step.slots) {
+    const book::SlotState state = table.state(slot);
+    if (state.group == head.group || state.epoch >= step.epoch)
+      return base::error_of(Code::damaged,
+                            "it has slot " + std::to_string(slot) +
+                                ", or knows of a later owner: was a backup restored?");
+    edit.put(slot, {state.group, state.epoch, true});
+  }
+  head.move = as_received(step);
+  edit.put_group_word(step.source, book::kLastAttempt, step.attempt);
+  return true;
+}
+
+Result<bool> plan_adopt(const book::SlotTable& table, book::SlotEdit& edit, const MoveStep& step) {
+  book::SlotHead& head = edit.head();
+  if (!is_receiving(head.move, step)) {
+    // Only the source ends a move in another way, and not after it has given the slots.
+    if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return false;
+    return base::error_of(Code::damaged,
+                          "it has lost the slots that it took: was a backup restored?");
+  }
+  for (const uint32_t slot : step.slots) edit.put(slot, {head.group, step.epoch, false});
+  head.move.phase = book::MovePhase::none;
+  return true;
+}
+
+// Noted also where the move has not begun here: its first step may yet come.
+Result<bool> plan_withdraw(const book::SlotTable& table, book::SlotEdit& edit,
+                           const MoveStep& step) {
+  if (is_receiving(edit.head().move, step)) {
+    edit.head().move.phase = book::MovePhase::clearing;
+    return true;
+  }
+  if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return false;
+  edit.put_group_word(step.source, book::kLastAttempt, step.attempt);
+  return true;
+}
+
+Result<void> unload(Seat& seat, const MoveStep& step) {
+  const book::Move move = as_received(step);
+  // From here on no commit of an earlier page succeeds.
+  auto begun = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+    book::SlotHead& head = edit.head();
+    if (!is_receiving(head.move, step) || head.move.page > step.page) return move_is_over();
+    head.date_floor_ms = std::max(head.date_floor_ms, step.cargo.date_floor_ms);
+    return std::exchange(head.move, move) != move;
+  });
+  if (!begun) return begun;
+  book::SlotStore store(seat.writer(), seat.core().tables, move);
+  if (auto done = store.unload(step.cargo); !done) return done;
+  return unload_leases(seat, move, step.cargo.leases);
+}
+
+}  // namespace
+
+Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission) {
+  const auto is_slot = [](uint32_t slot) { return slot < kSlotCount; };
+  const auto is_id = [](const book::CarriedId& id) {
+    return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
+  };
+  const auto is_hold = [](const book::CarriedHold& hold) {
+    return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount > 0;
+  };
+  if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
+      step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
+      !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.cargo.ids, is_id) ||
+      !std::ranges::all_of(step.cargo.holds, is_hold))
+    return base::bad_argument("expected a step of a move");
+  // For each page too, because a resize may change the window while slots are copied.
+  if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::unload) {
+    const uint32_t own = seat.slots().head().group;
+    auto same = check_same_terms(step.source, step.terms, own, read_terms(seat.core()));
+    if (!same) return same;
+  }
+  const auto edit_by = [&](auto plan) {
+    return seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+        return current.error();
+      return plan(seat.slots(), edit, step);
+    });
+  };
+  switch (step.kind) {
+    case MoveStep::Kind::receive:
+      return edit_by(plan_receive);
+    case MoveStep::Kind::unload:
+      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+        return current;
+      return unload(seat, step);
+    case MoveStep::Kind::adopt:
+      return edit_by(plan_adopt);
+    case MoveStep::Kind::withdraw:
+      return edit_by(plan_withdraw);
+  }
+  return base::bad_argument("expected a step of a move");
+}
+
+}  // namespace casbook::cluster

@@ -1,0 +1,94 @@
+#include "slots/moved_leases.h"
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "lease/listing.h"
+#include "lease/step.h"
+
+namespace casbook::cluster {
+
+namespace {
+
+std::vector<std::string> list_lease_names(const api::Core& core, const book::SlotSet& slots) {
+  std::vector<std::string> names;
+  for (LeaseInfo& holder : lease::Listing(core.store, core.lives).all())
+    if (!holder.shared && slots[slot_of(holder.name)]) names.push_back(std::move(holder.name));
+  return names;
+}
+
+int64_t read_grace_ms(Seat& seat, const std::string& name) {
+  const lease::Table& table = seat.leases().table();
+  lease::Slot slot;
+  if (!table.find(table.key_of(name), &seat.writer().executor(), slot) || !slot.is_revoking())
+    return -1;
+  const int64_t left_ns = std::max<int64_t>(slot.latest_deadline() - base::boot_clock_ns(), 0);
+  return (left_ns + base::kNsPerMs - 1) / base::kNsPerMs;
+}
+
+// Runs work(step, view) on a name of a slot that is not served here, as long as `move` is on.
+template <class Work>
+Result<Position> change_moved_lease(Seat& seat, const book::Move& move, const std::string& name,
+                                    Work work) {
+  return lease::retry_conflicts([&]() -> Result<Position> {
+    book::SlotHead head;
+    const book::SlotState state = seat.slots().state(slot_of(name), head);
+    if (head.move != move || !state.is_moving || state.group == head.group) return Code::undone;
+    lease::Step step(seat.leases(), seat.writer());
+    step.demand(
+        {[](std::string_view) { return Result<void>(); }, seat.slots().unit(0), head.version});
+    const auto view = step.read(name);
+    return step.finish(view ? work(step, *view) : view.error());
+  });
+}
+
+}  // namespace
+
+std::vector<book::CarriedLease> load_leases(Seat& seat, const book::SlotSet& slots) {
+  std::vector<book::CarriedLease> leases;
+  for (const std::string& name : list_lease_names(seat.core(), slots)) {
+    Result<LeaseView> view = Code::lease_superseded;
+    // Progress: another round follows a commit on a lease.
+    while (!view && view.error().code == Code::lease_superseded)
+      view = lease::Step(seat.leases(), seat.writer()).read(name);
+    if (!view || !view->held || view->native) continue;
+    const auto left = view->remaining == kNoEndRemaining
+                          ? kNoEnd
+                          : std::chrono::ceil<std::chrono::milliseconds>(view->remaining);
+    leases.push_back(
+        {name, view->value, std::max<int64_t>(left.count(), 1), read_grace_ms(seat, name)});
+  }
+  return leases;
+}
+
+Result<void> unload_leases(Seat& seat, const book::Move& move,
+                           const std::vector<book::CarriedLease>& leases) {
+  for (const book::CarriedLease& carried : leases) {
+    const auto grant = [&](LeaseStep& step, const LeaseView& view) -> Result<void> {
+      if (view.held && view.native)
+        return base::error_of(Code::lease_held, base::quoted(carried.name) + " in both groups");
+      step.grant(carried.name, carried.value, std::chrono::milliseconds(carried.remaining_ms));
+      return {};
+    };
+    const auto token = change_moved_lease(seat, move, carried.name, grant);
+    if (!token) return token.error();
+    if (carried.grace_ms < 0) continue;
+    const RevokeOptions revocation{.grace = std::chrono::milliseconds(carried.grace_ms),
+                                   .token = *token};
+    const auto asked = seat.leases().request_release(seat.writer(), carried.name, revocation);
+    if (!asked) return asked.error();
+  }
+  return {};
+}
+
+Result<void> release_leases(Seat& seat, const book::Move& move, const book::SlotSet& slots) {
+  for (const std::string& name : list_lease_names(seat.core(), slots)) {
+    const auto release = [&](LeaseStep& step, const LeaseView& view) {
+      if (!view.native) step.release(name);
+      return Result<void>();
+    };
+    if (auto done = change_moved_lease(seat, move, name, release); !done) return done.error();
+  }
+  return {};
+}
+
+}  // namespace casbook::cluster

@@ -1,0 +1,99 @@
+// What moves with a slot, in a form that means the same in every book: states, and no changes. So a
+// later cargo overwrites an earlier one, and the last may be unloaded twice.
+#pragma once
+
+#include <bitset>
+#include <set>
+
+#include "book/accounts/accounts.h"
+#include "book/accounts/hold_table.h"
+#include "book/accounts/slot_table.h"
+#include "book/ids/payment_ids.h"
+#include "slots/cell_changes.h"
+
+namespace casbook::book {
+
+struct CarriedAccount {
+  ExternalId id;
+  std::string ledger;
+  uint32_t scale = 0, code = 0;
+  uint64_t traits = 0;  // but the ledger
+  Amount min_available = 0, max_available = 0, available = 0, held = 0;
+  std::array<uint64_t, 2> user_data{};
+  int64_t opened_ms = 0;
+};
+
+struct CarriedHold {
+  ExternalId id, account;
+  HoldState state = HoldState::open;
+  Amount amount = 0, captured = 0;
+  int64_t remaining_ms = 0, placed_ms = 0, ended_ms = 0;
+  uint32_t code = 0;
+  uint64_t content = 0;
+};
+
+struct CarriedId {
+  IdForm form{};
+  IdAnswer answer;  // but its position
+};
+
+struct CarriedLease {
+  std::string name, value;
+  int64_t remaining_ms = 0;
+  int64_t grace_ms = -1;  // what is left of a revocation's grace time; negative: it is not revoked
+};
+
+// To be unloaded in this order.
+struct Cargo {
+  std::vector<CarriedAccount> accounts;
+  std::vector<CarriedHold> holds;
+  std::vector<CarriedId> ids;
+  std::vector<CarriedLease> leases;  // of the layer above
+  int64_t date_floor_ms = 0;         // SlotHead::date_floor_ms
+};
+
+using SlotSet = std::bitset<kSlotCount>;
+
+// Reads slots while payments go on: all of them at first, then what has changed since.
+class SlotLoader {
+ public:
+  SlotLoader(log::LogWriter& writer, const Tables& tables, const SlotSet& slots)
+      : writer_(writer),
+        store_(writer.store()),
+        tables_(tables),
+        slots_(slots),
+        accounts_(store_, tables),
+        age_(store_, tables),
+        changes_(store_) {}
+
+  // Fills `cargo`. Returns true if no crossing was open in these slots from the call's start to
+  // its end: behind a fence nothing is left to load then. Errors: payment_window_full: the book
+  // remembers ids that do not say their slot; overrun: the last call is a window ago.
+  Result<bool> load(Cargo& cargo);
+
+ private:
+  bool is_loaded(uint32_t account) const;
+  // False: it is damaged.
+  bool load_account(uint32_t index, Cargo& cargo) const;
+  void load_hold(uint32_t index, Cargo& cargo);
+  // False: it has an id that may be of these slots, and does not say so.
+  bool load_bucket(uint64_t index, uint64_t placed, Cargo& cargo) const;
+
+  log::LogWriter& writer_;
+  const commit::Store& store_;
+  const Tables& tables_;
+  const SlotSet slots_;
+  const Accounts accounts_;
+  Age age_;
+  CellChanges changes_;
+  std::set<uint32_t> crossings_;  // their cells
+};
+
+// Of each slot that the book serves: its accounts, and the payments of the window that it
+// remembers.
+struct SlotWeights {
+  std::vector<uint64_t> accounts, payments;
+};
+SlotWeights weigh_slots(const commit::Store& store, const Tables& tables);
+
+}  // namespace casbook::book

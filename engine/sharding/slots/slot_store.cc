@@ -1,0 +1,220 @@
+#include "slots/slot_store.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "book/pay/transit.h"
+
+namespace casbook::book {
+
+Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Planned>()>& plan) {
+  // Progress: another round follows a commit, this one's or another's on the same cells.
+  for (;;) {
+    ids_.keep_age(writer_, base::wall_clock_ms());
+    set_.clear();
+    set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
+    slots_.begin();
+    const SlotState state = SlotTable(store_).state(slot);
+    if (slots_.head().move != move_ || !state.is_moving || state.group == slots_.head().group)
+      return base::error_of(Code::undone, "that move of slots is over");
+    const auto planned = plan();
+    if (!planned) return planned.error();
+    if (*planned == Planned::nothing) return {};
+    if (set_.entries().empty()) continue;
+    slots_.add_to(set_);
+    const auto done = try_commit(writer_, set_);
+    if (!done) return done.error();
+    if (*done && *planned == Planned::last) return {};
+  }
+}
+
+Result<void> SlotStore::unload(const Cargo& cargo) {
+  for (const CarriedAccount& account : cargo.accounts)
+    if (auto done = unload_account(account); !done) return done;
+  for (const CarriedHold& hold : cargo.holds)
+    if (auto done = converge(slot_of(AccountId{hold.account}), [&] { return plan_hold(hold); });
+        !done)
+      return done;
+  for (const CarriedId& id : cargo.ids)
+    if (auto done = converge(slot_in_content(id.answer.content), [&] { return plan_id(id); });
+        !done)
+      return done;
+  return {};
+}
+
+Result<void> SlotStore::unload_account(const CarriedAccount& carried) {
+  const AccountId id{carried.id};
+  return converge(slot_of(id), [&]() -> Result<Planned> {
+    const auto ledger =
+        accounts_.open_ledger(writer_, carried.ledger, carried.scale, base::wall_clock_ms());
+    if (!ledger) return ledger.error();
+    auto account = accounts_.find(id);
+    if (!account) {
+      AccountOptions options{.ledger = carried.ledger, .code = carried.code};
+      options.user_data = carried.user_data;
+      if (carried.traits & kHasMin) options.limits.min_available = carried.min_available;
+      if (carried.traits & kHasMax) options.limits.max_available = carried.max_available;
+      account =
+          accounts_.open(writer_, id, options, carried.opened_ms, traits_of_name(name_of(id)));
+    }
+    if (!account) return account.error();
+    if (account->ledger != ledger->index)
+      return base::error_of(Code::account_exists, "in another ledger");
+    if (plan_terms(*account, carried) != Planned::nothing) return Planned::more;
+    return plan_money(*account, WideAmount{carried.available} + carried.held);
+  });
+}
+
+SlotStore::Planned SlotStore::plan_terms(Account account, const CarriedAccount& carried) {
+  const Unit unit = tables_.account(account.index), profile_unit = tables_.profile(account.index);
+  const auto hot = commit::read_cell<3>(store_, writer_.executor(), unit);
+  const auto profile =
+      commit::read_cell<kMaxAvailable + 1>(store_, writer_.executor(), profile_unit);
+  const auto put = [&](uint32_t word, uint64_t value) {
+    if (profile.value[word] != value)
+      set_.set(profile_unit, word, profile.version, value, profile.value[word]);
+  };
+  put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{carried.code} << 32);
+  put(kMinAvailable, static_cast<uint64_t>(carried.min_available));
+  put(kMaxAvailable, static_cast<uint64_t>(carried.max_available));
+  const uint64_t own = kClusterTraits | kLedgerMask | kOpened;
+  const uint64_t traits = (hot.value[kTraits] & own) | (carried.traits & ~own);
+  if (set_.entries().empty() && traits == hot.value[kTraits]) return Planned::nothing;
+  set_.set(unit, kTraits, hot.version, traits, hot.value[kTraits]);
+  set_.describe(commit::Kind::change_account, base::wall_clock_ms());
+  return Planned::last;
+}
+
+// Makes available and held together `total`.
+Result<SlotStore::Planned> SlotStore::plan_money(Account account, WideAmount total) {
+  const Unit unit = tables_.account(account.index);
+  const auto hot = commit::read_cell<2>(store_, writer_.executor(), unit);
+  const auto before = static_cast<Amount>(hot.value[kAvailable]);
+  const WideAmount after = total - static_cast<Amount>(hot.value[kHeld]);
+  if (after == before) return Planned::nothing;
+  const auto transit = open_transit(writer_, tables_, account.ledger);
+  if (!transit) return transit.error();
+  const auto gain =
+      static_cast<Amount>(std::clamp<WideAmount>(after - before, -INT64_MAX, INT64_MAX));
+  if (after < INT64_MIN || after > INT64_MAX || !can_take(store_, tables_, *transit, -gain))
+    return Code::amount_overflow;
+  set_.set(unit, kAvailable, hot.version, static_cast<uint64_t>(before + gain),
+           hot.value[kAvailable]);
+  add_to_transit(set_, tables_, *transit, -gain);
+  Payment payment(*PaymentId::parse("casbook:slot-move"));
+  payment.debit(gain > 0 ? *transit : account, std::abs(gain));
+  payment.credit(gain > 0 ? account : *transit, std::abs(gain));
+  describe_payment(set_, payment);
+  return Planned::more;
+}
+
+Result<SlotStore::Planned> SlotStore::plan_hold(const CarriedHold& carried) {
+  const auto account = accounts_.find({carried.account});
+  if (!account) return account.error();
+  if (carried.amount <= 0) return base::bad_argument("amount: expected 1 to 2^63-1");
+  const HoldKey key = HoldKey::of_hold({carried.id});
+  const bool is_open = carried.state == HoldState::open;
+  HoldCell home;
+  Result<HoldCell> cell = holds_.table().find(key, home);
+  if (cell->index != 0 && cell->account() != account->index && !is_open) return Planned::nothing;
+  if (cell->index != 0 && cell->is_open()) {
+    if (cell->account() != account->index)
+      return base::error_of(Code::payment_conflict,
+                            "both groups have an open hold " + base::quoted(carried.id.text()));
+    const bool is_same =
+        cell->image.value[kHoldContent] == carried.content &&
+        cell->image.value[kHoldPlacedMs] == static_cast<uint64_t>(carried.placed_ms);
+    return is_open && is_same ? Planned::nothing : plan_return(*cell);
+  }
+  if (cell->index == 0) cell = holds_.take_cell(set_, key, home);
+  if (!cell) return cell.error();
+  const auto put = [&](uint32_t word, auto value) {
+    holds_.put(set_, *cell, word, static_cast<uint64_t>(value));
+  };
+  put(kHoldInfo, hold_info(carried.state, carried.id, account->index));
+  put(kHoldAmount, carried.amount), put(kHoldCaptured, carried.captured);
+  put(kHoldContent, carried.content), put(kHoldCode, carried.code);
+  put(kHoldPlacedMs, carried.placed_ms), put(kHoldEndedMs, carried.ended_ms);
+  for (uint32_t i = 0; i < carried.id.words().size(); ++i) put(kHoldKey + i, carried.id.words()[i]);
+  return is_open ? plan_open_hold(*account, *cell, carried) : Planned::last;
+}
+
+Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const HoldCell& cell,
+                                                     const CarriedHold& carried) {
+  const Unit unit = tables_.account(account.index);
+  const auto hot = commit::read_cell<2>(store_, writer_.executor(), unit);
+  Amount available = 0, held = 0;
+  if (__builtin_sub_overflow(static_cast<Amount>(hot.value[kAvailable]), carried.amount,
+                             &available) ||
+      __builtin_add_overflow(static_cast<Amount>(hot.value[kHeld]), carried.amount, &held))
+    return Code::amount_overflow;
+  set_.set(unit, kAvailable, hot.version, static_cast<uint64_t>(available), hot.value[kAvailable]);
+  set_.set(unit, kHeld, hot.version, static_cast<uint64_t>(held), hot.value[kHeld]);
+  Payment payment({carried.id});
+  payment.debit(account, carried.amount).code(carried.code);
+  const std::chrono::milliseconds ttl(std::max<int64_t>(carried.remaining_ms, -1));
+  holds_.add_open(set_, cell, {payment, ttl, carried.content, carried.placed_ms});
+  describe_payment(set_, payment, PaymentKind::hold);
+  set_.note(static_cast<uint64_t>(std::max<int64_t>(ttl.count(), 1)));
+  return Planned::last;
+}
+
+Result<SlotStore::Planned> SlotStore::plan_return(const HoldCell& hold) {
+  if (!can_take(store_, tables_, {hold.account(), 0}, hold.amount())) return Code::amount_overflow;
+  holds_.add_return(set_, hold, HoldState::voided);
+  holds_.put(set_, hold, kHoldInfo,
+             kSpentState);  // "voided" would be untrue, should the slot come back
+  return Planned::more;
+}
+
+Result<SlotStore::Planned> SlotStore::plan_id(const CarriedId& carried) {
+  PaymentIds::Key key{.form = carried.form};
+  ids_.hash_form(key);
+  const auto planned =
+      ids_.put(writer_.executor(), key, slots_.head().placed, carried.answer, set_);
+  if (planned == IdPlan::Kind::window_full) return Code::payment_window_full;
+  return Planned::last;
+}
+
+Result<void> SlotStore::empty(const SlotSet& slots) {
+  const uint64_t count = accounts_.accounts_opened();
+  for (uint32_t index = 0; index < count; ++index) {
+    const uint64_t traits = commit::peek_word(store_, tables_.account(index), kTraits).value;
+    if ((traits & (kNamed | kTransit)) != kNamed || !slots[slot_in_traits(traits)]) continue;
+    auto emptied = converge(slot_in_traits(traits), [&]() -> Result<Planned> {
+      HoldCell oldest{};
+      const auto take = [&oldest](const HoldCell& hold) { return oldest = hold, false; };
+      if (!holds_.table().visit_open(index, take)) return Code::damaged;
+      if (oldest.index != 0) return plan_return(oldest);
+      return plan_money({index, static_cast<uint32_t>(traits & kLedgerMask)}, 0);
+    });
+    if (!emptied) return emptied;
+  }
+  return {};
+}
+
+// At any version of the cell, as long as the traits are those that were read: payments go on.
+Result<void> name_accounts(log::LogWriter& writer, const Tables& tables) {
+  constexpr uint32_t kTogether = 32;
+  const Accounts accounts(writer.store(), tables);
+  const uint64_t count = accounts.accounts_opened();
+  commit::WriteSet set;
+  for (uint64_t first = 0; first < count;) {
+    set.clear();
+    set.describe(commit::Kind::place_slots, base::wall_clock_ms());
+    for (uint64_t index = first; index < std::min(first + kTogether, count); ++index) {
+      const uint64_t traits =
+          commit::peek_word(writer.store(), tables.account(index), kTraits).value;
+      if (traits & kNamed) continue;
+      const auto name = static_cast<int64_t>(traits_of_name(name_of({accounts.id_at(index)})));
+      const int64_t named = name + static_cast<int64_t>(traits);
+      set.add(tables.account(index), kTraits, name, named, named);
+    }
+    const auto done = set.entries().empty() ? true : try_commit(writer, set);
+    if (!done) return done.error();
+    if (*done) first += kTogether;
+  }
+  return {};
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,75 @@
+#include "slots/terms.h"
+
+#include "api/best_level.h"
+#include "base/clock.h"
+#include "base/duration.h"
+#include "base/error.h"
+
+namespace casbook::cluster {
+
+namespace {
+
+std::string describe_window(const Terms& terms) {
+  return base::format_duration(std::chrono::milliseconds(terms.window_ms));
+}
+
+std::string describe_level(const Terms& terms) {
+  return terms.best_level == Level::memory ? "memory (no journal)" : "durable";
+}
+
+}  // namespace
+
+Terms read_terms(const api::Core& core) {
+  return {.window_ms = core.mapping->geometry().window_ms,
+          .best_level = api::best_level(core),
+          .is_replicated = core.store.is_replicated()};
+}
+
+std::map<std::string, uint32_t> read_scales(const api::Core& core) {
+  std::map<std::string, uint32_t> scales;
+  for (uint32_t index = 0; index < core.accounts.ledgers_opened(); ++index)
+    if (const auto ledger = core.accounts.ledger_at(index)) scales[ledger->name] = ledger->scale;
+  return scales;
+}
+
+std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uint32_t other_group,
+                                         const Terms& other) {
+  std::vector<std::string> mismatches;
+  if (!terms.is_known() || !other.is_known()) return mismatches;
+  const auto compare = [&](const std::string& what, const std::string& one,
+                           const std::string& another) {
+    if (one == another) return;
+    mismatches.push_back(what + " is " + one + " in group " + std::to_string(group) + " but " +
+                         another + " in group " + std::to_string(other_group));
+  };
+  compare("the window", describe_window(terms), describe_window(other));
+  compare("the best level", describe_level(terms), describe_level(other));
+  for (const auto& [ledger, scale] : terms.scales)
+    if (const auto found = other.scales.find(ledger); found != other.scales.end())
+      compare("the scale of ledger " + ledger, std::to_string(scale),
+              std::to_string(found->second));
+  return mismatches;
+}
+
+Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other_group,
+                              const Terms& other) {
+  std::string text;
+  for (const std::string& mismatch : list_mismatches(group, terms, other_group, other))
+    text += (text.empty() ? "" : "; ") + mismatch;
+  if (text.empty()) return {};
+  return base::bad_argument("expected the same settings in all groups: " + text);
+}
+
+Result<void> learn_ledgers(Seat& seat, const Terms& other) {
+  const api::Core& core = seat.core();
+  for (const auto& [name, scale] : other.scales) {
+    if (2 * core.accounts.ledgers_opened() >= core.tables.ledger_count()) break;
+    const auto opened =
+        core.accounts.open_ledger(seat.writer(), name, scale, base::wall_clock_ms());
+    // A ledger that both groups have opened with different scales is reported by the audit.
+    if (!opened && opened.error().code != Code::ledger_exists) return opened.error();
+  }
+  return {};
+}
+
+}  // namespace casbook::cluster

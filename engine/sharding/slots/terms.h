@@ -1,0 +1,38 @@
+// The terms of a group: the settings that decide what its answers promise. All groups of a sharded
+// deployment need the same terms, because accounts and payment ids move between them.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "slots/seat.h"
+
+namespace casbook::cluster {
+
+struct Terms {
+  uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its terms
+  Level best_level = Level::memory;
+  bool is_replicated = false;
+  std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
+
+  bool is_known() const { return window_ms != 0; }
+};
+
+// Returns the book's terms without its ledgers.
+Terms read_terms(const api::Core& core);
+std::map<std::string, uint32_t> read_scales(const api::Core& core);
+
+// Returns one sentence for each difference that could pay twice, lose money or strand an account.
+// Terms that are not known differ from none.
+std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uint32_t other_group,
+                                         const Terms& other);
+// Fails with bad_argument, naming each mismatch.
+Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other_group,
+                              const Terms& other);
+
+// Opens the ledgers that another group has, so that a later attempt to open one of them with
+// another scale fails. Leaves half of the ledger table to the book's own users.
+Result<void> learn_ledgers(Seat& seat, const Terms& other);
+
+}  // namespace casbook::cluster

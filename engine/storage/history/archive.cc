@@ -1,0 +1,166 @@
+#include "history/archive.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "base/error.h"
+#include "journal/directory_storage.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+
+namespace casbook::past {
+
+namespace {
+
+// An empty file in the archive's directory.
+constexpr const char* kPausedName = "paused";
+
+bool is_paused(const std::string& journal_directory) {
+  std::error_code unknown;  // then the archive counts as active, which keeps more
+  return std::filesystem::exists(archive_path(journal_directory) + "/" + kPausedName, unknown);
+}
+
+ArchiveWriter::IncarnationOf find_incarnations_in(const commit::Store& book) {
+  return [ancestry = log::Ancestry(book)](Position last) { return ancestry.incarnation_of(last); };
+}
+
+class ArchiveFiller {
+ public:
+  // Without a `book`, only files that are copied whole keep their incarnation.
+  ArchiveFiller(const Stored& from, journal::Storage& to, const commit::Store* book,
+                std::function<bool()> must_stop)
+      : from_(from), to_(to), book_(book), must_stop_(std::move(must_stop)) {}
+
+  Result<void> fill(uint64_t last_lsn) {
+    const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
+    // Bounded by the stretches.
+    for (uint64_t next = 1; next <= last_lsn;) {
+      const Stretch* const stretch = from_.find(next);
+      if (!stretch || stretch->range.first > last_lsn) break;
+      const Range range{std::max(next, stretch->range.first),
+                        std::min(last_lsn, stretch->range.last)};
+      next = range.last + 1;
+      if (stretch->file && is_own) continue;
+      if (auto written = write(*stretch, range); !written) return written;
+    }
+    // Also for a file whose writer died between its rename and this.
+    return to_.sync_directory();
+  }
+
+ private:
+  Result<void> write(const Stretch& stretch, Range range) const {
+    constexpr uint64_t kRecordsBetweenLooks = 4096;
+    const auto as_in_file = [file = stretch.file](Position last) -> uint64_t {
+      return file && file->last == last ? file->incarnation : 0;
+    };
+    ArchiveWriter writer(to_, stretch.layout, book_ ? find_incarnations_in(*book_) : as_in_file);
+    Result<void> added;
+    uint64_t next = range.first;
+    auto read = from_.read(stretch, range, [&](std::span<const uint64_t> record) {
+      const bool is_stopped = ++next % kRecordsBetweenLooks == 0 && must_stop_ && must_stop_();
+      added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
+      return static_cast<bool>(added);
+    });
+    if (!read) return read;
+    if (!added) return added;
+    if (next <= range.last)
+      return base::error_of(Code::damaged, "the journal ends before lsn " + std::to_string(next));
+    return writer.finish();
+  }
+
+  const Stored& from_;
+  journal::Storage& to_;
+  const commit::Store* const book_;
+  const std::function<bool()> must_stop_;
+};
+
+}  // namespace
+
+bool is_archive_active(const std::string& journal_directory) {
+  return has_archive(journal_directory) && !is_paused(journal_directory);
+}
+
+Result<void> activate_archive(const std::string& journal_directory) {
+  if (is_archive_active(journal_directory)) return {};
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
+  if (!is_paused(journal_directory)) return {};
+  if (auto removed = (*archive)->remove(kPausedName); !removed) return removed;
+  return (*archive)->sync_directory();
+}
+
+Result<void> ensure_archive(const std::string& journal_directory) {
+  if (has_archive(journal_directory)) return {};
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
+  if (const auto mark = (*archive)->create(kPausedName); !mark) return mark.error();
+  return (*archive)->sync_directory();
+}
+
+Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
+                            Position last, const std::function<bool()>& must_stop) {
+  const auto stored = Stored::open(journal_directory, last);
+  if (!stored) return stored.error();
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
+  if (auto own = (*stored)->expect_history_of(book, last); !own) return own;
+  return ArchiveFiller(**stored, **archive, &book, must_stop).fill(last.lsn());
+}
+
+Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,
+                          uint64_t end_lsn) {
+  const auto stored = Stored::open(journal_directory, log::last_position(book));
+  if (!stored) return stored.error();
+  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
+  if (!archive) return archive.error();
+  ArchiveWriter writer(**archive, book.mapping().header(), find_incarnations_in(book));
+  const auto record = std::make_unique<log::EncodedRecord>();
+  for (uint64_t lsn = std::max(log::log_floor(book), commit::kFirstLsn); lsn < end_lsn; ++lsn) {
+    const Stretch* const stretch = (*stored)->find(lsn);
+    const bool is_stored = stretch && stretch->range.has(lsn);
+    if (is_stored || log::fetch_encoded(book, lsn, *record) != log::Fetch::got) {
+      // A file has no gaps, so the next record begins another.
+      if (auto finished = writer.finish(); !finished) return finished;
+    } else if (auto added = writer.add(record->span()); !added) {
+      return added;
+    }
+  }
+  return writer.finish();
+}
+
+Result<void> copy_history(const std::string& from, const std::string& to, Position last) {
+  const auto stored = Stored::open(from, last);
+  if (!stored) return stored.error();
+  const Stretch* const first = (*stored)->find(commit::kFirstLsn);
+  if (!has_archive(from) && (!first || first->range.first > last.lsn())) return {};
+  if (auto made = is_archive_active(from) ? activate_archive(to) : ensure_archive(to); !made)
+    return made;
+  const auto archive = journal::DirectoryStorage::open(archive_path(to));
+  if (!archive) return archive.error();
+  return ArchiveFiller(**stored, **archive, nullptr, {}).fill(last.lsn());
+}
+
+Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last) {
+  const auto stored = Stored::open(journal_directory, last);
+  if (!stored) return stored.error();
+  ArchiveReport report;
+  std::vector<Range> archived, all;
+  for (const Stretch& stretch : (*stored)->stretches()) {
+    all.push_back(stretch.range);
+    if (!stretch.file) continue;
+    if (auto whole = verify_archive_file(*(*stored)->archive(), *stretch.file); !whole)
+      return whole.error();
+    archived.push_back(stretch.range);
+    ++report.files;
+    report.bytes += stretch.file->file_bytes, report.record_bytes += stretch.file->record_bytes;
+  }
+  for (const Range& run : join_ranges(archived)) report.records += run.last - run.first + 1;
+  uint64_t next = 1;
+  for (const Range& run : join_ranges(all)) {
+    if (run.first > next) report.gaps.push_back({next, run.first - 1});
+    next = run.last + 1;
+  }
+  return report;
+}
+
+}  // namespace casbook::past

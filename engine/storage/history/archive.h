@@ -1,0 +1,36 @@
+// The archive of a journal: the directory `archive` in it. While the archive is active, no record
+// leaves the journal before the archive has it. A paused archive only keeps the history that a
+// resize, an upgrade or a restore would otherwise have dropped. Everything here blocks.
+#pragma once
+
+#include "history/stored.h"
+
+namespace casbook::past {
+
+bool is_archive_active(const std::string& journal_directory);
+// Makes the directory if it is missing, and ends a pause.
+Result<void> activate_archive(const std::string& journal_directory);
+// Makes a paused archive, unless there is an archive. A crash may leave it active.
+Result<void> ensure_archive(const std::string& journal_directory);
+
+// Archives the journal's records up to `last`, which is committed and on this disk. The caller
+// holds the journal's lock. Errors: those of Stored::open() and of the disk; wait_cancelled.
+Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
+                            Position last, const std::function<bool()>& must_stop = {});
+// Archives the records before `end_lsn` that only the ring has, because they are older than the
+// journal. Records that the ring has lost are skipped. The caller holds the journal's lock.
+Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,
+                          uint64_t end_lsn);
+
+// Gives `to` an archive of all records that `from` has up to `last`. It is active only if the
+// archive of `from` is. Does nothing if `from` has neither an archive nor records.
+Result<void> copy_history(const std::string& from, const std::string& to, Position last);
+
+struct ArchiveReport {
+  uint64_t files = 0, bytes = 0, record_bytes = 0, records = 0;
+  std::vector<Range> gaps;  // that neither archive nor journal has
+};
+// Reads and checks all of it. `last`: where the journal ends.
+Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last);
+
+}  // namespace casbook::past

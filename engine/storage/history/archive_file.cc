@@ -1,0 +1,256 @@
+#include "history/archive_file.h"
+
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+#include <cstring>
+
+#include <zstd.h>
+
+#include "arena/header.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "log/record.h"
+
+namespace casbook::past {
+
+using journal::kBlockBytes;
+
+namespace {
+
+constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
+constexpr uint32_t kArchiveFormat = 1;                // bump when a byte changes its meaning
+constexpr const char* kUnfinishedName = "records.new";
+constexpr uint64_t kFrameBytesMax = 1 << 20;     // of records: unpacked to find one
+constexpr uint64_t kArchiveBytesMax = 64 << 20;  // of records: unpacked to find a time
+constexpr int kCompressionLevel = 1;
+
+struct FrameHeader {
+  uint64_t last_lsn;
+  uint32_t packed_bytes, record_bytes;
+  uint64_t body_checksum, checksum;
+};
+static_assert(sizeof(FrameHeader) == 32 && std::has_unique_object_representations_v<FrameHeader>);
+
+struct alignas(kBlockBytes) DiskBlock {
+  std::byte bytes[kBlockBytes];
+};
+
+std::span<std::byte> make_room(std::vector<DiskBlock>& blocks, uint64_t bytes) {
+  blocks.resize(journal::round_up_to_block(bytes) / kBlockBytes);
+  return std::as_writable_bytes(std::span(blocks));
+}
+
+template <class Header>
+uint64_t sum_header(const Header& header, uint64_t seed) {
+  return base::hash_bytes(&header, offsetof(Header, checksum), seed);
+}
+
+uint64_t sum_incarnation(const ArchiveHeader& header) {
+  if (header.incarnation == 0) return 0;
+  return base::hash_bytes(&header.incarnation, sizeof header.incarnation, header.checksum);
+}
+
+Error damage_in(const journal::Storage& storage, const std::string& name, const std::string& what) {
+  return base::error_of(Code::damaged, storage.describe() + "/" + name + ": " + what +
+                                           "; replace it by a copy, or move it away");
+}
+
+Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
+                                          const std::string& name) {
+  const auto file = storage.open(name, journal::Storage::Access::read);
+  if (!file) return file.error();
+  if ((*file)->bytes() < kBlockBytes) return damage_in(storage, name, "it ends inside its header");
+  ArchiveHeader header{};
+  if (auto read = (*file)->read(0, std::as_writable_bytes(std::span(&header, 1))); !read)
+    return read.error();
+  if (header.magic == kArchiveMagic && header.format > kArchiveFormat)
+    return base::error_of(Code::format_newer, storage.describe() + "/" + name);
+  if (header.checksum != sum_header(header, kArchiveMagic) || header.first.lsn() == 0 ||
+      header.first.lsn() > header.last.lsn() ||
+      header.incarnation_checksum != sum_incarnation(header))
+    return damage_in(storage, name, "its header is damaged");
+  if (header.file_bytes != (*file)->bytes())
+    return damage_in(storage, name, "expected " + std::to_string(header.file_bytes) + " bytes");
+  const arena::FixedHeader& layout = header.layout;
+  if (auto known = arena::check_header(layout, sizeof layout, layout.file_bytes); !known)
+    return base::error_of(known.error().code, storage.describe() + "/" + name);
+  return header;
+}
+
+class FrameReader {
+ public:
+  FrameReader(const journal::Storage& storage, const journal::File& file,
+              const ArchiveHeader& header)
+      : storage_(storage), file_(file), header_(header), lsn_(header.first.lsn()) {}
+
+  Result<void> read(Range range, const WordSink& sink) {
+    range.last = std::min(range.last, header_.last.lsn());
+    // Bounded by the file.
+    for (; lsn_ <= range.last; offset_ += frame_bytes()) {
+      if (auto begun = read_frame_header(); !begun) return begun;
+      if (frame_.last_lsn < range.first) {
+        lsn_ = frame_.last_lsn + 1;
+        continue;
+      }
+      if (auto unpacked = unpack(); !unpacked) return unpacked;
+      for (std::span<const uint64_t> rest = words_; !rest.empty(); ++lsn_) {
+        const size_t count = rest.size() < log::kRecordHeadWords ? 0 : log::encoded_words(rest[1]);
+        if (count == 0 || count > rest.size() || !log::is_record(rest.first(count)) ||
+            position_in(rest).lsn() != lsn_)
+          return damage("the record at lsn " + std::to_string(lsn_));
+        if (range.has(lsn_) && !sink(rest.first(count))) return {};
+        rest = rest.subspan(count);
+      }
+    }
+    return {};
+  }
+
+ private:
+  uint64_t frame_bytes() const {
+    return journal::round_up_to_block(sizeof frame_ + frame_.packed_bytes);
+  }
+  Error damage(const std::string& what) const {
+    return damage_in(storage_, file_.name(),
+                     "at offset " + std::to_string(offset_) + ": " + what + " is damaged");
+  }
+  Result<void> read_frame_header() {
+    if (auto read = file_.read(offset_, make_room(blocks_, sizeof frame_)); !read) return read;
+    std::memcpy(&frame_, blocks_.data(), sizeof frame_);
+    if (frame_.checksum != sum_header(frame_, lsn_) || frame_.record_bytes > kFrameBytesMax ||
+        frame_.packed_bytes > ZSTD_compressBound(kFrameBytesMax))
+      return damage("the header of a frame");
+    return {};
+  }
+  Result<void> unpack() {
+    const auto bytes = make_room(blocks_, frame_bytes());
+    if (auto read = file_.read(offset_, bytes); !read) return read;
+    const auto body = bytes.subspan(sizeof frame_);
+    words_.resize(frame_.record_bytes / sizeof(uint64_t));
+    if (frame_.body_checksum != base::hash_bytes(body.data(), body.size()) ||
+        ZSTD_decompress(words_.data(), words_.size() * sizeof(uint64_t), body.data(),
+                        frame_.packed_bytes) != frame_.record_bytes)
+      return damage("a frame");
+    return {};
+  }
+
+  const journal::Storage& storage_;
+  const journal::File& file_;
+  const ArchiveHeader& header_;
+  uint64_t lsn_, offset_ = kBlockBytes;
+  FrameHeader frame_{};
+  std::vector<DiskBlock> blocks_;
+  std::vector<uint64_t> words_;
+};
+
+}  // namespace
+
+void Dates::add(uint64_t lsn, int64_t time_ms) {
+  if (time_ms == 0) return;
+  min_ms = std::min(min_ms, time_ms), max_ms = std::max(max_ms, time_ms);
+  if (count++ == 0) first_lsn = lsn;
+  last_lsn = lsn;
+}
+
+std::string ArchiveHeader::name() const {
+  char text[64];
+  std::snprintf(text, sizeof text, "records-%020" PRIu64 "-%020" PRIu64, first.value, last.value);
+  return text;
+}
+
+Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage) {
+  const auto names = storage.list();
+  if (!names) return names.error();
+  std::vector<ArchiveHeader> headers;
+  for (const std::string& name : *names) {
+    if (!name.starts_with("records-") || name.size() != ArchiveHeader{}.name().size()) continue;
+    const auto header = read_archive_header(storage, name);
+    if (!header) return header.error();
+    if (header->name() != name) return damage_in(storage, name, "it holds " + header->name());
+    headers.push_back(*header);
+  }
+  return headers;
+}
+
+Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
+                               Range range, const WordSink& sink) {
+  const auto file = storage.open(header.name(), journal::Storage::Access::read);
+  if (!file) return file.error();
+  return FrameReader(storage, **file, header).read(range, sink);
+}
+
+Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
+  return read_archive_file(storage, header, {0, UINT64_MAX}, [](auto) { return true; });
+}
+
+ArchiveWriter::~ArchiveWriter() {
+  if (file_) (void)!storage_.remove(kUnfinishedName);  // else the next writer does
+}
+
+Result<void> ArchiveWriter::begin_file(Position first) {
+  (void)!storage_.remove(kUnfinishedName);  // else create() fails
+  auto file = storage_.create(kUnfinishedName);
+  if (!file) return file.error();
+  file_ = std::move(*file);
+  header_ = {.magic = kArchiveMagic,
+             .format = kArchiveFormat,
+             .header_bytes = offsetof(ArchiveHeader, incarnation),
+             .first = first,
+             .file_bytes = kBlockBytes,
+             .layout = layout_};
+  return {};
+}
+
+Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
+  if (!file_)
+    if (auto begun = begin_file(position_in(record)); !begun) return begun;
+  if ((pending_.size() + record.size()) * sizeof(uint64_t) > kFrameBytesMax)
+    if (auto written = write_frame(); !written) return written;
+  pending_.insert(pending_.end(), record.begin(), record.end());
+  header_.last = position_in(record);
+  header_.record_bytes += record.size_bytes();
+  header_.dates.add(header_.last.lsn(), date_in(record));
+  return header_.record_bytes < kArchiveBytesMax ? Result<void>() : finish();
+}
+
+Result<void> ArchiveWriter::write_frame() {
+  FrameHeader frame{.last_lsn = header_.last.lsn(),
+                    .record_bytes = static_cast<uint32_t>(pending_.size() * sizeof(uint64_t))};
+  std::vector<DiskBlock> blocks;
+  auto bytes = make_room(blocks, sizeof frame + ZSTD_compressBound(frame.record_bytes));
+  std::byte* const body = bytes.data() + sizeof frame;
+  const size_t packed = ZSTD_compress(body, bytes.size() - sizeof frame, pending_.data(),
+                                      frame.record_bytes, kCompressionLevel);
+  if (ZSTD_isError(packed)) return base::error_of(Code::no_memory, ZSTD_getErrorName(packed));
+  bytes = bytes.first(journal::round_up_to_block(sizeof frame + packed));
+  std::fill(body + packed, bytes.data() + bytes.size(), std::byte{});
+  frame.packed_bytes = static_cast<uint32_t>(packed);
+  frame.body_checksum = base::hash_bytes(body, bytes.size() - sizeof frame);
+  frame.checksum = sum_header(frame, position_in(pending_).lsn());
+  std::memcpy(bytes.data(), &frame, sizeof frame);
+  if (auto written = file_->write(header_.file_bytes, bytes); !written) return written;
+  header_.file_bytes += bytes.size();
+  pending_.clear();
+  return {};
+}
+
+Result<void> ArchiveWriter::finish() {
+  if (!file_) return {};
+  if (auto written = write_frame(); !written) return written;
+  header_.checksum = sum_header(header_, kArchiveMagic);
+  header_.incarnation = incarnation_of_ ? incarnation_of_(header_.last) : 0;
+  header_.incarnation_checksum = sum_incarnation(header_);
+  DiskBlock block{};
+  std::memcpy(block.bytes, &header_, sizeof header_);
+  if (auto written = file_->write(0, block.bytes); !written) return written;
+  if (auto synced = file_->sync(); !synced) return synced;
+  const auto header = read_archive_header(storage_, kUnfinishedName);
+  if (!header) return header.error();
+  FrameReader reader(storage_, *file_, *header);
+  if (auto read = reader.read({0, UINT64_MAX}, [](auto) { return true; }); !read) return read;
+  if (auto renamed = storage_.rename(kUnfinishedName, header_.name()); !renamed) return renamed;
+  file_.reset();
+  return storage_.sync_directory();
+}
+
+}  // namespace casbook::past

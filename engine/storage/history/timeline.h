@@ -1,0 +1,44 @@
+// The records of a book from its first to its last, wherever this host has them: in the ring, the
+// journal or the archive. Holds nothing back and writes nothing. One thread.
+#pragma once
+
+#include "api/core.h"
+#include "history/stored.h"
+#include "log/record.h"
+
+namespace casbook::past {
+
+class Timeline {
+ public:
+  explicit Timeline(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
+
+  // Finds the end, and lists what is there. Errors: those of Stored::open().
+  Result<void> open();
+  const api::Core& core() const { return *core_; }
+  // Returns the last record that no recovery undoes, as of open().
+  Position end() const { return end_; }
+  bool has_undurable_tail() const { return has_undurable_tail_; }
+  // Returns the runs without a gap, in order. The last one reaches the present and has no end.
+  const std::vector<Range>& runs() const { return runs_; }
+  // Returns the file that begins with `lsn`, for a caller that can do with its header.
+  std::optional<ArchiveHeader> find_file(uint64_t lsn) const;
+  // Returns the LSNs at which files and runs begin, in order.
+  std::vector<uint64_t> list_starts() const;
+
+  // Passes on each record of `range` until `sink` returns false. Its changes name the cells that
+  // the book has today. Errors: past_missing, damaged, those of the disk.
+  using RecordSink = std::function<bool(const log::Record&)>;
+  Result<void> read(Range range, const RecordSink& sink);
+
+ private:
+  Result<void> list();
+  Result<void> read_stored(Range& range, const RecordSink& sink) const;
+
+  const std::shared_ptr<api::Core> core_;
+  std::shared_ptr<const Stored> stored_;  // a sink may read too, and so list anew
+  std::vector<Range> runs_;
+  Position end_;
+  bool has_undurable_tail_ = false;
+};
+
+}  // namespace casbook::past

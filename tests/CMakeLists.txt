@@ -1,4 +1,5 @@
 # Every tests/KIND/**/*.cc is part of one GoogleTest program, KIND, against the instrumented library.
+# tests/support has what several kinds need, tests/KIND/support what only that kind needs.
 # Its tests are called KIND_FILE.Suite.Name and carry the label KIND.
 #
 #  tests_KIND   target that builds one kind
@@ -29,18 +30,22 @@ target_link_libraries(casbook_test_support
   PUBLIC casbook_workload casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
+function(compile_test_sources target)
+  casbook_add_sources(${target} ${tests} 14 ${ARGN})
+  target_compile_options(${target} PRIVATE -O1 -g1 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+  target_precompile_headers(${target} REUSE_FROM casbook_test_support)
+  target_link_libraries(${target} PRIVATE casbook_test_support)
+endfunction()
+
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.
 function(add_test_program name kind)
   add_executable(${name})
-  casbook_add_sources(${name} ${tests} 14 ${ARGN})
+  compile_test_sources(${name} ${ARGN})
   set_target_properties(${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
-  target_compile_options(${name} PRIVATE -O1 -g1)
   if(CASBOOK_SANITIZE MATCHES "undefined")
     target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # for what is tested
   endif()
-  target_precompile_headers(${name} REUSE_FROM casbook_test_support)
-  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-  target_link_libraries(${name} PRIVATE casbook_test_support GTest::gtest_main
+  target_link_libraries(${name} PRIVATE $<TARGET_NAME_IF_EXISTS:${kind}_support> GTest::gtest_main
                                         $<$<STREQUAL:${kind},property>:rapidcheck>)
   add_dependencies(${name} ${plain_command} casbook_cli_instrumented)
   set(list ${CMAKE_CURRENT_BINARY_DIR}/${name}.cmake)
@@ -66,6 +71,12 @@ endfunction()
 
 foreach(kind unit schedule crash property sim fuzz stress)
   casbook_list_files(sources ${tests} cc ${kind})
+  casbook_list_files(own_support ${tests} cc ${kind}/support)
+  if(own_support)
+    list(REMOVE_ITEM sources ${own_support})
+    add_library(${kind}_support STATIC)
+    compile_test_sources(${kind}_support ${own_support})
+  endif()
   # ThreadSanitizer sees one process only: the tests that run threads over two mappings.
   if(CASBOOK_SANITIZE MATCHES "thread")
     keep_files_with(sources "TEST.*(Tsan|Threads)")

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/crash_scenarios.h"
+#include "crash/support/crash_scenarios.h"
 #include "support/lanes.h"
 #include "support/random.h"
 #include "support/run_settings.h"

@@ -2,7 +2,7 @@
 // held up; durable ones are answered when it goes on.
 #include <gtest/gtest.h>
 
-#include "support/crash_book.h"
+#include "crash/support/crash_book.h"
 #include "support/served_book.h"
 #include "support/small_book.h"
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/crash_scenarios.h"
+#include "crash/support/crash_scenarios.h"
 
 namespace casbook::stopped_test {
 namespace {

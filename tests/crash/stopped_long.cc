@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/crash_scenarios.h"
+#include "crash/support/crash_scenarios.h"
 #include "support/dated_id.h"
 #include "support/lanes.h"
 

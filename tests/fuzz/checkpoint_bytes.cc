@@ -1,6 +1,6 @@
 // Spoiled checkpoints whose checksums fit again: what answers is the look at what is in them.
 // Verifying and loading say the same, nothing is written outside the cells, nothing crashes. (That
-// a checksum notices each flipped bit is unit/journal_checkpoint.cc.)
+// a checksum notices each flipped bit is unit/storage/journal_checkpoint.cc.)
 //
 // CASBOOK_SECONDS is how long it goes on (1), CASBOOK_SEED where it begins.
 #include <cstring>

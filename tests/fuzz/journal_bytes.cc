@@ -7,11 +7,11 @@
 #include <algorithm>
 #include <cstring>
 
+#include "fuzz/support/journal_files.h"
 #include "journal/entry_reader.h"
 #include "log/record.h"
 #include "support/child_process.h"
 #include "support/faulty_storage.h"
-#include "support/journal_files.h"
 #include "support/run_settings.h"
 #include "support/small_book.h"
 

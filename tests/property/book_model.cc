@@ -11,7 +11,7 @@
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
 
-#include "support/book_model.h"
+#include "property/support/book_model.h"
 #include "support/dated_id.h"
 #include "support/id_table.h"
 #include "support/lanes.h"

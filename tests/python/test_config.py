@@ -1,4 +1,4 @@
-"""casbook config: settings over the life of a book and of a group. The table: unit/settings_table.cc."""
+"""casbook config: settings over the life of a book and of a group. The table: unit/core/settings_table.cc."""
 import gzip
 import signal
 

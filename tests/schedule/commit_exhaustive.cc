@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "support/exhaustive_schedule.h"
+#include "schedule/support/exhaustive_schedule.h"
 
 namespace casbook::test::commit_exhaustive_test {
 namespace {

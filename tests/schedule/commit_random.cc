@@ -3,7 +3,7 @@
 // and stops. CASBOOK_SECONDS sets the time for each test (default 4), CASBOOK_SEED the first seed.
 #include <gtest/gtest.h>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 
 namespace casbook::test::commit_random_test {
 namespace {

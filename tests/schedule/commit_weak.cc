@@ -5,7 +5,7 @@
 // process can know. CASBOOK_SECONDS sets the time for each test (default 4), CASBOOK_SEED the seed.
 #include <gtest/gtest.h>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/hunt.h"
 #include "support/weak_memory.h"
 

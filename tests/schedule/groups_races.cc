@@ -2,7 +2,7 @@
 // between the steps of the move. What it was told is what the new owner has.
 #include <gtest/gtest.h>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/group_books.h"
 #include "support/random.h"
 #include "support/run_settings.h"

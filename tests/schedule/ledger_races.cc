@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/hunt.h"
 #include "support/ledger_day.h"
 #include "support/run_settings.h"

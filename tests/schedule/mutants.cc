@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/probe.h"
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/hunt.h"
 
 namespace casbook::test::mutants_test {

@@ -2,7 +2,7 @@
 // until the others are done: no reader sees half a change, and no change is lost.
 #include <gtest/gtest.h>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/random.h"
 #include "support/run_settings.h"
 #include "support/schedule.h"

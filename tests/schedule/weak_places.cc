@@ -1,6 +1,6 @@
 // Which of the orders in commit and log are shown to be needed. One by one each is dropped at run
 // time, in one place of the source, and the random schedules in weak memory have to notice:
-// support/ordered_places.def holds the verdict on each place.
+// schedule/support/ordered_places.def holds the verdict on each place.
 //
 // In the ordinary run those that are noticed at once; with CASBOOK_FULL=1 all of them, each for
 // CASBOOK_SECONDS (default 4), and a line of the table is printed for each.
@@ -12,7 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "support/commit_exploration.h"
+#include "schedule/support/commit_exploration.h"
 #include "support/hunt.h"
 #include "support/weak_memory.h"
 
@@ -32,7 +32,7 @@ struct Row {
 constexpr Row kRows[] = {
 #define CASBOOK_PLACE(file, function, effect, nth, verdict, reason) \
   {file, function, effect, nth, Verdict::verdict, reason},
-#include "support/ordered_places.def"
+#include "schedule/support/ordered_places.def"
 #undef CASBOOK_PLACE
 };
 

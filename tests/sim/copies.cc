@@ -12,8 +12,8 @@
 
 #include <cstdio>
 
+#include "sim/support/sim_scene.h"
 #include "support/hunt.h"
-#include "support/sim_scene.h"
 
 namespace casbook::test::copies_test {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "log/durable.h"
 #include "log/log_reader.h"
-#include "support/sim_scene.h"
+#include "sim/support/sim_scene.h"
 
 namespace casbook::test::disk_delay_test {
 namespace {

@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "api/book_impl.h"
+#include "sim/support/sim_payers.h"
 #include "support/hunt.h"
 #include "support/scratch_directory.h"
-#include "support/sim_payers.h"
 
 namespace casbook::test::divergence_test {
 namespace {

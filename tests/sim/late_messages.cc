@@ -12,9 +12,9 @@
 
 #include <cstdio>
 
-#include "support/datagram_reader.h"
+#include "sim/support/datagram_reader.h"
+#include "sim/support/sim_scene.h"
 #include "support/hunt.h"
-#include "support/sim_scene.h"
 
 namespace casbook::test::late_messages_test {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <cstdio>
 
+#include "sim/support/sim_cluster.h"
 #include "support/hunt.h"
 #include "support/run_settings.h"
-#include "support/sim_cluster.h"
 
 namespace casbook::test::mutants_test {
 namespace {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "log/durable.h"
-#include "support/sim_scene.h"
+#include "sim/support/sim_scene.h"
 
 namespace casbook::test::older_disks_test {
 namespace {

@@ -15,8 +15,8 @@
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "sim/support/sim_scene.h"
 #include "support/hunt.h"
-#include "support/sim_scene.h"
 
 namespace casbook::test::scenes_test {
 namespace {

@@ -8,8 +8,8 @@
 
 #include <cstdio>
 
+#include "sim/support/sim_cluster.h"
 #include "support/run_settings.h"
-#include "support/sim_cluster.h"
 
 namespace casbook::test::seeds_test {
 namespace {

@@ -1,11 +1,11 @@
-// The chaos run; see support/chaos_world.h. CASBOOK_CHAOS_SECONDS (30) and CASBOOK_SEED choose,
+// The chaos run; see stress/support/chaos_world.h. CASBOOK_CHAOS_SECONDS (30) and CASBOOK_SEED choose,
 // CASBOOK_CHAOS_REPORT names a file for the report.
 #include <cstdlib>
 #include <random>
 
 #include <gtest/gtest.h>
 
-#include "support/chaos_run.h"
+#include "stress/support/chaos_run.h"
 
 namespace casbook::chaos_test {
 namespace {

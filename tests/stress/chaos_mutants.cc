@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/chaos_run.h"
+#include "stress/support/chaos_run.h"
 
 namespace casbook::chaos_mutants_test {
 namespace {

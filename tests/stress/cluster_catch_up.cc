@@ -8,9 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "journal/format.h"
-#include "support/cluster_check.h"
-#include "support/cluster_daemons.h"
-#include "support/cluster_payer.h"
+#include "stress/support/cluster_check.h"
+#include "stress/support/cluster_daemons.h"
+#include "stress/support/cluster_payer.h"
 #include "support/places.h"
 #include "support/random.h"
 #include "support/run_settings.h"

@@ -1,4 +1,4 @@
-// The chaos run over hosts; see support/cluster_chaos.h. CASBOOK_CHAOS_SECONDS (6 for each run) and
+// The chaos run over hosts; see stress/support/cluster_chaos.h. CASBOOK_CHAOS_SECONDS (6 for each run) and
 // CASBOOK_SEED choose. CASBOOK_CHAOS_REPORT names a file for the report, to which each run adds its
 // own. CASBOOK_CHAOS_DISKS=1: each host has a disk of its own in all runs, full or still now and
 // then.
@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/cluster_chaos.h"
+#include "stress/support/cluster_chaos.h"
 #include "support/run_settings.h"
 
 namespace casbook::cluster_chaos_test {

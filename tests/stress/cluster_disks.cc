@@ -1,6 +1,6 @@
 // The disk of a real leader: stands still for seconds, is full.
-#include "support/cluster_fixture.h"
-#include "support/host_disks.h"
+#include "stress/support/cluster_fixture.h"
+#include "stress/support/host_disks.h"
 
 namespace casbook::cluster_disks_test {
 namespace {

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "arena/arena.h"
-#include "support/cluster_daemons.h"
-#include "support/cluster_payer.h"
+#include "stress/support/cluster_daemons.h"
+#include "stress/support/cluster_payer.h"
 #include "support/places.h"
 
 namespace casbook::cluster_divergence_test {

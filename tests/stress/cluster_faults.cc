@@ -1,6 +1,6 @@
 // Leaders that are stopped or not heard, links that are missing, deaths: on hosts of their own, one
 // after the other, where stress_cluster_chaos has them by chance.
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 
 namespace casbook::cluster_faults_test {
 namespace {

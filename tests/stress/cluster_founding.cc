@@ -7,7 +7,7 @@
 #include "api/plan.h"
 #include "arena/header.h"
 #include "node/announce.h"
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 #include "support/places.h"
 #include "support/small_book.h"
 

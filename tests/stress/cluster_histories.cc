@@ -7,8 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "support/history_cluster.h"
-#include "support/history_tally.h"
+#include "stress/support/history_cluster.h"
+#include "stress/support/history_tally.h"
 #include "support/history_window.h"
 #include "support/run_settings.h"
 

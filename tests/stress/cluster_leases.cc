@@ -1,5 +1,5 @@
 // Each kind of lease through a failover, and a handle on the host whose daemon was killed.
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 #include "support/lease_kinds.h"
 
 namespace casbook::cluster_leases_test {

@@ -1,5 +1,5 @@
 // Holds, lists and refunds through a failover.
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 #include "support/ledger_day.h"
 
 namespace casbook::cluster_ledger_test {

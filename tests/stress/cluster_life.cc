@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "support/cluster_run.h"
-#include "support/gap_watch.h"
+#include "stress/support/cluster_run.h"
+#include "stress/support/gap_watch.h"
 #include "support/hosts/interfaces.h"
 #include "support/hosts/sniffer.h"
 #include "support/run_settings.h"

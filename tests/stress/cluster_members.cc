@@ -5,10 +5,10 @@
 
 #include <gtest/gtest.h>
 
-#include "support/cluster_check.h"
-#include "support/cluster_daemons.h"
-#include "support/cluster_payer.h"
-#include "support/cluster_run.h"
+#include "stress/support/cluster_check.h"
+#include "stress/support/cluster_daemons.h"
+#include "stress/support/cluster_payer.h"
+#include "stress/support/cluster_run.h"
 #include "support/places.h"
 #include "support/run_settings.h"
 

@@ -1,5 +1,5 @@
 // Every host of a group tells the same past, across resizes, while payers pay.
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 #include "support/command_lines.h"
 #include "support/places.h"
 

@@ -7,8 +7,8 @@
 #include "daemon/cluster/node_ground.h"
 #include "daemon/serving/book_rights.h"
 #include "journal/directory_storage.h"
-#include "support/cluster_fixture.h"
-#include "support/gap_watch.h"
+#include "stress/support/cluster_fixture.h"
+#include "stress/support/gap_watch.h"
 #include "support/places.h"
 #include "support/small_book.h"
 

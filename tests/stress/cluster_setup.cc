@@ -6,7 +6,7 @@
 
 #include <gmock/gmock.h>
 
-#include "support/cluster_run.h"
+#include "stress/support/cluster_run.h"
 #include "support/places.h"
 #include "transport/key_file.h"
 

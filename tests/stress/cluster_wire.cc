@@ -5,7 +5,7 @@
 #include <linux/if_ether.h>
 #include <sys/socket.h>
 
-#include "support/cluster_fixture.h"
+#include "stress/support/cluster_fixture.h"
 
 namespace casbook::cluster_wire_test {
 namespace {

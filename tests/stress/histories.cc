@@ -7,8 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "support/history_rounds.h"
-#include "support/history_tally.h"
+#include "stress/support/history_rounds.h"
+#include "stress/support/history_tally.h"
 #include "support/hunt.h"
 #include "support/run_settings.h"
 #include "support/strike.h"

@@ -1,0 +1,144 @@
+// apply: a file that was cut pays no row that it has not whole, and says so.
+#include "support/places.h"
+#include "unit/support/apply_book.h"
+
+namespace casbook::command_apply_cut_test {
+namespace {
+
+using test_support::Ended;
+using test_support::kApplyHeader;
+using test_support::Words;
+
+constexpr const char* kAmountLast = "payment_id,debit_account,credit_account,ledger,amount\n";
+
+class CommandApplyCut : public test_support::ApplyBook {
+ protected:
+  CommandApplyCut() : ApplyBook(test_support::command_path()) {}
+};
+
+TEST_F(CommandApplyCut, ALastRowIsPaidOnlyWhenItsLastFieldCannotBeCut) {
+  for (const auto& [name, scale] : {std::pair{"JPY", "0"}, {"CZ", "2"}}) {
+    expect_done({"ledger", "open", "b", name, "--scale", scale});
+    expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name});
+    expect_done({"account", "open", "b", std::string("to ") + name, "--ledger", name});
+  }
+  const std::string amounts = kAmountLast, ledgers = kApplyHeader;
+  const std::string times = "payment_id,debit_account,credit_account,amount,ledger,time\n";
+  const std::string accounts = "payment_id,debit_account,amount,ledger,credit_account\n";
+  struct Case {
+    std::string text;
+    bool is_cut;
+  };
+  const Case cases[] = {
+      {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", true},
+      {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", true},
+      {amounts + "c1,bank,bob,CZK,10.25\nc2,bank,bob,CZK,52.1", true},
+      {amounts + "d1,bank,bob,CZK,10.25\nd2,bank,bob,CZK,52.10", false},
+      {amounts + "e1,bank,bob,CZK,10.2\ne2,bank,bob,CZK,10.25\ne3,bank,bob,CZK,52.10", true},
+      {amounts + "f1,bank,bob,CZK,10\nf2,bank,bob,CZK,52", true},
+      {amounts + "g1,bank,bob,CZK,10.25", true},  // no row above
+      {amounts + "h1,from JPY,to JPY,JPY,10\nh2,bank,bob,CZK,10.25\nh3,bank,bob,CZK,1.10", false},
+      {ledgers + "i1,bank,bob,1,CZK\ni2,bank,bob,1,CZK", false},
+      {ledgers + "j1,from CZ,to CZ,1,CZ\nj2,from CZ,to CZ,1,CZ", true},  // of CZK, perhaps
+      {ledgers + "k1,bank,bob,1,CZK\nk2,from JPY,to JPY,1,JPY", true},
+      {ledgers + "l1,bank,bob,1,CZK\nl2,bank,bob,1", true},
+      {ledgers + "m1,bank,bob,1,CZK\nm2,bank,bob,1\n", true},
+      {ledgers + "n1,bank,bob,1,CZK\r\nn2,bank,bob,1,CZK\r", true},
+      {ledgers + "o1,bank,bob,1,CZK\no2,bank,b\xc3", true},
+      {times + "p1,bank,bob,1,CZK,2026-03-01\np2,bank,bob,1,CZK,2026-03-01", true},
+      {times + "q1,bank,bob,1,CZK,\nq2,bank,bob,1,CZK,", true},
+      {accounts + "r1,bank,1,CZK,bob\nr2,bank,1,CZK,bob", true},
+  };
+  for (const auto& [text, is_cut] : cases) {
+    const Ended ended = apply(text);
+    EXPECT_EQ(ended.exit_code, is_cut ? 1 : 0) << text << ended.err;
+    EXPECT_EQ(ended.object().at("cut"), is_cut) << text;
+    EXPECT_EQ(ended.object().at("rejected"), is_cut ? 1 : 0) << text;
+    const auto rows = ended.object().at("rows").get<int>();
+    EXPECT_EQ(ended.object().at("executed"), rows - (is_cut ? 1 : 0)) << text;
+    const std::string line = std::to_string(rows + 1);
+    EXPECT_EQ(ended.err.find("line " + line + ": the file seems to be cut") != ended.err.npos,
+              is_cut)
+        << text << ended.err;
+    EXPECT_EQ(rejects().find("\n" + line + ",") != std::string::npos, is_cut) << text << rejects();
+  }
+}
+
+// Were an id, an amount or a name paid cut, the next longer file would not agree with it.
+TEST_F(CommandApplyCut, NoPlaceToCutAFilePaysWhatTheWholeOneDoesNot) {
+  const std::string files[] = {
+      std::string(kAmountLast) + "a10,bank,bob,CZK,10.25\na11,bank,\"bob\",CZK,1234.50\r\n",
+      "ledger,amount,credit_account,debit_account,payment_id\nCZK,21.75,bob,bank,b10\n"
+      "CZK,13.50,bob,bank,b11\n"};
+  expect_done({"account", "open", "b", "bo", "--ledger", "CZK"});
+  for (const std::string& whole : files) {
+    for (size_t bytes = whole.find('\n'); bytes < whole.size(); ++bytes) {
+      const Ended ended = apply(whole.substr(0, bytes));
+      const bool is_answered = !ended.out.empty() && ended.exit_code >= 0 && ended.exit_code <= 2;
+      EXPECT_TRUE(is_answered) << ended.err;
+    }
+    const Ended ended = apply(whole);
+    EXPECT_EQ(ended.exit_code, 0) << rejects();
+    EXPECT_EQ(ended.object().at("rows"), 2);
+  }
+  EXPECT_EQ(available("bob"), "1280.00");
+  EXPECT_EQ(available("bank"), "-1380.00");
+}
+
+TEST_F(CommandApplyCut, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
+  const std::pair<std::string, std::string> files[] = {
+      {"", "the file is empty"},
+      {"payment_id,debit_acc", "the file ends in this line"},
+      {"payment_id,debit_account,credit_account,amount", "the file ends in this line"},
+      {std::string(kApplyHeader) + "a,bank,bob,1,CZK\nb,bank,\"bo", "line 3"}};
+  for (const auto& [text, message] : files) {
+    const Ended ended = apply(text);
+    EXPECT_EQ(ended.exit_code, 2) << text;
+    EXPECT_NE(ended.err.find(message), ended.err.npos) << ended.err;
+    EXPECT_NE(ended.err.find(text.empty() ? "empty" : "cut"), ended.err.npos) << ended.err;
+  }
+  EXPECT_EQ(available("bob"), "0.00");
+}
+
+TEST_F(CommandApplyCut, OtherRowsOrTotalsThanExpectedPayNothing) {
+  expect_done({"ledger", "open", "b", "JPY", "--scale", "0"});
+  const std::string one = std::string(kApplyHeader) + "a,bank,bob,1.25,CZK\nb,bank,bob,2,CZK\n";
+  const std::string two = one + "c,from,to,500,JPY\n";
+  struct Case {
+    std::string text;
+    Words options;
+    std::string message;
+  };
+  const Case refused[] = {
+      {one, {"--expect-rows", "3"}, "--expect-rows: expected 3 rows, the file has 2"},
+      {one, {"--expect-rows", "1"}, "--expect-rows: expected 1 row, the file has 2"},
+      {one, {"--expect-total", "3.26"}, "expected 3.26 CZK, the file has 3.25 CZK"},
+      {one, {"--expect-total", "3,25"}, "--expect-total: amount \"3,25\""},
+      {one, {"--expect-total", "EUR=3.25"}, "no ledger \"EUR\""},
+      {one, {"--expect-total", "3.25", "--expect-total", "CZK=3.25"}, "given twice for CZK"},
+      {one, {"--expect-total", "3.25", "--expect-total", "JPY=500"}, "the file has 0 JPY"},
+      {one, {"--expect-total", "3.25", "--expect-rows", "1"}, "--expect-rows"},
+      {two, {"--expect-total", "3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
+      {two, {"--expect-total", "CZK=3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
+      {one + "d,bank,bob,1", {"--expect-rows", "3"}, "line 4: the file seems to be cut"},
+      {kApplyHeader, {"--expect-total", "1"}, "expected 1.00 CZK, the file has 0.00 CZK"}};
+  for (const auto& [text, options, message] : refused) {
+    Words all = options;
+    all.push_back("--open-accounts");
+    const Ended ended = apply(text, all);
+    EXPECT_EQ(ended.exit_code, 2) << message;
+    EXPECT_NE(ended.err.find(message), ended.err.npos) << ended.err << message;
+  }
+  EXPECT_EQ(available("bob"), "0.00");
+  EXPECT_EQ(run({"account", "list", "b", "--json"}).objects().size(), 3u);
+  EXPECT_EQ(apply(kApplyHeader, {"--expect-total", "0", "--expect-rows", "0"}).exit_code, 0);
+  EXPECT_EQ(apply(one, {"--expect-total", "3.25", "--expect-rows", "2"}).exit_code, 0);
+  const Words both{"--expect-total", "JPY=500", "--expect-total", "CZK=3.25", "--open-accounts"};
+  EXPECT_EQ(apply(two, both).object().at("executed"), 1);
+  // A row that cannot be sent is in the file all the same.
+  const std::string wrong = std::string(kApplyHeader) + "e,bank,bank,1,CZK\nf,bank,bob,1,CZK\n";
+  EXPECT_EQ(apply(wrong, {"--expect-total", "2", "--expect-rows", "2"}).object().at("executed"), 1);
+}
+
+}  // namespace
+}  // namespace casbook::command_apply_cut_test

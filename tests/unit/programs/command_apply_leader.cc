@@ -1,0 +1,105 @@
+// `apply` on a host of a group while the lead moves. The test plays the daemon.
+#include <atomic>
+#include <filesystem>
+
+#include <fcntl.h>
+#include <gmock/gmock.h>
+
+#include "arena/refusal_counts.h"
+#include "support/cluster_book.h"
+#include "support/places.h"
+#include "unit/support/apply_book.h"
+
+namespace casbook::command_apply_leader_test {
+namespace {
+
+using namespace test_support;
+using testing::HasSubstr;
+
+class ApplyInAGroup : public ApplyBook {
+ protected:
+  ApplyInAGroup() : ApplyBook(command_path()) {}
+  void SetUp() override {
+    ApplyBook::SetUp();
+    expect_done({"resize", "b", "--payments", "20000"});
+    mapping_ = must(arena::attach(bench_.directory(), "b", arena::Access::read_write));
+    book_ = must(Book::attach("b", bench_.directory()));
+    announce_leading(store_.emplace(*mapping_), 1);
+    log::publish_quorum(*store_, book_->position());
+  }
+  static std::string rows(int count) {
+    std::string text = kApplyHeader;
+    for (int i = 0; i < count; ++i) text += "row-" + std::to_string(i) + ",bank,bob,1.00,CZK\n";
+    return text;
+  }
+  // Starts a file, and takes the lead away while it waits for a majority for its first rows.
+  void start_into_an_election() {
+    const uint64_t before = book_->activity().payments;
+    running_.emplace(bench_.program(), words(rows(kRows), {"--wait", "25s"}));
+    ASSERT_TRUE(await([&] { return book_->activity().payments > before; }));
+    replicate::announce_leader(*store_, {0, 0, ""});
+    replicate::announce_leading_until(*store_, 1);
+    majority_.emplace(*store_);
+    const auto* refusals = arena::find_refusal_count(*mapping_, Code::not_leader);
+    ASSERT_TRUE(await([&] { return refusals->load_relaxed() != 0; }));
+  }
+
+  static constexpr int kRows = 5000;  // more than it sends without a majority
+  std::unique_ptr<arena::Mapping> mapping_;
+  std::optional<commit::Store> store_;
+  std::optional<Book> book_;
+  std::optional<Started> running_;
+  std::optional<WillingMajority> majority_;
+};
+
+TEST_F(ApplyInAGroup, WaitsThroughAnElectionThatThisHostWins) {
+  ASSERT_NO_FATAL_FAILURE(start_into_an_election());
+  announce_leading(*store_, 1);
+  const Ended ended = running_->wait();
+  EXPECT_EQ(ended.exit_code, 0) << ended.out << ended.err;
+  EXPECT_EQ(ended.object().at("executed"), kRows);
+}
+
+TEST_F(ApplyInAGroup, EndsWithWhoLeadsWhenAnotherWins) {
+  ASSERT_NO_FATAL_FAILURE(start_into_an_election());
+  announce_following(*store_, 2);
+  const Ended ended = running_->wait();
+  EXPECT_EQ(ended.exit_code, 4);
+  EXPECT_EQ(ended.object().at("refused"), 0);
+  EXPECT_EQ(ended.object().at("executed").dump() + ".00", available("bob"));
+  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 leads: apply the same file there"));
+}
+
+TEST_F(ApplyInAGroup, CallsNoRowExecutedThatAMajorityLacks) {
+  const Ended ended = apply(rows(3), {"--wait", "100ms"});
+  EXPECT_EQ(ended.exit_code, 4);
+  EXPECT_EQ(ended.object().at("unanswered"), 3);
+  EXPECT_THAT(apply(rows(3), {"--wait", "0s"}).err, HasSubstr("--wait: expected"));
+}
+
+TEST_F(ApplyInAGroup, IsRefusedWholeWhereThisHostNeverLed) {
+  announce_following(*store_, 2);
+  const Ended ended = apply(rows(3), {"--wait", "1h"});
+  EXPECT_EQ(ended.exit_code, 1);
+  EXPECT_EQ(ended.object().at("reasons").at("not_leader"), 3);
+  EXPECT_THAT(rejects(), HasSubstr("node 2 at 10.0.0.2:7400 leads"));
+  replicate::announce_leader(*store_, {0, 0, ""});
+  EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("no leader is known here"));
+}
+
+TEST_F(ApplyInAGroup, ABookIsNeverMissingWhileItsFileIsExchanged) {
+  const std::string path = mapping_->path(), other = path + "2";
+  std::filesystem::copy_file(path, other);
+  std::atomic<int> left = 90;  // fewer than an attach has attempts
+  const std::jthread daemon([&] {
+    for (; left > 0; --left, sleep_us(2000))
+      renameat2(AT_FDCWD, path.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
+  });
+  while (left > 0) {
+    const auto book = Book::attach("b", bench_.directory());
+    ASSERT_TRUE(book) << book.error().message();
+  }
+}
+
+}  // namespace
+}  // namespace casbook::command_apply_leader_test

@@ -1,0 +1,272 @@
+// resize(): what a book holds is in the next file, whatever the sizes, and nothing is paid twice.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "daemon/serving/resize.h"
+#include "support/dated_id.h"
+#include "support/places.h"
+#include "support/small_book.h"
+#include "unit/support/aging.h"
+#include "unit/support/interruption.h"
+
+namespace casbook::daemon_resize_test {
+namespace {
+
+using namespace test_support;
+using base::FaultPoint;
+using daemon::NewLimits;
+using testing::HasSubstr;
+
+// An id of each kind in turn.
+PaymentId id_of(uint64_t number, int64_t now_ms) {
+  switch (number % 5) {
+    case 0:
+      return payment_id(number);
+    case 1:
+      return uuid_v7(now_ms, number);
+    case 2:
+      return ulid(now_ms, number);
+    case 3:
+      return payment_id("order " + std::to_string(number));
+    default:
+      return payment_id("an order with a long name, " + std::to_string(number));
+  }
+}
+
+class ResizedBook : public testing::Test {
+ protected:
+  void SetUp() override {
+    for (uint64_t i = 0; i < 12; ++i) accounts_.push_back(book_.open("a" + std::to_string(i)));
+    lease_ = must(book_.session.try_acquire("batch", {.ttl = std::chrono::hours(1)})).lease;
+    for (uint64_t i = 1; i <= kPayments; ++i) receipts_.push_back(must(book_.session.pay(pay(i))));
+    ASSERT_EQ(code_of(book_.session.pay(refused())), Code::insufficient_available);
+  }
+
+  Payment pay(uint64_t number) const {
+    return Payment(id_of(number, now_ms_))
+        .debit(book_.world, static_cast<Amount>(number))
+        .credit(accounts_[number % accounts_.size()], static_cast<Amount>(number));
+  }
+  Payment refused() const {
+    return Payment(payment_id("refused"))
+        .debit(accounts_[0], 1'000'000)
+        .credit(book_.world, 1'000'000);
+  }
+  Result<daemon::Resized> resize(const NewLimits& limits) const {
+    return daemon::resize(book_.directory.path(), "book", limits);
+  }
+
+  // In the file that has the name now.
+  void expect_everything() const {
+    Book book = book_.attach();
+    Session session = must(book.open_session());
+    const CheckReport checked = book.check();
+    EXPECT_TRUE(checked.ok) << testing::PrintToString(checked.problems);
+    for (uint64_t i = 1; i <= kPayments; ++i) {
+      const Receipt again = must(session.pay(pay(i)));
+      EXPECT_TRUE(again.replayed) << i;
+      EXPECT_EQ(again.position, receipts_[i - 1].position) << i;
+    }
+    EXPECT_EQ(code_of(session.pay(refused())), Code::insufficient_available);
+    for (uint64_t a = 0; a < accounts_.size(); ++a) {
+      Amount expected = 0;
+      for (uint64_t i = 1; i <= kPayments; ++i)
+        if (i % accounts_.size() == a) expected += static_cast<Amount>(i);
+      EXPECT_EQ(must(book.balance(accounts_[a])).available, expected);
+      EXPECT_EQ(must(book.find_account(account_id("a" + std::to_string(a)))).index,
+                accounts_[a].index);
+    }
+    EXPECT_EQ(must(book.lease("batch")).lease.token, lease_.token);
+  }
+
+  static constexpr uint64_t kPayments = 120;
+  SmallBook book_;
+  const int64_t now_ms_ = base::wall_clock_ms();
+  std::vector<Account> accounts_;
+  std::vector<Receipt> receipts_;
+  Lease lease_;
+};
+
+TEST_F(ResizedBook, HoldsEverythingWhateverItsSize) {
+  const NewLimits sizes[] = {{.accounts = 5000, .payments = 4000, .leases = 200, .ledgers = 60},
+                             {.accounts = 14, .payments = 220, .leases = 1, .ledgers = 2},
+                             {.sessions = 2, .records = 5000, .window = std::chrono::hours(48)},
+                             {.payments_per_day = 300}};
+  for (const NewLimits& limits : sizes) {
+    must(resize(limits));
+    expect_everything();
+  }
+  const BookStatus status = book_.attach().status();
+  EXPECT_EQ(status.accounts_max, 14u) << "what is not given stays";
+  EXPECT_EQ(status.window, std::chrono::hours(48));
+  EXPECT_GE(status.records_max, 5000u);
+  EXPECT_EQ(status.payments_max_long_ids, 600u);
+}
+
+TEST_F(ResizedBook, GoesOnUnderTheOldToken) {
+  must(resize({.leases = 100}));
+  Book book = book_.attach();
+  Session session = must(book.open_session());
+  const Lease lease = must(book.lease("batch")).lease;
+  const auto guarded = [&](uint64_t number, const Lease& under) {
+    return session.pay(
+        Payment(payment_id(number)).debit(book_.world, 1).credit(accounts_[0], 1).guard(under));
+  };
+  EXPECT_TRUE(guarded(5001, lease));
+  Lease stale = lease;
+  stale.token.value -= 1;
+  EXPECT_EQ(code_of(guarded(5002, stale)), Code::lease_superseded);
+}
+
+TEST_F(ResizedBook, IsRefusedWhatIsTooSmallAndGoesOn) {
+  // More ids than the smallest table has entries.
+  for (uint64_t i = 0; i < 120; ++i)
+    must(book_.session.pay(
+        Payment(payment_id(2000 + i)).debit(book_.world, 1).credit(accounts_[0], 1)));
+  const std::pair<NewLimits, const char*> wrong[] = {{{.accounts = 5}, "accounts"},
+                                                     {{.payments = 1}, "payments"},
+                                                     {{.ledgers = 1}, "ledgers"},
+                                                     {{.accounts = 0}, "accounts"}};
+  for (const auto& [limits, field] : wrong) {
+    const auto resized = resize(limits);
+    ASSERT_EQ(code_of(resized), Code::bad_argument);
+    EXPECT_THAT(resized.error().detail, HasSubstr(field));
+  }
+  EXPECT_TRUE(
+      book_.session.pay(Payment(payment_id(9001)).debit(book_.world, 1).credit(accounts_[0], 1)));
+}
+
+TEST_F(ResizedBook, TellsWhoHasTheOldFileOpen) {
+  must(resize({.accounts = 100}));
+  EXPECT_EQ(code_of(book_.session.pay(pay(1000))), Code::book_moved);
+  EXPECT_EQ(code_of(book_.book.open_session()), Code::book_moved);
+}
+
+// The quarantine is lifted while everything is copied, and somebody pays.
+TEST_F(ResizedBook, StaysWhereItIsWhenItWasOpenedMeanwhile) {
+  Book other = book_.attach();
+  Session payer = must(other.open_session());
+  {
+    const Interruption opened(FaultPoint::create_before_rename, [&] {
+      must(other.set_quarantine(false));
+      must(payer.pay(pay(1000)));
+    });
+    EXPECT_EQ(code_of(resize({.accounts = 100})), Code::quarantined);
+    ASSERT_TRUE(opened.has_happened());
+  }
+  EXPECT_TRUE(must(payer.pay(pay(1000))).replayed);
+  EXPECT_TRUE(payer.pay(pay(1001)));
+}
+
+// The same a moment later: the old file opens, and nobody commits in it.
+TEST_F(ResizedBook, TakesNoPaymentInAFileThatHasRetired) {
+  Book other = book_.attach();
+  Session payer = must(other.open_session());
+  {
+    const Interruption opened(FaultPoint::replace_before_rename, [&] {
+      (void)other.set_quarantine(false);
+      EXPECT_FALSE(payer.pay(pay(1000)));
+    });
+    must(resize({.accounts = 100}));
+    ASSERT_TRUE(opened.has_happened());
+  }
+  EXPECT_EQ(code_of(book_.attach().lookup(pay(1000).id())), Code::payment_missing);
+  expect_everything();
+}
+
+TEST_F(ResizedBook, WaitsForFollowersAndKeepsTheirPlace) {
+  LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments, true));
+  const auto early = resize({.accounts = 100});
+  ASSERT_EQ(code_of(early), Code::backpressure);
+  EXPECT_THAT(early.error().detail, HasSubstr("auditor"));
+  while (must(follower.next())) {
+  }
+  follower.release();
+  must(resize({.accounts = 100}));
+  Book book = book_.attach();
+  must(must(book.open_session()).pay(pay(1000)));
+  LogFollower resumed = must(book.follow("auditor", FullPolicy::refuse_payments));
+  bool has_payment = false;
+  while (const auto record = must(resumed.next()))
+    has_payment |= record->payment.id == pay(1000).id();
+  EXPECT_TRUE(has_payment);
+}
+
+TEST_F(ResizedBook, WaitsForAFollowerThatFellBehindWhileItWasShut) {
+  LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments));
+  const Interruption paid(FaultPoint::quarantine_before_seal,
+                          [&] { must(book_.session.pay(pay(1000))); });
+  EXPECT_EQ(code_of(resize({.accounts = 100})), Code::backpressure);
+  EXPECT_TRUE(paid.has_happened());
+}
+
+TEST_F(ResizedBook, IsSoundWithALeaseOfAnAttachmentThatItHasNoSlotFor) {
+  must(resize({.sessions = 40}));
+  std::vector<Book> attached;
+  while (attached.size() < 30) attached.push_back(book_.attach());
+  Session holder = must(attached.back().open_session());
+  must(holder.try_acquire("late", {.ttl = std::chrono::hours(1)}));
+  must(resize({.sessions = 2}));
+  EXPECT_THAT(book_.attach().check().problems, testing::IsEmpty());
+}
+
+// Ids with a date that had left the book before stay refused, wherever they would stand now.
+TEST(ResizedWindow, PaysNothingThatHasLeftIt) {
+  SmallBook book({.accounts = 8,
+                  .payments = 24,
+                  .window = std::chrono::hours(1),
+                  .leases = 1,
+                  .ledgers = 2,
+                  .sessions = 4,
+                  .records = 256});
+  const Account a = book.open("a");
+  const auto pay = [&](Session& session, const PaymentId& id) {
+    return session.pay(Payment(id).debit(book.world, 1).credit(a, 1));
+  };
+  std::vector<PaymentId> old;
+  for (uint64_t round = 0; round < 40; ++round) {
+    for (uint64_t i = 0; i < 8; ++i) {
+      old.push_back(uuid_v7(base::wall_clock_ms(), old.size()));
+      must(pay(book.session, old.back()));
+    }
+    step_time(20 * 60'000);
+  }
+  must(daemon::resize(book.directory.path(), "book", {.payments = 1000}));
+  Book next = book.attach();
+  Session session = must(next.open_session());
+  const Amount before = must(next.balance(a)).available;
+  uint64_t refused = 0;
+  for (const PaymentId& id : old) {
+    const auto again = pay(session, id);
+    refused += code_of(again) == Code::payment_too_old;
+    EXPECT_TRUE(!again || again->replayed);
+  }
+  EXPECT_GT(refused, 0u);
+  EXPECT_EQ(must(next.balance(a)).available, before);
+  EXPECT_TRUE(pay(session, uuid_v7(base::wall_clock_ms(), 99'999)));
+}
+
+// tests/stored/README.md has what it is.
+TEST(StoredBook, IsUpgradedWhole) {
+  const ScratchDirectory directory;
+  const std::string unpack = "gzip -dc " + project_path("tests/stored/casbook.older.gz") + " > " +
+                             directory.path() + "/casbook.older";
+  ASSERT_EQ(std::system(unpack.c_str()), 0);
+  const auto balances = [&] {
+    const BookSnapshot all = must(must(Book::observe("older", directory.path())).snapshot());
+    std::vector<std::pair<uint32_t, Amount>> list;
+    for (const auto& line : all.accounts) list.emplace_back(line.account.index, line.available);
+    return list;
+  };
+  const auto before = balances();
+  ASSERT_GT(before.size(), 2u);
+  const daemon::Resized done = must(daemon::upgrade(directory.path(), "older"));
+  EXPECT_EQ(done.old_format, 7u);
+  EXPECT_EQ(done.format, 8u);
+  EXPECT_EQ(balances(), before);
+  EXPECT_TRUE(must(Book::observe("older", directory.path())).check().ok);
+  EXPECT_EQ(must(daemon::upgrade(directory.path(), "older")).old_format, 8u) << "nothing to do";
+}
+
+}  // namespace
+}  // namespace casbook::daemon_resize_test

@@ -1,0 +1,301 @@
+// Slots that move, and what comes along.
+#include <thread>
+
+#include <gmock/gmock.h>
+
+#include "protocol/member.h"
+#include "support/group_books.h"
+#include "unit/support/aging.h"
+
+namespace casbook::groups_moves_test {
+namespace {
+
+using namespace test_support;
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using Fate = GroupBooks::Fate;
+
+// {a}1 has 100, in group 1 of two.
+class SlotMove : public testing::Test {
+ public:
+  SlotMove() {
+    books.found();
+    books.open("bank", {}), books.open("{a}1"), books.open("{a}2");
+    must(books.pay(payment_id("funds"), "bank", "{a}1", 100));
+  }
+  Payment payment(const PaymentId& id, Amount amount) {
+    return Payment(id)
+        .debit(books.handle_of("{a}1"), amount)
+        .credit(books.handle_of("{a}2"), amount);
+  }
+  Payment payment(const char* id, Amount amount) { return payment(payment_id(id), amount); }
+  Payment hold(const char* id, Amount amount) {
+    return Payment(payment_id(id)).debit(books.handle_of("{a}1"), amount);
+  }
+  Session& session() { return books.home_of("{a}").session; }
+  void move_to(uint32_t group) { books.move("{a}", group, books.layout.revision + 1); }
+  // Calls `act` before each message that is sent in that phase of group 1.
+  void during(book::MovePhase phase, const std::function<void()>& act) {
+    books.fate = [this, phase, act](const cluster::Envelope&) {
+      if (books[1].seat->slots().head().move.phase == phase) act();
+      return Fate::arrives;
+    };
+  }
+
+  GroupFiles files{2};
+  GroupBooks books{files};
+};
+
+TEST_F(SlotMove, BringsAccountsAsTheyWereAndLeavesNoneToUse) {
+  const AccountOptions options{"EUR", {-5, 900}, 42, {1, 2}};
+  const Account left = must(session().open_account(account_id("{a}3"), options));
+  must(session().change_account(left, {.frozen = Frozen::debits}));
+  must(session().close_account(books.handle_of("{a}2")));
+  const AccountInfo before = must(books[1].book.account_info(left));
+  const Payment stale = payment("stale", 1);
+  step_time(5000);
+  move_to(2);
+  const AccountInfo after = must(books[2].book.account_info(books.handle_of("{a}3")));
+  EXPECT_EQ(
+      std::tie(after.limits, after.code, after.user_data, after.opened_ms, after.frozen),
+      std::tie(options.limits, options.code, options.user_data, before.opened_ms, before.frozen));
+  EXPECT_TRUE(must(books[2].book.account_info(books.handle_of("{a}2"))).closed);
+  EXPECT_EQ(books.funds_of("{a}1"), "100/0");
+  EXPECT_EQ(books.find_problems(), "");
+
+  const Route route = must(books[1].book.route(account_id("{a}3")));
+  EXPECT_EQ(std::tuple(route.slot, route.group, route.is_here), std::tuple(15495u, 2u, false));
+  Session& former = books[1].session;
+  EXPECT_THAT(former.pay(stale).error().message(), HasSubstr("slot 15495 is in group 2"));
+  EXPECT_THAT((std::vector{
+                  code_of(books[1].book.balance(left)), code_of(books[1].book.balances({&left, 1})),
+                  code_of(former.set_limits(left, {})), code_of(former.close_account(left)),
+                  code_of(former.pay_linked({&stale, 1})),
+                  code_of(former.open_account(account_id("{a}4"), options))}),
+              testing::Each(Code::slot_moved));
+}
+
+// Returns the funds after each kind of request was made before a move, and again after it.
+std::string send_twice(GroupBooks& books,
+                       const std::function<Payment(const char*, Amount)>& payment) {
+  const auto send_all = [&] {
+    Session& session = books.home_of("{a}").session;
+    const Payment list[] = {payment("list 1", 2), payment("a list's id of more than 16 bytes", 3)};
+    const auto hold = Payment(payment_id("hold")).debit(books.handle_of("{a}1"), 20);
+    return std::vector{
+        must(session.pay(payment("plain", 1))).time_ms, must(session.pay_linked(list))[1].time_ms,
+        session.pay(payment("refused", 500)).error().time_ms, must(session.hold(hold, 1h)).time_ms,
+        must(session.capture(payment_id("hold"), payment("capture", 10))).time_ms};
+  };
+  const auto first = send_all();
+  step_time(1000);
+  books.move("{a}", 2, 1);
+  if (base::mutated(base::Mutant::ids_left_behind))
+    must(books.home_of("{a}").session.pay(payment("plain", 1)));
+  else if (send_all() != first)
+    return "other answers";
+  return books.funds_of("{a}1");
+}
+
+TEST_F(SlotMove, BringsTheFirstAnswersOfItsPayments) {
+  EXPECT_EQ(send_twice(books, [this](auto id, auto amount) { return payment(id, amount); }),
+            "84/0");
+  EXPECT_EQ(code_of(session().pay(payment("plain", 2))), Code::payment_conflict);
+  EXPECT_EQ(code_of(session().void_hold(payment_id("hold"))), Code::hold_ended);
+  EXPECT_EQ(code_of(books[2].book.lookup(payment_id("funds"))), Code::payment_missing)
+      << "the bank's";
+  EXPECT_TRUE(must(books.pay(payment_id("funds"), "bank", "{a}1", 100)).replayed);
+}
+
+TEST_F(SlotMove, WithoutItsIdsWouldPayTwice) {
+  base::probes.mutant = base::Mutant::ids_left_behind;
+  EXPECT_EQ(send_twice(books, [this](auto id, auto amount) { return payment(id, amount); }),
+            "83/0");
+}
+
+TEST_F(SlotMove, LetsARefundBeRepeatedAndNoMoreBeGivenBack) {
+  must(session().pay(payment("sale", 40)));
+  const PaymentInfo sale = must(books[1].book.lookup(payment_id("sale")));
+  const auto refund = [&](const char* id, std::optional<PaymentInfo> original = {}) {
+    return session().refund({payment_id("sale"), 30, original}, Payment(payment_id(id)));
+  };
+  must(refund("back"));
+  for (const uint32_t group : {2, 1}) {
+    move_to(group);
+    EXPECT_TRUE(must(refund("back")).replayed);
+    EXPECT_EQ(code_of(refund("again")), Code::overrun);
+    EXPECT_EQ(code_of(refund("again", sale)), Code::bad_argument);
+  }
+  EXPECT_EQ(books.funds_of("{a}1"), "90/0");
+}
+
+TEST_F(SlotMove, KeepsTwoPaymentsApartThatHadOneIdInTwoGroups) {
+  move_to(2);
+  books.open("{bank}2");
+  must(session().pay(payment("same", 1)));
+  must(books.pay(payment_id("same"), "bank", "{bank}2", 5));
+  move_to(1);
+  EXPECT_TRUE(must(session().pay(payment("same", 1))).replayed);
+  EXPECT_TRUE(must(books.pay(payment_id("same"), "bank", "{bank}2", 5)).replayed);
+  EXPECT_THAT(session().refund({payment_id("same")}, Payment(payment_id("back"))).error().detail,
+              HasSubstr("two slots"));
+  EXPECT_EQ(books.find_problems(), "");
+}
+
+TEST_F(SlotMove, LetsNoDatedIdBePaidAgainThatTheFormerOwnerHasEvicted) {
+  const PaymentId old = uuid_v7(base::wall_clock_ms(), 1);
+  must(session().pay(payment(old, 1)));
+  pass_window(books[1].book, session());
+  move_to(2);
+  EXPECT_EQ(code_of(session().pay(payment(old, 1))), Code::payment_too_old);
+  must(session().pay(payment(uuid_v7(base::wall_clock_ms(), 2), 1)));
+}
+
+TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
+  must(session().hold(hold("soon", 10), 10min)),
+      must(session().hold(hold("never", 20), kHoldForever));
+  must(session().change_leases([](LeaseStep& step) {
+    step.grant("{a}soon", "one", 10min), step.grant("{a}never", "two", kNoEnd);
+  }));
+  must(session().try_acquire("{a}of a process", {.ttl = 1h}));
+  step_time(6 * 60'000);
+  for (const uint32_t group : {2, 1, 2}) move_to(group);
+  EXPECT_EQ(books.funds_of("{a}1"), "70/30");
+  EXPECT_EQ(code_of(books[1].book.hold(payment_id("never"))), Code::hold_missing);
+  EXPECT_EQ(code_of(books[1].session.void_hold(payment_id("never"))), Code::hold_missing);
+  EXPECT_EQ(
+      code_of(books[1].session.change_leases([](LeaseStep& step) { (void)step.read("{a}soon"); })),
+      Code::slot_moved);
+  EXPECT_THAT(books[1].book.leases(),
+              testing::ElementsAre(testing::Field(&LeaseInfo::name, "{a}of a process")));
+  step_time(3 * 60'000);
+  EXPECT_EQ(must(session().expire_holds()), 0u);
+  EXPECT_GT(must(books[2].book.lease("{a}soon")).remaining, 0s);
+  step_time(2 * 60'000);
+  EXPECT_EQ(must(session().expire_holds()), 1u);
+  EXPECT_LT(must(books[2].book.lease("{a}soon")).remaining, 0s);
+  EXPECT_EQ(must(books[2].book.lease("{a}never")).value, "two");
+  must(session().capture(payment_id("never"), payment("capture", 15)));
+  EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "85/0");
+}
+
+TEST_F(SlotMove, ThatComesBackCallsNoHoldVoidedThatWasCapturedElsewhere) {
+  must(session().hold(hold("h", 10), kHoldForever));
+  move_to(2);
+  must(session().capture(payment_id("h"), payment("capture", 10)));
+  pass_window(books[2].book, session());
+  move_to(1);
+  EXPECT_EQ(code_of(session().void_hold(payment_id("h"))), Code::hold_missing);
+}
+
+TEST_F(SlotMove, TakesPaymentsWhileItCopiesAlsoMoreThanTheRingHolds) {
+  must(session().hold(hold("hold", 10), 1h));
+  uint64_t paid = 0;
+  during(book::MovePhase::copying, [&] {
+    must(session().pay(payment(payment_id(++paid), 1)));
+    must(session().void_hold(payment_id("hold")));
+    for (int i = 0; i < 2000 && paid == 2; ++i)
+      must(session().set_limits(books.handle_of("bank"), {}));
+  });
+  move_to(2);
+  ASSERT_GE(paid, 3u);
+  for (uint64_t n = 1; n <= paid; ++n)
+    EXPECT_TRUE(must(session().pay(payment(payment_id(n), 1))).replayed);
+  EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), std::to_string(100 - paid) + "/0");
+}
+
+TEST_F(SlotMove, BehindTheFenceChangesNothingOfItsOwnAndStopsNoOtherSlot) {
+  books.open("{bank}2");
+  std::vector<Code> answers;
+  during(book::MovePhase::fenced, [&] {
+    answers = {code_of(session().pay(payment("p", 1))),
+               code_of(books[1].book.balance(books.handle_of("{a}1"))),
+               code_of(books.pay(payment_id("q"), "bank", "{bank}2", 1))};
+  });
+  move_to(2);
+  EXPECT_THAT(answers, testing::ElementsAre(Code::slot_moving, kDone, kDone));
+  must(session().pay(payment("p", 1)));
+}
+
+TEST_F(SlotMove, GoesBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
+  books.move("bob", 2, 1);
+  books.open("bob");
+  (void)books.send(payment_id("p"), "{a}1", "bob", 30);
+  books.fence_max = 5ms;
+  books.want("{a}", 2, 2);
+  EXPECT_EQ(code_of(books.try_move()), Code::wait_timeout);
+  EXPECT_EQ(books.group_of("{a}"), 1u);
+  EXPECT_EQ(books.find_problems(), "");
+  must(session().pay(payment("q", 1)));
+  // One that ends behind the fence comes along.
+  books.fence_max = 1min;
+  during(book::MovePhase::copying, [&] { (void)books.send(payment_id("r"), "{a}1", "bob", 5); });
+  std::jthread courier([&](const std::stop_token& stop) {
+    GroupBooks own(files);
+    while (!stop.stop_requested())
+      if (own[1].seat->slots().head().move.phase == book::MovePhase::fenced) (void)own.deliver();
+  });
+  must(books.try_move());
+  EXPECT_TRUE(must(books.send(payment_id("r"), "{a}1", "bob", 5)).replayed);
+  EXPECT_EQ(books.funds_of("{a}1") + " " + books.funds_of("bob"), "64/0 35/0");
+}
+
+TEST_F(SlotMove, GoesBackAndSaysWhyWhereTheTargetCannotTakeIt) {
+  books.move("bob", 2, 1);
+  books.open("bob", {});
+  must(books[2].session.hold(Payment(payment_id("h")).debit(books.handle_of("bob"), 1), 1h));
+  must(session().hold(hold("h", 10), 1h));
+  books.want("{a}", 2, 2);
+  EXPECT_THAT(books.try_move().error().message(), HasSubstr("both groups have an open hold \"h\""));
+  must(session().void_hold(payment_id("h")));
+  for (int n = 0; books[2].session.open_account(account_id("{bob}" + std::to_string(n)), {"EUR"});)
+    ++n;
+  books.open("{a}3");
+  EXPECT_THAT(books.try_move().error().message(), HasSubstr("group 2: accounts: casbook resize"));
+  EXPECT_EQ(books.group_of("{a}"), 1u);
+  EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "100/0");
+}
+
+TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutNorByHearsay) {
+  books.move("{a}", 2, 5);
+  books.move("{a}", 1, 4);
+  const uint32_t slot = slot_of("a");
+  must(cluster::learn_owners(*books[2].seat, {{slot, slot, 1, 9}}));
+  must(cluster::learn_owners(*books[1].seat, {{slot, slot, 1, 9}}));
+  EXPECT_EQ(books.group_of("{a}"), 2u);
+  EXPECT_EQ(books.find_problems(), "");
+}
+
+TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAfterItsWindow) {
+  const GroupFiles files(2);
+  GroupBooks books(files);
+  books.open("bank", {}), books.open("alice");
+  EXPECT_EQ(must(books[1].book.route(account_id("alice"))).group, 0u);
+  must(books.pay(payment_id("before"), "bank", "alice", 100));
+  books.found();
+  EXPECT_TRUE(must(books.pay(payment_id("before"), "bank", "alice", 100)).replayed);
+  books.want("alice", 2, 1);
+  EXPECT_THAT(books.try_move().error().message(), HasSubstr("have left its window of 24h"));
+  pass_window(books[1].book, books[1].session);
+  must(books.try_move());
+  EXPECT_EQ(books.group_of("alice"), 2u);
+  EXPECT_EQ(books.funds_of("alice") + books.find_problems(), "100/0");
+}
+
+TEST(Founding, TakesNoBookWithAccountsButTheFirstAndNoneTwice) {
+  const GroupFiles files(2);
+  GroupBooks books(files);
+  must(books[2].session.open_ledger("EUR", 2));
+  must(books[2].session.open_account(account_id("alice"), {"EUR"}));
+  EXPECT_THAT(books.ask(kTestCluster, 2, cluster::Join{}, {}).error().detail,
+              HasSubstr("without accounts"));
+  must(books.ask(kTestCluster, 1, cluster::Join{}, {}));
+  EXPECT_THAT(books.ask(kTestCluster + 1, 1, cluster::Join{}, {}).error().detail,
+              HasSubstr("another cluster"));
+  const std::string as_second = cluster::encode({kTestCluster, 2, cluster::Credits{}});
+  EXPECT_THAT(cluster::decode_answer(books.answer(1, as_second)).error().detail,
+              HasSubstr("is group 1"));
+}
+
+}  // namespace
+}  // namespace casbook::groups_moves_test

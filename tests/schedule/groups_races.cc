@@ -90,12 +90,12 @@ std::string race(Random random, base::Mutant mutant) {
       schedule.step(caller);
   };
   run_some();
-  books.fate = [&](const cluster::Envelope&) {
+  books.fate = [&](const sharding::Envelope&) {
     if (random.one_in(3)) run_some();
     return GroupBooks::Fate::arrives;
   };
   books.move("{a}", 2, 2);
-  books.fate = [](const cluster::Envelope&) { return GroupBooks::Fate::arrives; };
+  books.fate = [](const sharding::Envelope&) { return GroupBooks::Fate::arrives; };
   if (!schedule.finish(caller) || schedule.has_failed()) return "failed: " + schedule.failure();
   if (crosses) must(books.pay(payment_id("across"), "bank", "{a}2", 5));
   const bool is_refused =

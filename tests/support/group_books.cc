@@ -16,15 +16,16 @@ GroupBooks::GroupBooks(const GroupFiles& files) {
     Book book = must(Book::attach("book", directory.path()));
     Session session = must(book.open_session());
     auto core = must(api::open_core(directory.path(), "book", arena::Access::read_write));
-    groups_.push_back({std::move(book), std::move(session), must(cluster::Seat::open(core))});
+    groups_.push_back(
+        {std::move(book), std::move(session), must(sharding::PinnedSession::open(core))});
     layout.groups[groups_.size()] = {"host:1", 1};
   }
 }
 
 void GroupBooks::found() {
   for (const auto& [group, hosts] : layout.groups) {
-    must(ask(kTestCluster, group, cluster::Join{layout.groups}, {}));
-    must(cluster::Mover(*(*this)[group].seat, *this, fence_max).advance(nullptr));
+    must(ask(kTestCluster, group, sharding::Join{layout.groups}, {}));
+    must(sharding::Mover(*(*this)[group].pinned_session, *this, fence_max).advance(nullptr));
   }
 }
 
@@ -60,9 +61,10 @@ Result<Receipt> GroupBooks::send(const PaymentId& id, std::string_view from, std
       .credit(is_local ? handle_of(to) : payer, amount)
       .reference(reference);
   if (is_local) return home.session.pay(payment);
-  const cluster::Order order{payment, {account_id(from), account_id(to)}};
-  if (auto first = cluster::find_answer(home.seat->core(), id, order.content())) return *first;
-  const auto begun = cluster::begin_crossing(*home.seat, order);
+  const sharding::Order order{payment, {account_id(from), account_id(to)}};
+  if (auto first = sharding::find_answer(home.pinned_session->core(), id, order.content()))
+    return *first;
+  const auto begun = sharding::begin_crossing(*home.pinned_session, order);
   return begun ? Error{.code = Code::outcome_unknown} : begun.error();
 }
 
@@ -80,7 +82,8 @@ Result<void> GroupBooks::deliver() {
   Result<void> first;
   for (Group& source : groups_)
     for (const auto& [target, hosts] : layout.groups)
-      if (auto done = cluster::Courier(*source.seat, *this, target).deliver(); !done && first)
+      if (auto done = sharding::CreditSender(*source.pinned_session, *this, target).deliver();
+          !done && first)
         first = done.error();
   return first;
 }
@@ -94,8 +97,8 @@ Result<void> GroupBooks::try_move() {
   Result<void> first;
   for (bool has_worked = true; std::exchange(has_worked, false);)
     for (Group& group : groups_) {
-      const auto done =
-          cluster::Mover(*group.seat, *this, fence_max).advance(first ? &layout : nullptr);
+      const auto done = sharding::Mover(*group.pinned_session, *this, fence_max)
+                            .advance(first ? &layout : nullptr);
       has_worked |= done ? *done : static_cast<bool>(first);
       if (!done && first) first = done.error();
     }
@@ -111,7 +114,7 @@ void GroupBooks::move(std::string_view account, uint32_t group, uint32_t revisio
 
 std::string GroupBooks::find_problems() {
   std::string text;
-  for (const std::string& problem : must(cluster::audit_cluster(*this, layout, {})).problems)
+  for (const std::string& problem : must(sharding::audit_cluster(*this, layout, {})).problems)
     text += problem + "; ";
   for (const Group& group : groups_)
     for (const std::string& problem : group.book.check().problems) text += problem + "; ";
@@ -119,20 +122,20 @@ std::string GroupBooks::find_problems() {
 }
 
 std::string GroupBooks::answer(uint32_t group, const std::string& request) {
-  cluster::Seat& seat = *(*this)[group].seat;
-  const auto envelope = cluster::decode_request(request);
-  if (!envelope) return cluster::encode(envelope.error());
-  if (auto own = cluster::check_addressee(seat.core(), *envelope); !own)
-    return cluster::encode(own.error());
-  return cluster::encode(cluster::is_slow(envelope->request)
-                             ? cluster::answer_slow(seat.core(), envelope->request)
-                             : cluster::answer_quick(seat, *envelope));
+  sharding::PinnedSession& pinned_session = *(*this)[group].pinned_session;
+  const auto envelope = sharding::decode_request(request);
+  if (!envelope) return sharding::encode(envelope.error());
+  if (auto own = sharding::check_addressee(pinned_session.core(), *envelope); !own)
+    return sharding::encode(own.error());
+  return sharding::encode(sharding::is_slow(envelope->request)
+                              ? sharding::answer_slow(pinned_session.core(), envelope->request)
+                              : sharding::answer_quick(pinned_session, *envelope));
 }
 
 Result<std::string> GroupBooks::exchange(uint32_t group, const std::string& request,
                                          std::chrono::milliseconds) {
   requests.emplace_back(group, request);
-  const Fate its = fate(must(cluster::decode_request(request)));
+  const Fate its = fate(must(sharding::decode_request(request)));
   if (its == Fate::request_lost) return Code::io_error;
   std::string bytes = answer(group, request);
   return its == Fate::arrives ? Result(std::move(bytes)) : Code::io_error;

@@ -1,11 +1,11 @@
-// The books of a cluster in one process: real movers, couriers and members, joined by a link that
+// The books of a cluster in one process: real movers, senders and members, joined by a link that
 // calls the other side at once, and may lose what it carries. Everything is of level `memory`.
 #pragma once
 
 #include <deque>
 
 #include "protocol/audit.h"
-#include "protocol/courier.h"
+#include "protocol/credit_sender.h"
 #include "protocol/mover.h"
 #include "protocol/orders.h"
 #include "support/small_book.h"
@@ -23,12 +23,12 @@ struct GroupFiles {
 };
 
 // What one process has of them.
-class GroupBooks : public cluster::Link {
+class GroupBooks : public sharding::Link {
  public:
   struct Group {
     Book book;
     Session session;
-    std::unique_ptr<cluster::Seat> seat;
+    std::unique_ptr<sharding::PinnedSession> pinned_session;
   };
   enum class Fate { arrives, request_lost, answer_lost };
 
@@ -51,7 +51,7 @@ class GroupBooks : public cluster::Link {
   // The same, delivered until it has its answer.
   Result<Receipt> pay(const PaymentId& id, std::string_view from, std::string_view to,
                       Amount amount, std::string_view reference = {});
-  // Runs a new courier from each group to each, once. Returns the first error.
+  // Runs a new credit sender from each group to each, once. Returns the first error.
   Result<void> deliver();
 
   // Puts the slot of that account into the layout, as `revision`.
@@ -66,9 +66,9 @@ class GroupBooks : public cluster::Link {
   // Gives a request to its group.
   std::string answer(uint32_t group, const std::string& request);
 
-  cluster::Layout layout{.cluster = kTestCluster};
+  sharding::Layout layout{.cluster = kTestCluster};
   std::chrono::milliseconds fence_max{60'000};
-  std::function<Fate(const cluster::Envelope&)> fate = [](auto&) { return Fate::arrives; };
+  std::function<Fate(const sharding::Envelope&)> fate = [](auto&) { return Fate::arrives; };
   std::vector<std::pair<uint32_t, std::string>> requests;  // all that were sent
 
  private:

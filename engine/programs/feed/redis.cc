@@ -145,10 +145,10 @@ Result<Cursor> Redis::open(const std::string& book_id) {
 }
 
 Result<void> Redis::connect() {
-  constexpr timeval kPatience{10, 0};
-  connection_.reset(redisConnectWithTimeout(address_.host.c_str(), address_.port, kPatience));
+  constexpr timeval kTimeout{10, 0};
+  connection_.reset(redisConnectWithTimeout(address_.host.c_str(), address_.port, kTimeout));
   if (!connection_) return Code::no_memory;
-  if (connection_->err != 0 || redisSetTimeout(connection_.get(), kPatience) != REDIS_OK)
+  if (connection_->err != 0 || redisSetTimeout(connection_.get(), kTimeout) != REDIS_OK)
     return base::error_of(Code::io_error, std::string("Redis: ") + connection_->errstr);
   Result<void> done;
   if (!address_.password.empty())

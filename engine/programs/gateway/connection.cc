@@ -15,9 +15,9 @@ constexpr uint64_t kRetryPauseMsMax = 100;
 
 }  // namespace
 
-Connection::Connection(Service& service, Workbench& bench, Channel channel, Client client)
+Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel, Client client)
     : service_(service),
-      bench_(bench),
+      buffers_(buffers),
       channel_(std::move(channel)),
       poll_(service.loop, this, uv_poll_init, channel_.fd()),
       client_(std::move(client)) {
@@ -35,7 +35,7 @@ void Connection::resume() {
   if (service_.loop.now_ms() < *resume_ms_ && !(client_.job && client_.job->is_done)) return;
   input_.erase(0, run_requests(input_));
   update_memory();
-  bench_.shed_memory();
+  buffers_.shed_memory();
 }
 
 void Connection::send(const Watermarks& watermarks) {
@@ -62,8 +62,8 @@ void Connection::send(const Watermarks& watermarks) {
 }
 
 bool Connection::try_leave_agenda() {
-  is_on_agenda_ = resume_ms_ || awaited();
-  return !is_on_agenda_;
+  is_pending_ = resume_ms_ || awaited();
+  return !is_pending_;
 }
 
 void Connection::check_standing() {
@@ -73,7 +73,7 @@ void Connection::check_standing() {
     return close();
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
-  if (!is_on_agenda_ && now_ms > active_ms_ + idle_max_ms) return close();
+  if (!is_pending_ && now_ms > active_ms_ + idle_max_ms) return close();
   if (client_.is_dismissed) join_agenda();
 }
 
@@ -94,12 +94,12 @@ void Connection::handle_readiness(int status, int events) {
 }
 
 void Connection::receive() {
-  const auto got = channel_.read(bench_.received);
+  const auto got = channel_.read(buffers_.received);
   if (got.has_ended && state_ == State::draining) return close();
   if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
   if (got.bytes == 0 || client_.is_dismissed) return;
   if (!std::exchange(has_spoken_, true)) client_.user = find_implicit_user();
-  const std::string_view bytes(bench_.received.data(), got.bytes);
+  const std::string_view bytes(buffers_.received.data(), got.bytes);
   if (input_.empty()) {
     input_ = bytes.substr(run_requests(bytes));
   } else {
@@ -107,7 +107,7 @@ void Connection::receive() {
     input_.erase(0, run_requests(input_));
   }
   update_memory();
-  bench_.shed_memory();
+  buffers_.shed_memory();
 }
 
 // Returns the user that needs no AUTH: that of the client's certificate, or an open default user.
@@ -120,7 +120,7 @@ std::shared_ptr<const User> Connection::find_implicit_user() const {
 
 // Returns how many bytes it has consumed.
 size_t Connection::run_requests(std::string_view input) {
-  RequestReader& reader = bench_.reader;
+  RequestReader& reader = buffers_.reader;
   const uint64_t now_ms = service_.loop.now_ms();
   const int64_t began_ms =
       base::wall_clock_ms();  // the cheapest clock; a jump ends one slice early
@@ -136,13 +136,13 @@ size_t Connection::run_requests(std::string_view input) {
     if (status == RequestReader::Status::malformed) refuse("ERR Protocol error: " + reader.fault());
     if (status != RequestReader::Status::complete) break;
     if (!reader.words().empty()) {
-      const auto condition = dispatch(service_, client_, reader.words(), bench_.reply);
+      const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
       if (!condition) {
         resume_ms_ = now_ms + std::min(1 + (now_ms - *client_.postponed_ms) / 4, kRetryPauseMsMax);
         break;
       }
-      answers_.push(bench_.reply.bytes(), *condition);
-      answer_bytes += bench_.reply.bytes().size();
+      answers_.push(buffers_.reply.bytes(), *condition);
+      answer_bytes += buffers_.reply.bytes().size();
       active_ms_ = now_ms;
     }
     consumed += reader.bytes();
@@ -173,7 +173,7 @@ void Connection::update_memory() {
 }
 
 void Connection::join_agenda() {
-  if (!std::exchange(is_on_agenda_, true)) bench_.agenda.push_back(this);
+  if (!std::exchange(is_pending_, true)) buffers_.pending.push_back(this);
 }
 
 // The end of the turn destroys it.

@@ -15,17 +15,17 @@ namespace casbook::gateway {
 class Connection;
 
 // What the connections share beside the service. One runs at a time, so one set of buffers does.
-struct Workbench {
+struct SharedBuffers {
   RequestReader reader;
   std::function<void()> shed_memory;
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
-  std::vector<Connection*> agenda{};  // those that the end of this turn has to look at
+  std::vector<Connection*> pending{};  // those that the end of this turn has to look at
 };
 
 class Connection {
  public:
-  Connection(Service& service, Workbench& bench, Channel channel, Client client);
+  Connection(Service& service, SharedBuffers& buffers, Channel channel, Client client);
   ~Connection();
 
   uint64_t id() const { return client_.id; }
@@ -37,7 +37,7 @@ class Connection {
 
   void resume();
   void send(const Watermarks& watermarks);
-  // Returns whether it has left the agenda, for only its socket can give it work again.
+  // Returns whether it is no longer pending, because only its socket can give it work again.
   bool try_leave_agenda();
   // Ends it if it was dismissed, or idle for too long. Called a few times a second.
   void check_standing();
@@ -58,7 +58,7 @@ class Connection {
   void close();
 
   Service& service_;
-  Workbench& bench_;
+  SharedBuffers& buffers_;
   Channel channel_;
   Handle<uv_poll_t> poll_;
   Client client_;
@@ -70,7 +70,7 @@ class Connection {
   uint64_t active_ms_ = opened_ms_;
   size_t memory_bytes_ = 0;
   int polled_events_ = 0;
-  bool has_spoken_ = false, has_hung_up_ = false, is_on_agenda_ = false;
+  bool has_spoken_ = false, has_hung_up_ = false, is_pending_ = false;
 };
 
 }  // namespace casbook::gateway

@@ -9,7 +9,7 @@
 #include "gateway/access.h"
 #include "gateway/connection.h"
 #include "gateway/listener.h"
-#include "gateway/peers/agents.h"
+#include "gateway/peers/peer_threads.h"
 #include "shared/event_log.h"
 #include "shared/listen_address.h"
 #include "shared/service_manager.h"
@@ -42,7 +42,7 @@ class GatewayServer {
   void run();
 
  private:
-  struct Entrance {
+  struct ListenerKind {
     bool is_local, is_tcp;
   };
 
@@ -50,7 +50,7 @@ class GatewayServer {
   Result<void> load_access();
   Result<void> listen();
   void add_listener(arena::OsFile socket, const std::string& path, bool is_local);
-  void admit(arena::OsFile socket, Entrance entrance);
+  void admit(arena::OsFile socket, ListenerKind listener_kind);
   void attach();
   void follow_book();
   void end_turn();
@@ -64,11 +64,11 @@ class GatewayServer {
   Loop loop_;
   Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
   Service service_;
-  Workbench bench_{RequestReader(config().request), [this] { shed_memory(); }};
+  SharedBuffers buffers_{RequestReader(config().request), [this] { shed_memory(); }};
   TlsContext tls_;
   BookUsers book_users_;
   PeerAccess peer_access_;
-  Agents agents_{config(), service_.board, [this] { uv_async_send(wake_.get()); }};
+  PeerThreads peer_threads_{config(), service_.peer_state, [this] { uv_async_send(wake_.get()); }};
   std::map<uint64_t, Connection> connections_;
   std::list<Listener> listeners_;
   std::list<Handle<uv_signal_t>> signals_;
@@ -94,7 +94,7 @@ Result<void> GatewayServer::start() {
   if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
     log_event(Severity::warn, "peers_unknown",
               {{"advice", "give CONFIG or --peers, so that clients learn of the other hosts"}});
-  agents_.staff(service_.file()->core(), peer_access_);
+  peer_threads_.start_missing(service_.file()->core(), peer_access_);
   return listen();
 }
 
@@ -149,28 +149,28 @@ Result<void> GatewayServer::listen() {
 }
 
 void GatewayServer::add_listener(arena::OsFile socket, const std::string& path, bool is_local) {
-  const Entrance entrance{is_local, path.empty()};
-  listeners_.emplace_back(loop_, std::move(socket), path, [this, entrance](arena::OsFile client) {
-    admit(std::move(client), entrance);
-  });
+  const ListenerKind listener_kind{is_local, path.empty()};
+  listeners_.emplace_back(
+      loop_, std::move(socket), path,
+      [this, listener_kind](arena::OsFile client) { admit(std::move(client), listener_kind); });
 }
 
-void GatewayServer::admit(arena::OsFile socket, Entrance entrance) {
-  SSL_CTX* const tls = entrance.is_tcp ? tls_.get() : nullptr;
+void GatewayServer::admit(arena::OsFile socket, ListenerKind listener_kind) {
+  SSL_CTX* const tls = listener_kind.is_tcp ? tls_.get() : nullptr;
   if (connections_.size() >= config().clients_max) {
-    ++service_.tally.connections_refused;
+    ++service_.counters.connections_refused;
     Channel refused(std::move(socket), nullptr);
     if (!tls) refused.write("-ERR max number of clients reached\r\n");
-    refused.read(bench_.received);  // unread input would turn the close into a reset
+    refused.read(buffers_.received);  // unread input would turn the close into a reset
     return;
   }
-  const uint64_t id = ++service_.tally.connections;
+  const uint64_t id = ++service_.counters.connections;
   Client client{.id = id,
-                .here = entrance.is_tcp ? own_endpoint(socket.fd()) : first_address_,
+                .here = listener_kind.is_tcp ? own_endpoint(socket.fd()) : first_address_,
                 .there = peer_endpoint(socket.fd()),
-                .is_local = entrance.is_local,
-                .patience = {.timeout = config().timeout}};
-  connections_.try_emplace(id, service_, bench_, Channel(std::move(socket), tls),
+                .is_local = listener_kind.is_local,
+                .wait_policy = {.timeout = config().timeout}};
+  connections_.try_emplace(id, service_, buffers_, Channel(std::move(socket), tls),
                            std::move(client));
 }
 
@@ -179,8 +179,8 @@ void GatewayServer::attach() {
   service_.attached = BookFile::open(config().directory, config().book, wake_.get());
   if (!service_.attached) return;
   ++service_.file_number;
-  service_.board.with([&](auto& state) { state.core = service_.file()->share_core(); });
-  service_.board.wake_all();
+  service_.peer_state.with([&](auto& state) { state.core = service_.file()->share_core(); });
+  service_.peer_state.wake_all();
   service_.shut_since_ms.reset();
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
@@ -192,8 +192,8 @@ void GatewayServer::follow_book() {
   if (service_.file() && service_.file()->is_abandoned()) {
     send_answers(true);
     service_.attached = Code::book_missing;
-    service_.board.with([](auto& state) { state.core.reset(); });
-    service_.board.wake_all();
+    service_.peer_state.with([](auto& state) { state.core.reset(); });
+    service_.peer_state.wake_all();
     log_event(Severity::info, "book_left", {{"book", config().book}});
   }
   if (!service_.file() && loop_.now_ms() >= attach_ms_) attach();
@@ -201,10 +201,10 @@ void GatewayServer::follow_book() {
 
 void GatewayServer::end_turn() {
   follow_book();
-  // By index: an eviction adds to the agenda.
-  for (size_t i = 0; i < bench_.agenda.size(); ++i) bench_.agenda[i]->resume();
+  // By index: an eviction adds a pending connection.
+  for (size_t i = 0; i < buffers_.pending.size(); ++i) buffers_.pending[i]->resume();
   const Watermarks seen = send_answers(false);
-  std::erase_if(bench_.agenda, [this](Connection* connection) {
+  std::erase_if(buffers_.pending, [this](Connection* connection) {
     return connection->is_closed() ? connections_.erase(connection->id()) != 0
                                    : connection->try_leave_agenda();
   });
@@ -215,11 +215,11 @@ void GatewayServer::end_turn() {
 // The last client first, as Redis does: the other order wakes clients while the gateway still has
 // work for their processor. Returns the watermarks by which the answers were judged.
 Watermarks GatewayServer::send_answers(bool is_leaving_file) {
-  if (bench_.agenda.empty()) return {};
+  if (buffers_.pending.empty()) return {};
   Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};
   watermarks.are_final |= is_leaving_file;  // A3 of answer_queue.h
   watermarks.is_file_left = is_leaving_file;
-  for (size_t i = bench_.agenda.size(); i-- > 0;) bench_.agenda[i]->send(watermarks);
+  for (size_t i = buffers_.pending.size(); i-- > 0;) buffers_.pending[i]->send(watermarks);
   return watermarks;
 }
 
@@ -227,7 +227,7 @@ Watermarks GatewayServer::send_answers(bool is_leaving_file) {
 void GatewayServer::arrange_wake(const Watermarks& seen) {
   constexpr uint64_t kNone = UINT64_MAX;
   uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = kNone;
-  for (const Connection* connection : bench_.agenda) {
+  for (const Connection* connection : buffers_.pending) {
     resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
     const Condition* const awaited = connection->awaited();
     if (!awaited || awaited->promise) continue;
@@ -237,7 +237,7 @@ void GatewayServer::arrange_wake(const Watermarks& seen) {
     first = std::min(first, awaited->lsn);
   }
   if (service_.file() && service_.file()->request_reserved_round())
-    ++service_.tally.confirmation_rounds;
+    ++service_.counters.confirmation_rounds;
   if (round != kNone) service_.file()->await_round(round);
   if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
   if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
@@ -252,7 +252,7 @@ void GatewayServer::shed_memory() {
     auto& [id, largest] = *std::max_element(
         connections_.begin(), connections_.end(),
         [](auto& a, auto& b) { return a.second.memory_bytes() < b.second.memory_bytes(); });
-    ++service_.tally.connections_evicted;
+    ++service_.counters.connections_evicted;
     log_event(Severity::warn, "client_evicted",
               {{"client", id}, {"bytes", largest.memory_bytes()}});
     largest.evict();
@@ -262,7 +262,7 @@ void GatewayServer::shed_memory() {
 void GatewayServer::tick() {
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
-  if (service_.file()) agents_.staff(service_.file()->core(), peer_access_);
+  if (service_.file()) peer_threads_.start_missing(service_.file()->core(), peer_access_);
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
     connection.check_standing();
@@ -286,8 +286,8 @@ void GatewayServer::handle_signal(int number) {
 }
 
 bool GatewayServer::has_finished() const {
-  return stop_ms_ && connections_.empty() && service_.password_lane.is_idle() &&
-         service_.ring_lane.is_idle() && service_.journal_lane.is_idle();
+  return stop_ms_ && connections_.empty() && service_.password_jobs.is_idle() &&
+         service_.ring_jobs.is_idle() && service_.journal_jobs.is_idle();
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 #include <thread>
 
 #include "base/random_word.h"
-#include "groups/desk.h"
+#include "groups/command_context.h"
 #include "protocol/audit.h"
 #include "shared/output.h"
 
@@ -11,17 +11,18 @@ namespace casbook::groups {
 namespace {
 
 // Before etcd is told: a group that is in the layout stays there.
-Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Description& book) {
-  const bool is_listed = desk.stored.layout && desk.stored.layout->groups.contains(group);
+Result<void> check_book(const CommandContext& context, uint32_t group,
+                        const sharding::Description& book) {
+  const bool is_listed = context.stored.layout && context.stored.layout->groups.contains(group);
   if (!book.admission.is_admitted)
     return base::error_of(Code::not_admitted, "use casbook groups admit for it");
   if (book.membership != book::Membership::none) {
-    if (desk.stored.layout && book.cluster != desk.layout.cluster)
+    if (context.stored.layout && book.cluster != context.layout.cluster)
       return base::bad_argument("gateways: that book is of another cluster");
     if (book.group == group) return {};
     return base::bad_argument("gateways: that book is group " + std::to_string(book.group));
   }
-  if (!desk.stored.layout && group != 1)
+  if (!context.stored.layout && group != 1)
     return base::bad_argument("group: expected 1 as the first");
   if (group != 1 && book.accounts != 0)
     return base::bad_argument(
@@ -29,8 +30,8 @@ Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Descrip
   // An empty book must not stand in for one that has, or had, money. An add that was interrupted
   // has left its group as the last change, at these gateways, and without slots but for the first.
   if (!is_listed) return {};
-  const cluster::Layout& before = *desk.stored.layout;
-  const book::GroupHosts same{desk.layout.groups.at(group).hosts, before.revision};
+  const sharding::Layout& before = *context.stored.layout;
+  const book::GroupHosts same{context.layout.groups.at(group).hosts, before.revision};
   if (before.groups.at(group) == same &&
       (before.revision == 1 || std::ranges::count(before.owners, group) == 0))
     return {};
@@ -38,8 +39,8 @@ Result<void> check_book(const Desk& desk, uint32_t group, const cluster::Descrip
                             " is another book; expected a new number");
 }
 
-void warn_of_differences(uint32_t group, const cluster::Terms& terms, uint32_t other_group,
-                         const cluster::Terms& other) {
+void warn_of_differences(uint32_t group, const sharding::Terms& terms, uint32_t other_group,
+                         const sharding::Terms& other) {
   const std::string pair =
       "groups " + std::to_string(group) + " and " + std::to_string(other_group);
   if (!terms.is_known() || !other.is_known())
@@ -52,14 +53,16 @@ void warn_of_differences(uint32_t group, const cluster::Terms& terms, uint32_t o
 }
 
 // Compares a book that is to join with each group that answers. One has to.
-Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Description& book) {
-  if (book.membership != book::Membership::none || !desk.stored.layout) return {};
-  const cluster::Directory& listed = desk.stored.layout->groups;
+Result<void> check_against_groups(CommandContext& context, uint32_t group,
+                                  const sharding::Description& book) {
+  if (book.membership != book::Membership::none || !context.stored.layout) return {};
+  const sharding::Directory& listed = context.stored.layout->groups;
   std::optional<Error> failure;
   bool has_compared = false;
   for (const auto& [number, hosts] : listed) {
     if (number == group) continue;
-    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kPatience);
+    const auto other =
+        context.link.ask(context.layout.cluster, number, sharding::Describe{}, kAnswerTimeout);
     if (!other) {
       failure = other.error();
       continue;
@@ -69,7 +72,7 @@ Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Des
       return base::bad_argument("group " + std::to_string(group) +
                                 " is another book, which group " + std::to_string(number) +
                                 " knows although etcd does not; expected a new number");
-    if (auto same = cluster::check_same_terms(number, other->terms, group, book.terms); !same)
+    if (auto same = sharding::check_same_terms(number, other->terms, group, book.terms); !same)
       return same;
     warn_of_differences(number, other->terms, group, book.terms);
   }
@@ -78,11 +81,13 @@ Result<void> check_against_groups(Desk& desk, uint32_t group, const cluster::Des
 }
 
 // A book that was cut off while its replacement was admitted does not know of that yet.
-Result<void> check_not_replaced(Desk& desk, uint32_t group, const cluster::Description& book) {
-  if (book.membership == book::Membership::none || !desk.stored.layout) return {};
-  for (const auto& [number, hosts] : desk.stored.layout->groups) {
+Result<void> check_not_replaced(CommandContext& context, uint32_t group,
+                                const sharding::Description& book) {
+  if (book.membership == book::Membership::none || !context.stored.layout) return {};
+  for (const auto& [number, hosts] : context.stored.layout->groups) {
     if (number == group) continue;
-    const auto other = desk.link.ask(desk.layout.cluster, number, cluster::Describe{}, kGlance);
+    const auto other =
+        context.link.ask(context.layout.cluster, number, sharding::Describe{}, kShortAnswerTimeout);
     if (!other) continue;
     const auto newest = other->admission.known.find(group);
     if (newest != other->admission.known.end() && newest->second > book.admission.own)
@@ -91,10 +96,11 @@ Result<void> check_not_replaced(Desk& desk, uint32_t group, const cluster::Descr
   return {};
 }
 
-Result<void> wait_until_placed(Desk& desk, uint32_t group) {
-  const auto deadline = std::chrono::steady_clock::now() + desk.timeout;
+Result<void> wait_until_placed(CommandContext& context, uint32_t group) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(20))) {
-    const auto book = desk.link.ask(desk.layout.cluster, group, cluster::Describe{}, kPatience);
+    const auto book =
+        context.link.ask(context.layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
     if (!book) return book.error();
     if (book->membership == book::Membership::placed) return {};
     if (std::chrono::steady_clock::now() > deadline)
@@ -115,47 +121,49 @@ Result<std::string> join_hosts(std::span<const std::string> words) {
 }
 
 // A cluster's books have all that its layout needs, but for a map that was not reached yet.
-void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book) {
+void restore_layout(sharding::Layout& layout, uint32_t group, const sharding::Description& book) {
   const book::GroupHosts given = layout.groups.at(group);
   layout.cluster = book.cluster;
   layout.groups = book.groups;
   for (const auto& [number, hosts] : book.groups)
     layout.revision = std::max(layout.revision, hosts.revision);
   layout.groups[group] = given;
-  for (const cluster::SlotRun& run : book.runs) {
+  for (const sharding::SlotRun& run : book.runs) {
     layout.revision = std::max(layout.revision, run.epoch);
     for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot)
       layout.owners[slot] = run.group;
   }
 }
 
-Result<cli::ExitCode> add_group(Desk& desk) {
+Result<cli::ExitCode> add_group(CommandContext& context) {
   uint32_t group = 0;
-  if (auto parsed = gateway::parse_within("group", desk.operands.at(0), 1, kGroupsMax, group);
+  if (auto parsed = gateway::parse_within("group", context.operands.at(0), 1, kGroupsMax, group);
       !parsed)
     return parsed.error();
-  const auto hosts = join_hosts(std::span(desk.operands).subspan(1));
+  const auto hosts = join_hosts(std::span(context.operands).subspan(1));
   if (!hosts) return hosts.error();
-  cluster::Layout& layout = desk.layout;
+  sharding::Layout& layout = context.layout;
   const bool is_news = std::exchange(layout.groups[group].hosts, *hosts) != *hosts;
-  const auto book = desk.link.ask(layout.cluster, group, cluster::Describe{}, kPatience);
+  const auto book = context.link.ask(layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
   if (!book) return book.error();
-  if (auto fits = check_book(desk, group, *book); !fits) return fits.error();
-  if (auto current = check_not_replaced(desk, group, *book); !current) return current.error();
-  if (auto fits = check_against_groups(desk, group, *book); !fits) return fits.error();
-  if (!desk.stored.layout) layout.cluster = base::random_word();
-  if (!desk.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);
+  if (auto fits = check_book(context, group, *book); !fits) return fits.error();
+  if (auto current = check_not_replaced(context, group, *book); !current) return current.error();
+  if (auto fits = check_against_groups(context, group, *book); !fits) return fits.error();
+  if (!context.stored.layout) layout.cluster = base::random_word();
+  if (!context.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);
   if (is_news) {
     layout.groups[group].revision = ++layout.revision;
-    if (auto written = desk.etcd.write(layout, desk.stored); !written) return written.error();
+    if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
   }
-  if (auto joined = desk.link.ask(layout.cluster, group, cluster::Join{layout.groups}, kPatience);
+  if (auto joined =
+          context.link.ask(layout.cluster, group, sharding::Join{layout.groups}, kAnswerTimeout);
       !joined)
     return joined.error();
-  if (auto placed = wait_until_placed(desk, group); !placed) return placed.error();
-  cli::print_object(
-      {{"group", group}, {"gateways", cluster::split_hosts(*hosts)}, {"revision", layout.revision}},
-      desk.as_json);
+  if (auto placed = wait_until_placed(context, group); !placed) return placed.error();
+  cli::print_object({{"group", group},
+                     {"gateways", sharding::split_hosts(*hosts)},
+                     {"revision", layout.revision}},
+                    context.as_json);
   return cli::ExitCode::done;
 }
 

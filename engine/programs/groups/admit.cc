@@ -1,6 +1,6 @@
 // casbook groups admit. It may be run again at any step.
 #include "base/incarnation_text.h"
-#include "groups/desk.h"
+#include "groups/command_context.h"
 #include "protocol/admission.h"
 #include "shared/output.h"
 
@@ -8,7 +8,7 @@ namespace casbook::groups {
 
 namespace {
 
-using Candidates = std::map<uint32_t, cluster::Description>;
+using Candidates = std::map<uint32_t, sharding::Description>;
 
 // Reads "GROUP GATEWAY... [GROUP GATEWAY...]...", and returns the hosts of each group.
 Result<std::map<uint32_t, std::string>> parse_named_groups(std::span<const std::string> words) {
@@ -28,16 +28,17 @@ Result<std::map<uint32_t, std::string>> parse_named_groups(std::span<const std::
   return named;
 }
 
-// Puts the new gateways into the desk's layout, and returns the books that are not admitted yet.
-Result<Candidates> find_candidates(Desk& desk, const std::map<uint32_t, std::string>& named) {
-  cluster::Layout& layout = desk.layout;
+// Puts the new gateways into the context's layout, and returns the books that are not admitted yet.
+Result<Candidates> find_candidates(CommandContext& context,
+                                   const std::map<uint32_t, std::string>& named) {
+  sharding::Layout& layout = context.layout;
   Candidates candidates;
   for (const auto& [group, hosts] : named) {
     const std::string name = "group " + std::to_string(group);
     if (layout.cluster != 0 && !layout.groups.contains(group))
       return base::bad_argument("expected a group of the layout, got " + name);
     layout.groups[group].hosts = hosts;
-    const auto book = desk.link.ask(layout.cluster, group, cluster::Describe{}, kPatience);
+    const auto book = context.link.ask(layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
     if (!book) return book.error();
     if (book->membership != book::Membership::placed || book->group != group ||
         (layout.cluster != 0 && book->cluster != layout.cluster))
@@ -45,7 +46,7 @@ Result<Candidates> find_candidates(Desk& desk, const std::map<uint32_t, std::str
                                 name);
     if (layout.cluster == 0) restore_layout(layout, group, *book);
     const bool is_listed =
-        desk.stored.layout && desk.stored.layout->groups.at(group).hosts == hosts;
+        context.stored.layout && context.stored.layout->groups.at(group).hosts == hosts;
     if (!book->admission.is_admitted)
       candidates.emplace(group, *book);
     else if (!is_listed)
@@ -56,35 +57,40 @@ Result<Candidates> find_candidates(Desk& desk, const std::map<uint32_t, std::str
 }
 
 // Guards against admitting the copy of a drill. The other groups would refuse the live book then.
-void find_running_originals(Desk& desk, const Candidates& candidates, cluster::Misfits& misfits) {
-  if (!desk.stored.layout) return;
+void find_running_originals(CommandContext& context, const Candidates& candidates,
+                            sharding::AdmissionProblems& problems) {
+  if (!context.stored.layout) return;
   for (const auto& [group, candidate] : candidates) {
-    std::string& hosts = desk.layout.groups.at(group).hosts;
-    const std::string wanted = std::exchange(hosts, desk.stored.layout->groups.at(group).hosts);
-    const auto book = desk.link.ask(desk.layout.cluster, group, cluster::Describe{}, kGlance);
+    std::string& hosts = context.layout.groups.at(group).hosts;
+    const std::string wanted = std::exchange(hosts, context.stored.layout->groups.at(group).hosts);
+    const auto book =
+        context.link.ask(context.layout.cluster, group, sharding::Describe{}, kShortAnswerTimeout);
     if (book && book->cluster == candidate.cluster && book->group == group &&
         book->admission.is_admitted)
-      misfits.obstacles.push_back("group " + std::to_string(group) + " is still served at " +
-                                  hosts + ": stop those gateways and their daemons first");
+      problems.obstacles.push_back("group " + std::to_string(group) + " is still served at " +
+                                   hosts + ": stop those gateways and their daemons first");
     hosts = wanted;
   }
 }
 
-cluster::Misfits list_misfits(const cluster::ClusterAudit& audit, const Candidates& candidates) {
+sharding::AdmissionProblems list_admission_problems(const sharding::ClusterAudit& audit,
+                                                    const Candidates& candidates) {
   std::set<uint32_t> groups;
   for (const auto& [group, book] : candidates) groups.insert(group);
-  return cluster::find_misfits(audit, groups);
+  return sharding::find_admission_problems(audit, groups);
 }
 
-bool is_admissible(const Desk& desk, const cluster::Misfits& misfits) {
-  return misfits.obstacles.empty() && (misfits.differences.empty() || desk.accepts_differences);
+bool is_admissible(const CommandContext& context, const sharding::AdmissionProblems& problems) {
+  return problems.obstacles.empty() &&
+         (problems.differences.empty() || context.accepts_differences);
 }
 
 // Draws the admissions' number from the layout, and has the other groups refuse all earlier ones.
-Result<cluster::Admit> fence_originals(Desk& desk, const cluster::ClusterAudit& audit,
-                                       const Candidates& candidates) {
-  cluster::Layout& layout = desk.layout;
-  cluster::Admissions admissions = cluster::merge_admissions(audit.books);
+Result<sharding::Admit> fence_originals(CommandContext& context,
+                                        const sharding::ClusterAudit& audit,
+                                        const Candidates& candidates) {
+  sharding::Layout& layout = context.layout;
+  sharding::Admissions admissions = sharding::merge_admissions(audit.books);
   // Past what the books know, should etcd have been restored from a backup.
   for (const auto& [group, admission] : admissions)
     layout.revision = std::max(layout.revision, admission);
@@ -96,33 +102,33 @@ Result<cluster::Admit> fence_originals(Desk& desk, const cluster::ClusterAudit& 
     layout.groups.at(group).revision = layout.revision;
     admissions[group] = layout.revision;
   }
-  if (auto written = desk.etcd.write(layout, desk.stored); !written) return written.error();
-  const cluster::Admit news{layout.groups, admissions};
+  if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
+  const sharding::Admit news{layout.groups, admissions};
   for (const auto& [group, hosts] : layout.groups) {
     if (candidates.contains(group)) continue;
-    if (auto told = desk.link.ask(layout.cluster, group, news, kPatience); !told)
+    if (auto told = context.link.ask(layout.cluster, group, news, kAnswerTimeout); !told)
       return told.error();
   }
   return news;
 }
 
-cli::ExitCode report_admission(const Desk& desk, const Candidates& candidates,
-                               const cluster::Misfits& misfits) {
-  const bool fits = is_admissible(desk, misfits);
+cli::ExitCode report_admission(const CommandContext& context, const Candidates& candidates,
+                               const sharding::AdmissionProblems& problems) {
+  const bool fits = is_admissible(context, problems);
   cli::Json groups = cli::Json::array(), incarnations = cli::Json::array();
   for (const auto& [group, book] : candidates) {
     groups.push_back(group);
     incarnations.push_back(base::format_incarnation(book.admission.incarnation));
   }
-  cli::print_object({{"admitted", fits && !desk.only_checks},
+  cli::print_object({{"admitted", fits && !context.only_checks},
                      {"groups", groups},
                      {"incarnations", incarnations},
-                     {"obstacles", misfits.obstacles},
-                     {"differences", misfits.differences}},
-                    desk.as_json);
+                     {"obstacles", problems.obstacles},
+                     {"differences", problems.differences}},
+                    context.as_json);
   if (fits) return cli::ExitCode::done;
   cli::flush_output();
-  cli::print_error(misfits.obstacles.empty()
+  cli::print_error(problems.obstacles.empty()
                        ? "not_admitted: restore a later state, or pass --accept-differences and "
                          "reconcile them yourself"
                        : "not_admitted: the obstacles have to be removed first");
@@ -131,34 +137,34 @@ cli::ExitCode report_admission(const Desk& desk, const Candidates& candidates,
 
 }  // namespace
 
-Result<cli::ExitCode> admit_groups(Desk& desk) {
-  const auto named = parse_named_groups(desk.operands);
+Result<cli::ExitCode> admit_groups(CommandContext& context) {
+  const auto named = parse_named_groups(context.operands);
   if (!named) return named.error();
-  const auto candidates = find_candidates(desk, *named);
+  const auto candidates = find_candidates(context, *named);
   if (!candidates) return candidates.error();
-  if (candidates->empty()) return report_admission(desk, {}, {});
-  auto audit = take_audit(desk);
+  if (candidates->empty()) return report_admission(context, {}, {});
+  auto audit = take_audit(context);
   if (!audit) return audit.error();
-  cluster::Misfits misfits = list_misfits(*audit, *candidates);
-  find_running_originals(desk, *candidates, misfits);
-  if (desk.only_checks || !is_admissible(desk, misfits))
-    return report_admission(desk, *candidates, misfits);
-  auto news = fence_originals(desk, *audit, *candidates);
+  sharding::AdmissionProblems problems = list_admission_problems(*audit, *candidates);
+  find_running_originals(context, *candidates, problems);
+  if (context.only_checks || !is_admissible(context, problems))
+    return report_admission(context, *candidates, problems);
+  auto news = fence_originals(context, *audit, *candidates);
   if (!news) return news.error();
   // An original that this command cannot reach may have gone on until it was fenced.
-  audit = take_audit(desk);
+  audit = take_audit(context);
   if (!audit) return audit.error();
-  misfits = list_misfits(*audit, *candidates);
-  if (!is_admissible(desk, misfits)) {
+  problems = list_admission_problems(*audit, *candidates);
+  if (!is_admissible(context, problems)) {
     cli::print_error("the other groups already refuse the books that were to be replaced");
-    return report_admission(desk, *candidates, misfits);
+    return report_admission(context, *candidates, problems);
   }
   for (const auto& [group, book] : *candidates) {
     news->incarnation = book.admission.incarnation;
-    if (auto told = desk.link.ask(desk.layout.cluster, group, *news, kPatience); !told)
+    if (auto told = context.link.ask(context.layout.cluster, group, *news, kAnswerTimeout); !told)
       return told.error();
   }
-  return report_admission(desk, *candidates, misfits);
+  return report_admission(context, *candidates, problems);
 }
 
 }  // namespace casbook::groups

@@ -1,27 +1,29 @@
 // casbook groups audit.
 #include "protocol/audit.h"
 
-#include "groups/desk.h"
+#include "groups/command_context.h"
 #include "protocol/admission.h"
 #include "shared/output.h"
 
 namespace casbook::groups {
 
-Result<cluster::ClusterAudit> take_audit(Desk& desk) {
+Result<sharding::ClusterAudit> take_audit(CommandContext& context) {
   // A group that is away is said in seconds, not after the whole time.
-  if (auto there = cluster::ask_all(desk.link, desk.layout, cluster::Describe{}, kPatience); !there)
+  if (auto there =
+          sharding::ask_all(context.link, context.layout, sharding::Describe{}, kAnswerTimeout);
+      !there)
     return there.error();
-  return cluster::audit_cluster(desk.link, desk.layout, desk.timeout);
+  return sharding::audit_cluster(context.link, context.layout, context.timeout);
 }
 
-Result<cli::ExitCode> audit_groups(Desk& desk) {
-  auto audit = take_audit(desk);
+Result<cli::ExitCode> audit_groups(CommandContext& context) {
+  auto audit = take_audit(context);
   if (!audit) return audit.error();
   for (const auto& [group, book] : audit->books)
-    if (std::string why = cluster::describe_exclusion(group, audit->books); !why.empty())
+    if (std::string why = sharding::describe_exclusion(group, audit->books); !why.empty())
       audit->problems.push_back(std::move(why));
   cli::Json report{{"ok", audit->problems.empty()},
-                   {"groups", desk.layout.groups.size()},
+                   {"groups", context.layout.groups.size()},
                    {"accounts", audit->accounts},
                    {"crossings_open", audit->crossings_open},
                    {"problems", audit->problems}};
@@ -35,9 +37,9 @@ Result<cli::ExitCode> audit_groups(Desk& desk) {
     for (const auto& [group, balance] : sum.transit) add(group, balance);
     add("under way", static_cast<Amount>(sum.under_way));
   }
-  if (desk.as_json) report["ledgers"] = lines;
-  cli::print_object(report, desk.as_json);
-  if (!desk.as_json && !lines.empty()) {
+  if (context.as_json) report["ledgers"] = lines;
+  cli::print_object(report, context.as_json);
+  if (!context.as_json && !lines.empty()) {
     cli::print("\n");
     cli::Table table({{"ledger"}, {"group"}, {"transit", cli::Align::right}}, false);
     for (const cli::Json& line : lines) table.add(line);

@@ -4,7 +4,7 @@
 #include <csignal>
 
 #include "base/duration.h"
-#include "groups/desk.h"
+#include "groups/command_context.h"
 #include "shared/output.h"
 
 namespace casbook::groups {
@@ -12,7 +12,7 @@ namespace {
 
 using Keys = gateway::ConfigTexts;
 
-const std::map<std::string, Result<cli::ExitCode> (*)(Desk&)> kCommands{
+const std::map<std::string, Result<cli::ExitCode> (*)(CommandContext&)> kCommands{
     {"add", add_group},     {"show", show_groups},   {"plan", plan_slots},   {"apply", apply_plan},
     {"where", show_routes}, {"audit", audit_groups}, {"admit", admit_groups}};
 
@@ -22,7 +22,7 @@ std::vector<std::string> take_key(Keys& keys, const char* key) {
 }
 
 Result<std::set<uint32_t>> parse_drained(const std::vector<std::string>& words,
-                                         const cluster::Layout& layout) {
+                                         const sharding::Layout& layout) {
   std::set<uint32_t> groups;
   for (const std::string& word : words) {
     const auto group = gateway::parse_integer<uint32_t>(word);
@@ -56,13 +56,13 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   if (!stored->layout && command != "add" && command != "admit")
     return base::error_of(Code::setting_missing,
                           "etcd has no " + config->etcd_key + ": casbook groups add 1 makes it");
-  cluster::Layout layout = stored->layout.value_or(cluster::Layout{});
+  sharding::Layout layout = stored->layout.value_or(sharding::Layout{});
   gateway::PeerLink link(*access, [&](uint32_t group) { return layout.groups.at(group).hosts; });
   const auto groups = parse_drained(drained, layout);
   if (!groups) return groups.error();
-  Desk desk{etcd,    *stored,  layout,  link,        operands,
-            *groups, *timeout, as_json, only_checks, accepts_differences};
-  return kCommands.at(command)(desk);
+  CommandContext context{etcd,    *stored,  layout,  link,        operands,
+                         *groups, *timeout, as_json, only_checks, accepts_differences};
+  return kCommands.at(command)(context);
 }
 
 Result<cli::ExitCode> run_program(const std::vector<std::string>& words) {

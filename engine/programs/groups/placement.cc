@@ -2,7 +2,7 @@
 #include <cmath>
 #include <thread>
 
-#include "groups/desk.h"
+#include "groups/command_context.h"
 #include "protocol/admission.h"
 #include "protocol/audit.h"
 #include "shared/output.h"
@@ -18,24 +18,25 @@ using Owners = std::vector<uint32_t>;
 constexpr const char* kPhaseNames[] = {"none",      "copying",   "fenced",  "given",
                                        "withdrawn", "receiving", "clearing"};
 
-struct Survey {
-  std::map<uint32_t, cluster::Description> books;
+struct GroupStates {
+  std::map<uint32_t, sharding::Description> books;
   std::map<uint32_t, Error> failures;
   Owners owners;
   book::SlotWeights weights{std::vector<uint64_t>(kSlotCount), std::vector<uint64_t>(kSlotCount)};
 };
 
-Survey survey(Desk& desk, bool weighs) {
-  Survey found;
-  for (const auto& [group, hosts] : desk.layout.groups) {
-    auto book = desk.link.ask(desk.layout.cluster, group, cluster::Describe{}, kPatience);
-    if (book && (book->cluster != desk.layout.cluster || book->group != group))
+GroupStates read_group_states(CommandContext& context, bool weighs) {
+  GroupStates found;
+  for (const auto& [group, hosts] : context.layout.groups) {
+    auto book =
+        context.link.ask(context.layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
+    if (book && (book->cluster != context.layout.cluster || book->group != group))
       book = base::bad_argument("group " + std::to_string(group) +
                                 ": its book has not joined: casbook groups add");
-    const auto weights =
-        !book    ? book.error()
-        : weighs ? desk.link.ask(desk.layout.cluster, group, cluster::Weigh{}, desk.timeout)
-                 : book::SlotWeights{};
+    const auto weights = !book    ? book.error()
+                         : weighs ? context.link.ask(context.layout.cluster, group,
+                                                     sharding::Weigh{}, context.timeout)
+                                  : book::SlotWeights{};
     if (!weights) {
       found.failures.emplace(group, weights.error());
       continue;
@@ -47,7 +48,7 @@ Survey survey(Desk& desk, bool weighs) {
       found.weights.accounts[slot] += weights->accounts[slot],
           found.weights.payments[slot] += weights->payments[slot];
   }
-  found.owners = cluster::find_owners(found.books);
+  found.owners = sharding::find_owners(found.books);
   return found;
 }
 
@@ -65,7 +66,7 @@ double percent_of(uint32_t group, const Owners& owners, const std::vector<double
 
 std::vector<std::string> ranges_of(uint32_t group, const Owners& owners) {
   std::vector<std::string> ranges;
-  for (const cluster::SlotRun& run : cluster::runs_of(owners))
+  for (const sharding::SlotRun& run : sharding::runs_of(owners))
     if (run.group == group)
       ranges.push_back(std::to_string(run.first) + "-" + std::to_string(run.last));
   return ranges;
@@ -80,43 +81,44 @@ size_t count_leaving(const Owners& now, const Owners& wanted, uint32_t group = 0
 }
 
 // Checks the terms of each two groups between which a slot would move.
-Result<void> check_moves(const Survey& found, const Owners& planned) {
+Result<void> check_moves(const GroupStates& found, const Owners& planned) {
   std::set<std::pair<uint32_t, uint32_t>> moves;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)
     moves.emplace(found.owners[slot], planned[slot]);
   for (const auto& [source, target] : moves) {
     if (!found.books.contains(source)) continue;  // an older layout from etcd's backup lacks it
-    auto same = cluster::check_same_terms(source, found.books.at(source).terms, target,
-                                          found.books.at(target).terms);
+    auto same = sharding::check_same_terms(source, found.books.at(source).terms, target,
+                                           found.books.at(target).terms);
     if (!same) return same;
   }
   return {};
 }
 
-std::string describe_trouble(uint32_t group, const Survey& found) {
-  std::string text = cluster::describe_exclusion(group, found.books);
+std::string describe_trouble(uint32_t group, const GroupStates& found) {
+  std::string text = sharding::describe_exclusion(group, found.books);
   if (text.empty()) text = found.books.at(group).trouble;
-  for (const std::string& mismatch : cluster::list_mismatches_with_earlier(group, found.books))
+  for (const std::string& mismatch : sharding::list_mismatches_with_earlier(group, found.books))
     text += (text.empty() ? "" : "; ") + mismatch;
   return text;
 }
 
 // Prints the plan, and puts it into the layout.
-Result<Survey> make_plan(Desk& desk) {
-  Survey found = survey(desk, true);
+Result<GroupStates> make_plan(CommandContext& context) {
+  GroupStates found = read_group_states(context, true);
   if (!found.failures.empty()) return found.failures.begin()->second;
   for (const auto& [group, book] : found.books)
-    if (!cluster::describe_exclusion(group, found.books).empty())
+    if (!sharding::describe_exclusion(group, found.books).empty())
       return base::error_of(Code::not_admitted, "group " + std::to_string(group));
   std::set<uint32_t> groups;
-  for (const auto& [group, hosts] : desk.layout.groups)
-    if (!desk.drained.contains(group)) groups.insert(group);
+  for (const auto& [group, hosts] : context.layout.groups)
+    if (!context.drained.contains(group)) groups.insert(group);
   if (groups.empty()) return base::bad_argument("--drain: expected a group to be left");
   // One that has moved between the answers of two groups is where the layout wants it.
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)
-    if (found.owners[slot] == 0) found.owners[slot] = desk.layout.owners[slot];
-  const std::vector<double> loads = cluster::share_load(found.weights);
-  const Owners& planned = desk.layout.owners = cluster::balance_slots(found.owners, loads, groups);
+    if (found.owners[slot] == 0) found.owners[slot] = context.layout.owners[slot];
+  const std::vector<double> loads = sharding::share_load(found.weights);
+  const Owners& planned = context.layout.owners =
+      sharding::balance_slots(found.owners, loads, groups);
   if (auto possible = check_moves(found, planned); !possible) return possible.error();
   cli::Table table({{"group", Align::right},
                     {"slots", Align::right},
@@ -126,8 +128,8 @@ Result<Survey> make_plan(Desk& desk) {
                     {"planned_accounts", Align::right},
                     {"planned_payments", Align::right},
                     {"planned_load_percent", Align::right}},
-                   desk.as_json);
-  for (const auto& [group, hosts] : desk.layout.groups)
+                   context.as_json);
+  for (const auto& [group, hosts] : context.layout.groups)
     table.add({{"group", group},
                {"slots", std::ranges::count(found.owners, group)},
                {"load_percent", percent_of(group, found.owners, loads)},
@@ -143,11 +145,11 @@ Result<Survey> make_plan(Desk& desk) {
 }
 
 // A group that fails over, or a move that goes back, is said and waited out.
-Result<cli::ExitCode> wait_for_moves(Desk& desk) {
-  const auto deadline = std::chrono::steady_clock::now() + desk.timeout;
+Result<cli::ExitCode> wait_for_moves(CommandContext& context) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   for (std::set<std::string> told;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
-    const Survey now = survey(desk, false);
-    const size_t left = count_leaving(now.owners, desk.layout.owners);
+    const GroupStates now = read_group_states(context, false);
+    const size_t left = count_leaving(now.owners, context.layout.owners);
     bool is_still = now.failures.empty();
     const auto tell = [&](const std::string& text) {
       if (told.insert(text).second) cli::print_error("waiting: " + text);
@@ -158,8 +160,8 @@ Result<cli::ExitCode> wait_for_moves(Desk& desk) {
       if (!book.trouble.empty()) tell("group " + std::to_string(group) + ": " + book.trouble);
     }
     if (left == 0 && is_still) return cli::ExitCode::done;
-    if (const auto stored = desk.etcd.read();
-        stored && stored->layout && stored->layout->owners != desk.layout.owners)
+    if (const auto stored = context.etcd.read();
+        stored && stored->layout && stored->layout->owners != context.layout.owners)
       return base::error_of(Code::settings_changed, "another map was applied meanwhile");
     if (std::chrono::steady_clock::now() < deadline) continue;
     cli::print_error(std::to_string(left) +
@@ -170,9 +172,9 @@ Result<cli::ExitCode> wait_for_moves(Desk& desk) {
 
 }  // namespace
 
-Result<cli::ExitCode> show_groups(Desk& desk) {
-  const Survey found = survey(desk, true);
-  const std::vector<double> loads = cluster::share_load(found.weights);
+Result<cli::ExitCode> show_groups(CommandContext& context) {
+  const GroupStates found = read_group_states(context, true);
+  const std::vector<double> loads = sharding::share_load(found.weights);
   cli::Table table({{"group", Align::right},
                     {"leader"},
                     {"slots", Align::right},
@@ -182,23 +184,23 @@ Result<cli::ExitCode> show_groups(Desk& desk) {
                     {"load_percent", Align::right},
                     {"move", Align::left, "none"},
                     {"trouble", Align::left, ""}},
-                   desk.as_json);
-  for (const auto& [group, hosts] : desk.layout.groups) {
+                   context.as_json);
+  for (const auto& [group, hosts] : context.layout.groups) {
     cli::Json row{{"group", group},
-                  {"gateways", cluster::split_hosts(hosts.hosts)},
-                  {"revision", desk.layout.revision}};
+                  {"gateways", sharding::split_hosts(hosts.hosts)},
+                  {"revision", context.layout.revision}};
     if (const auto book = found.books.find(group); book != found.books.end())
       row.update(
-          {{"leader", desk.link.endpoint_of(group)->text()},
+          {{"leader", context.link.endpoint_of(group)->text()},
            {"slots", std::ranges::count(found.owners, group)},
            {"ranges", ranges_of(group, found.owners)},
-           {"leaving", count_leaving(found.owners, desk.layout.owners, group)},
+           {"leaving", count_leaving(found.owners, context.layout.owners, group)},
            {"accounts", sum_of(group, found.owners, found.weights.accounts)},
            {"payments", sum_of(group, found.owners, found.weights.payments)},
            {"load_percent", percent_of(group, found.owners, loads)},
            {"move",
             kPhaseNames[static_cast<size_t>(book->second.move.phase) % std::size(kPhaseNames)]},
-           {"admitted", cluster::describe_exclusion(group, found.books).empty()},
+           {"admitted", sharding::describe_exclusion(group, found.books).empty()},
            {"trouble", describe_trouble(group, found)}});
     else
       row["trouble"] = found.failures.at(group).message();
@@ -208,46 +210,47 @@ Result<cli::ExitCode> show_groups(Desk& desk) {
   return found.failures.empty() ? cli::ExitCode::done : cli::ExitCode::environment;
 }
 
-Result<cli::ExitCode> plan_slots(Desk& desk) {
-  const auto planned = make_plan(desk);
+Result<cli::ExitCode> plan_slots(CommandContext& context) {
+  const auto planned = make_plan(context);
   return planned ? Result(cli::ExitCode::done) : planned.error();
 }
 
-Result<cli::ExitCode> apply_plan(Desk& desk) {
-  const auto found = make_plan(desk);
+Result<cli::ExitCode> apply_plan(CommandContext& context) {
+  const auto found = make_plan(context);
   if (!found) return found.error();
-  cluster::Layout& layout = desk.layout;
-  if (layout.owners == found->owners && layout.owners == desk.stored.layout->owners)
-    return wait_for_moves(desk);
+  sharding::Layout& layout = context.layout;
+  if (layout.owners == found->owners && layout.owners == context.stored.layout->owners)
+    return wait_for_moves(context);
   // Past what the books know, should etcd have been restored from a backup.
   for (const auto& [group, book] : found->books) {
     layout.revision = std::max(layout.revision, book.move.epoch);
-    for (const cluster::SlotRun& run : book.runs)
+    for (const sharding::SlotRun& run : book.runs)
       layout.revision = std::max(layout.revision, run.epoch);
   }
   ++layout.revision;
-  if (auto written = desk.etcd.write(layout, desk.stored); !written) return written.error();
-  return wait_for_moves(desk);
+  if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
+  return wait_for_moves(context);
 }
 
-Result<cli::ExitCode> show_routes(Desk& desk) {
+Result<cli::ExitCode> show_routes(CommandContext& context) {
   std::vector<AccountId> accounts;
-  for (const std::string& word : desk.operands) {
+  for (const std::string& word : context.operands) {
     const auto id = AccountId::parse(word);
     if (!id) return id.error();
     accounts.push_back(*id);
   }
-  const Survey found = survey(desk, false);
+  const GroupStates found = read_group_states(context, false);
   if (!found.failures.empty()) return found.failures.begin()->second;
   cli::Table table({{"account"}, {"slot", Align::right}, {"group", Align::right}, {"leader"}},
-                   desk.as_json);
+                   context.as_json);
   for (const AccountId& id : accounts) {
-    const uint32_t slot = slot_of(id),
-                   group = found.owners[slot] != 0 ? found.owners[slot] : desk.layout.owners[slot];
+    const uint32_t slot = slot_of(id), group = found.owners[slot] != 0
+                                                   ? found.owners[slot]
+                                                   : context.layout.owners[slot];
     table.add({{"account", id.value.text()},
                {"slot", slot},
                {"group", group},
-               {"leader", desk.link.endpoint_of(group)->text()}});
+               {"leader", context.link.endpoint_of(group)->text()}});
   }
   table.finish();
   return cli::ExitCode::done;

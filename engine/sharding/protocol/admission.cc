@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "log/incarnations.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -24,7 +24,8 @@ bool plan_admissions(const book::SlotTable& table, book::SlotEdit& edit,
 }
 
 // A slot that has left and come back has one owner, but the candidate has its accounts of before.
-void find_returned_slots(const ClusterAudit& audit, uint32_t candidate, Misfits& misfits) {
+void find_returned_slots(const ClusterAudit& audit, uint32_t candidate,
+                         AdmissionProblems& problems) {
   std::vector<uint32_t> newest(kSlotCount);
   for (const auto& [group, book] : audit.books)
     for (const SlotRun& run : book.runs)
@@ -36,13 +37,14 @@ void find_returned_slots(const ClusterAudit& audit, uint32_t candidate, Misfits&
       has_moved[slot] = run.group == candidate && run.epoch < newest[slot];
   for (const SlotRun& run : runs_of(has_moved))
     if (run.group != 0)
-      misfits.obstacles.push_back("slots " + std::to_string(run.first) + " to " +
-                                  std::to_string(run.last) + " have moved since the backup of " +
-                                  name_group(candidate));
+      problems.obstacles.push_back("slots " + std::to_string(run.first) + " to " +
+                                   std::to_string(run.last) + " have moved since the backup of " +
+                                   name_group(candidate));
 }
 
 // Returns whether another group has heard of a commit that the candidate lacks.
-bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate, Misfits& misfits) {
+bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
+                         AdmissionProblems& problems) {
   const TransitReport& own = audit.transits.at(candidate);
   bool has_gone_on = false;
   for (const auto& [group, report] : audit.transits) {
@@ -52,11 +54,11 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate, Misfits&
     has_gone_on = true;
     const std::string fact = name_group(group) + " has heard from " + name_group(candidate) +
                              " up to position " + std::to_string(heard->second);
-    misfits.differences.push_back(
+    problems.differences.push_back(
         fact + ", but the backup ends at " + std::to_string(own.shared_position) +
         ": a payment between them that is sent again may be credited twice");
     if (heard->second > own.position)
-      misfits.obstacles.push_back(
+      problems.obstacles.push_back(
           fact +
           ", and would take the book's new payments for old ones: restart the book's daemon "
           "until its term is above " +
@@ -66,7 +68,8 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate, Misfits&
 }
 
 // The replaced incarnation may have sent such a payment on, under an attempt that the book lacks.
-void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate, Misfits& misfits) {
+void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate,
+                              AdmissionProblems& problems) {
   for (const CrossingLine& open : audit.transits.at(candidate).open) {
     const auto target = audit.transits.find(open.peer);
     if (target == audit.transits.end()) continue;
@@ -74,9 +77,9 @@ void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate, Mis
       return line.peer == candidate && line.attempt == open.attempt;
     };
     if (std::ranges::any_of(target->second.redirected, is_same))
-      misfits.obstacles.push_back("payment " + open.id + " of " + name_group(candidate) +
-                                  " would be sent to its payee's new group, which may have "
-                                  "credited it already");
+      problems.obstacles.push_back("payment " + open.id + " of " + name_group(candidate) +
+                                   " would be sent to its payee's new group, which may have "
+                                   "credited it already");
   }
 }
 
@@ -92,21 +95,21 @@ AdmissionState read_admission(const api::Core& core) {
   return state;
 }
 
-Result<void> learn_admissions(Seat& seat, const Admissions& admissions) {
+Result<void> learn_admissions(PinnedSession& session, const Admissions& admissions) {
   if (admissions.empty()) return {};
-  return seat.edit(
-      [&](book::SlotEdit& edit) { return plan_admissions(seat.slots(), edit, admissions); });
+  return session.edit(
+      [&](book::SlotEdit& edit) { return plan_admissions(session.slots(), edit, admissions); });
 }
 
-Result<void> admit_self(Seat& seat, const Admit& request) {
-  if (request.incarnation != log::current_incarnation(seat.core().store))
+Result<void> admit_self(PinnedSession& session, const Admit& request) {
+  if (request.incarnation != log::current_incarnation(session.core().store))
     return base::bad_argument("that book is another incarnation than the one that was checked");
-  return seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+  return session.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
     const auto own = request.admissions.find(head.group);
-    if (own == request.admissions.end() || own->second < seat.slots().admission_of(head.group))
+    if (own == request.admissions.end() || own->second < session.slots().admission_of(head.group))
       return base::bad_argument("a later admission has overtaken this one");
-    plan_admissions(seat.slots(), edit, request.admissions);
+    plan_admissions(session.slots(), edit, request.admissions);
     edit.put_admitted_incarnation(request.incarnation);
     head.admission = own->second;
     head.is_replaced = false;
@@ -116,7 +119,7 @@ Result<void> admit_self(Seat& seat, const Admit& request) {
 
 Admissions merge_admissions(const std::map<uint32_t, Description>& groups) {
   Admissions newest;
-  for (const auto& [speaker, book] : groups)
+  for (const auto& [identity, book] : groups)
     for (const auto& [group, admission] : book.admission.known)
       newest[group] = std::max(newest[group], admission);
   return newest;
@@ -133,26 +136,28 @@ std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Descript
   return {};
 }
 
-Misfits find_misfits(const ClusterAudit& audit, const std::set<uint32_t>& candidates) {
-  Misfits misfits;
+AdmissionProblems find_admission_problems(const ClusterAudit& audit,
+                                          const std::set<uint32_t>& candidates) {
+  AdmissionProblems problems;
   for (const std::string& problem : audit.problems)
-    (audit.differences.contains(problem) ? misfits.differences : misfits.obstacles)
+    (audit.differences.contains(problem) ? problems.differences : problems.obstacles)
         .push_back(problem);
   for (const auto& [group, book] : audit.books) {
     if (!book.terms.is_known())
-      misfits.obstacles.push_back(name_group(group) +
-                                  " runs release 0.2, which cannot refuse a replaced book: upgrade "
-                                  "its gateways first");
+      problems.obstacles.push_back(
+          name_group(group) +
+          " runs release 0.2, which cannot refuse a replaced book: upgrade "
+          "its gateways first");
     if (candidates.contains(group)) continue;
     if (const std::string why = describe_exclusion(group, audit.books); !why.empty())
-      misfits.obstacles.push_back(why);
+      problems.obstacles.push_back(why);
   }
   for (const uint32_t candidate : candidates) {
-    find_returned_slots(audit, candidate, misfits);
-    if (find_later_attempts(audit, candidate, misfits))
-      find_redirected_payments(audit, candidate, misfits);
+    find_returned_slots(audit, candidate, problems);
+    if (find_later_attempts(audit, candidate, problems))
+      find_redirected_payments(audit, candidate, problems);
   }
-  return misfits;
+  return problems;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

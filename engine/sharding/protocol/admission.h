@@ -3,28 +3,29 @@
 #pragma once
 
 #include "protocol/audit.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 AdmissionState read_admission(const api::Core& core);
 // Keeps the admissions that are newer than the book's. One of its own group marks it as replaced.
-Result<void> learn_admissions(Seat& seat, const Admissions& admissions);
+Result<void> learn_admissions(PinnedSession& session, const Admissions& admissions);
 // Admits the book itself. Errors: bad_argument: the request is for another incarnation, or late.
-Result<void> admit_self(Seat& seat, const Admit& request);
+Result<void> admit_self(PinnedSession& session, const Admit& request);
 
 Admissions merge_admissions(const std::map<uint32_t, Description>& groups);
 // Returns why the book that answered for `group` may not act as that group, or an empty text.
 std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Description>& groups);
 
 // What does not fit if the books of some groups are admitted.
-struct Misfits {
+struct AdmissionProblems {
   // Money could be in two groups, an admission could pay twice, or new payments would be stuck.
   std::vector<std::string> obstacles;
   // What the restore has lost. It stays as it is if the books are admitted nevertheless.
   std::vector<std::string> differences;
 };
 // Precondition: `audit` was taken with the candidates' books in place of their groups.
-Misfits find_misfits(const ClusterAudit& audit, const std::set<uint32_t>& candidates);
+AdmissionProblems find_admission_problems(const ClusterAudit& audit,
+                                          const std::set<uint32_t>& candidates);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

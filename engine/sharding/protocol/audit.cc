@@ -4,7 +4,7 @@
 
 #include "base/error.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -26,7 +26,7 @@ class Auditor {
 
   // Nothing: a move or a crossing came in between.
   Result<std::optional<ClusterAudit>> try_audit();
-  const std::string& hindrance() const { return hindrance_; }
+  const std::string& stop_reason() const { return stop_reason_; }
 
  private:
   template <class Question>
@@ -35,14 +35,14 @@ class Auditor {
   }
   Result<std::optional<Transits>> read_one_moment();
   std::optional<ClusterAudit> give_up(std::string why) {
-    hindrance_ = std::move(why);
+    stop_reason_ = std::move(why);
     return std::nullopt;
   }
 
   Link& link_;
   const Layout& layout_;
   const std::chrono::milliseconds timeout_;
-  std::string hindrance_;
+  std::string stop_reason_;
 };
 
 void add_difference(const std::string& text, ClusterAudit& audit) {
@@ -168,7 +168,7 @@ Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
     if (!audit) return audit.error();
     if (*audit) return **audit;
     if (std::chrono::steady_clock::now() > deadline)
-      return base::error_of(Code::wait_timeout, auditor.hindrance());
+      return base::error_of(Code::wait_timeout, auditor.stop_reason());
   }
 }
 
@@ -196,4 +196,4 @@ std::vector<uint32_t> find_owners(const Descriptions& groups) {
   return owners;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -14,7 +14,7 @@
 
 #include "protocol/messages.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 struct LedgerSum {
   uint32_t scale = 0;
@@ -58,4 +58,4 @@ Result<std::map<uint32_t, typename Question::Answer>> ask_all(Link& link, const 
   return answers;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -5,7 +5,7 @@
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -99,4 +99,4 @@ TransitReport read_transit(const api::Core& core, bool lists_crossings) {
   return report;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

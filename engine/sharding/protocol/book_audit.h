@@ -4,7 +4,7 @@
 #include "api/core.h"
 #include "protocol/messages.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 // Book::audit(), and that accounts of other groups' slots have no money here. The second holds
 // while the book is in no move.
@@ -12,4 +12,4 @@ Result<BookReport> audit_book(const api::Core& core);
 
 TransitReport read_transit(const api::Core& core, bool lists_crossings);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

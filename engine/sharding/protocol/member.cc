@@ -6,7 +6,7 @@
 #include "protocol/book_audit.h"
 #include "protocol/receiver.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -35,28 +35,28 @@ Description describe(const api::Core& core, const Describe& request) {
 }
 
 // Group 1 has all slots until it gives some away, so only that one brings accounts along.
-Result<void> join(Seat& seat, const Envelope& envelope, const Join& request) {
+Result<void> join(PinnedSession& session, const Envelope& envelope, const Join& request) {
   if (envelope.cluster == 0 || !is_group(envelope.to))
     return base::bad_argument("group: expected 1 to 32");
-  auto joined = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+  auto joined = session.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
     if (head.is_member()) return false;
-    if (envelope.to != 1 && seat.core().accounts.accounts_opened() != 0)
+    if (envelope.to != 1 && session.core().accounts.accounts_opened() != 0)
       return base::bad_argument("expected a book without accounts; only group 1 brings some");
     head.cluster = envelope.cluster, head.group = envelope.to;
     head.membership = book::Membership::joining;
-    edit.put_admitted_incarnation(log::current_incarnation(seat.core().store));
+    edit.put_admitted_incarnation(log::current_incarnation(session.core().store));
     return true;
   });
   if (!joined) return joined;
-  if (auto own = check_addressee(seat.core(), envelope); !own) return own;
-  return learn_hosts(seat, request.groups);
+  if (auto own = check_addressee(session.core(), envelope); !own) return own;
+  return learn_hosts(session, request.groups);
 }
 
-Result<void> admit(Seat& seat, const Admit& request) {
-  if (auto learnt = learn_hosts(seat, request.groups); !learnt) return learnt;
-  if (request.incarnation != 0) return admit_self(seat, request);
-  return learn_admissions(seat, request.admissions);
+Result<void> admit(PinnedSession& session, const Admit& request) {
+  if (auto learnt = learn_hosts(session, request.groups); !learnt) return learnt;
+  if (request.incarnation != 0) return admit_self(session, request);
+  return learn_admissions(session, request.admissions);
 }
 
 // A book that is not admitted still answers what the audit and its admission ask.
@@ -71,23 +71,23 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   return book::check_admitted(core.store);
 }
 
-Result<Decisions> decide(Seat& seat, const Credits& request, uint32_t admission) {
-  const book::Speaker source{request.source, admission};
+Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
+  const book::PeerIdentity source{request.source, admission};
   const auto is_sound = [](const book::Credit& credit) {
     return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
            credit.reference.find('\0') == std::string::npos;
   };
   if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
     return base::bad_argument("expected credits from a group");
-  if (auto done = seat.crossings().settle(source, request.settled); !done) return done.error();
-  if (!request.credits.empty() && read_terms(seat.core()).best_level < request.level)
+  if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
+  if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
                           "it has no journal, and the payer's group promises the level durable: "
                           "start casbook serve for it");
   Decisions answer;
   for (const book::Credit& credit : request.credits) {
-    const auto decision = seat.crossings().decide(source, credit);
-    if (!decision) return answer.hindrance = decision.error().code, answer;
+    const auto decision = session.crossings().decide(source, credit);
+    if (!decision) return answer.stop_reason = decision.error().code, answer;
     answer.decided.push_back(*decision);
   }
   return answer;
@@ -145,28 +145,29 @@ Result<Answer> answer_slow(const api::Core& core, const Request& request) {
   return Answer(read_transit(core, true));
 }
 
-Result<Answer> answer_quick(Seat& seat, const Envelope& envelope) {
+Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
   const Request& request = envelope.request;
   if (const auto* asked = std::get_if<Credits>(&request))
-    return as_answer(decide(seat, *asked, envelope.admission));
+    return as_answer(decide(session, *asked, envelope.admission));
   if (const auto* asked = std::get_if<Describe>(&request))
-    return Answer(describe(seat.core(), *asked));
+    return Answer(describe(session.core(), *asked));
   if (const auto* asked = std::get_if<MoveStep>(&request))
-    return as_answer(take_move_step(seat, *asked, envelope.admission));
-  if (const auto* asked = std::get_if<Admit>(&request)) return as_answer(admit(seat, *asked));
+    return as_answer(take_move_step(session, *asked, envelope.admission));
+  if (const auto* asked = std::get_if<Admit>(&request)) return as_answer(admit(session, *asked));
   if (const auto* asked = std::get_if<Join>(&request))
-    return as_answer(join(seat, envelope, *asked));
-  if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(seat.core(), false));
+    return as_answer(join(session, envelope, *asked));
+  if (std::holds_alternative<ReadTransit>(request))
+    return Answer(read_transit(session.core(), false));
   return Answer(Done{});
 }
 
-Result<void> learn_hosts(Seat& seat, const Directory& groups) {
+Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
   for (const auto& entry : groups) {
     const auto is_news = [&] {
-      return entry.second.revision > seat.slots().hosts(entry.first).revision;
+      return entry.second.revision > session.slots().hosts(entry.first).revision;
     };
     if (!is_group(entry.first) || !is_news()) continue;
-    auto learnt = seat.edit([&](book::SlotEdit& edit) {
+    auto learnt = session.edit([&](book::SlotEdit& edit) {
       edit.put_hosts(entry.first, entry.second);
       return is_news();
     });
@@ -175,18 +176,18 @@ Result<void> learn_hosts(Seat& seat, const Directory& groups) {
   return {};
 }
 
-Result<void> learn_owners(Seat& seat, const std::vector<SlotRun>& runs) {
+Result<void> learn_owners(PinnedSession& session, const std::vector<SlotRun>& runs) {
   for (const SlotRun& run : runs) {
     if (!is_group(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
       return base::bad_argument("expected slots, each with its group");
     for (SlotRun part = run; part.first <= run.last && run.epoch != 0; part.first = part.last + 1) {
       part.last = std::min(run.last, part.first + kOwnersPerCommit - 1);
-      auto learnt =
-          seat.edit([&](book::SlotEdit& edit) { return plan_owner(seat.slots(), edit, part); });
+      auto learnt = session.edit(
+          [&](book::SlotEdit& edit) { return plan_owner(session.slots(), edit, part); });
       if (!learnt) return learnt;
     }
   }
   return {};
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

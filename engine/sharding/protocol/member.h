@@ -2,9 +2,9 @@
 #pragma once
 
 #include "protocol/messages.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 // Errors: bad_argument: the request is for another cluster or group; book_closed: still joining;
 // not_admitted: the request would have a restored or replaced book act as its group.
@@ -15,11 +15,11 @@ bool is_slow(const Request& request);
 // Precondition of both: check_addressee(). The caller holds the answer back until the end of the
 // log has the best level. Pause is the caller's to keep, Description::trouble the caller's to fill.
 Result<Answer> answer_slow(const api::Core& core, const Request& request);
-Result<Answer> answer_quick(Seat& seat, const Envelope& envelope);
+Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope);
 
 // Keeps in the book what is newer than it has: the gateways of groups, and who owns the slots that
 // are not its own. So it routes while etcd is away.
-Result<void> learn_hosts(Seat& seat, const Directory& groups);
-Result<void> learn_owners(Seat& seat, const std::vector<SlotRun>& runs);
+Result<void> learn_hosts(PinnedSession& session, const Directory& groups);
+Result<void> learn_owners(PinnedSession& session, const std::vector<SlotRun>& runs);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

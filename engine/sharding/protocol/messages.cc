@@ -39,19 +39,19 @@ CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
 CASBOOK_FIELDS(Credit, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount, of.code,
                of.user_data, of.reference)
 CASBOOK_FIELDS(Decision, of.code, of.group)
-CASBOOK_FIELDS(CarriedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
+CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
-CASBOOK_FIELDS(CarriedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
+CASBOOK_FIELDS(MovedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
                of.placed_ms, of.ended_ms, of.code, of.content)
-CASBOOK_FIELDS(CarriedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
+CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
-CASBOOK_GROWN_FIELDS(CarriedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms)
-CASBOOK_FIELDS(Cargo, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
+CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms)
+CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
 CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
 
 }  // namespace book
 
-namespace cluster {
+namespace sharding {
 
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
 CASBOOK_FIELDS(Terms, of.window_ms, of.best_level, of.is_replicated, of.scales)
@@ -61,10 +61,10 @@ CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.gro
                      of.move, of.groups, of.runs, of.trouble, of.terms, of.admission)
 CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
 CASBOOK_FIELDS(Join, of.groups)
-CASBOOK_FIELDS(Decisions, of.decided, of.hindrance)
+CASBOOK_FIELDS(Decisions, of.decided, of.stop_reason)
 CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level)
 CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page,
-                     of.cargo, of.terms)
+                     of.contents, of.terms)
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
@@ -192,5 +192,5 @@ Error Link::of_group(uint32_t group, Error error) {
   return error;
 }
 
-}  // namespace cluster
+}  // namespace sharding
 }  // namespace casbook

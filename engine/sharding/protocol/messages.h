@@ -1,6 +1,6 @@
-// What groups ask each other, and the command asks them: ../PROTOCOL.md. On the wire a message is CBOR
-// of {format, cluster, to, type, body}, from a group with {incarnation, admission, to_admission};
-// an answer is {body} or {error, detail}.
+// What groups ask each other, and the command asks them: ../PROTOCOL.md. On the wire a message is
+// CBOR of {format, cluster, to, type, body}, from a group with {incarnation, admission,
+// to_admission}; an answer is {body} or {error, detail}.
 //
 // Any request may be lost, doubled or late. An answer is given when all that it shows has the
 // book's best level.
@@ -10,14 +10,14 @@
 
 #include "book/pay/crossings.h"
 #include "slots/layout.h"
-#include "slots/slot_cargo.h"
+#include "slots/slot_contents.h"
 #include "slots/terms.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 struct Done {};
 
-using Admissions = std::map<uint32_t, uint32_t>;  // by group: book::Speaker::admission
+using Admissions = std::map<uint32_t, uint32_t>;  // by group: book::PeerIdentity::admission
 
 struct AdmissionState {
   uint64_t incarnation = 0;
@@ -60,7 +60,7 @@ struct Admit {
 // ended, and might take the room that its own decision needs.
 struct Decisions {
   std::vector<book::Decision> decided;
-  Code hindrance{};
+  Code stop_reason{};
 };
 struct Credits {
   using Answer = Decisions;
@@ -73,12 +73,12 @@ struct Credits {
 // The steps of a move, from its source.
 struct MoveStep {
   using Answer = Done;
-  enum class Kind { receive, unload, adopt, withdraw } kind = Kind::receive;
+  enum class Kind { receive, write, adopt, withdraw } kind = Kind::receive;
   uint32_t source = 0, epoch = 0;
   uint64_t attempt = 0;
   std::vector<uint32_t> slots{};  // of receive and adopt
-  uint32_t page = 0;              // of unload: counts up
-  book::Cargo cargo{};
+  uint32_t page = 0;              // of write: counts up
+  book::SlotContents contents{};
   Terms terms{};  // of the source, without the scales
 };
 
@@ -190,4 +190,4 @@ class Link {
   static Error of_group(uint32_t group, Error error);
 };
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -6,10 +6,10 @@
 #include "slots/moved_leases.h"
 #include "slots/slot_store.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
-using book::Cargo;
 using book::MovePhase;
+using book::SlotContents;
 using book::SlotState;
 
 namespace {
@@ -19,24 +19,25 @@ constexpr size_t kCargoBytesPerMessage = 40 << 10;
 // Before the fence it copies until so little has changed meanwhile, or so often.
 constexpr size_t kFewChanges = 200, kCopiesMax = 8;
 
-size_t count_items(const Cargo& cargo) {
-  return cargo.accounts.size() + cargo.holds.size() + cargo.ids.size() + cargo.leases.size();
+size_t count_items(const SlotContents& contents) {
+  return contents.accounts.size() + contents.holds.size() + contents.ids.size() +
+         contents.leases.size();
 }
 
-// Splits a cargo into messages, in order; one at least.
-std::vector<Cargo> split_cargo(const Cargo& cargo) {
-  std::vector<Cargo> pages(1);
+// Splits the contents into messages, in order; one at least.
+std::vector<SlotContents> split_cargo(const SlotContents& contents) {
+  std::vector<SlotContents> pages(1);
   size_t bytes = 0;
-  const auto add = [&](auto Cargo::*items, size_t item_bytes_max) {
-    for (const auto& item : cargo.*items) {
+  const auto add = [&](auto SlotContents::*items, size_t item_bytes_max) {
+    for (const auto& item : contents.*items) {
       if ((bytes += item_bytes_max) > kCargoBytesPerMessage)
         pages.emplace_back(), bytes = item_bytes_max;
       (pages.back().*items).push_back(item);
     }
   };
-  add(&Cargo::accounts, 160), add(&Cargo::holds, 170), add(&Cargo::ids, 72),
-      add(&Cargo::leases, 170);
-  pages.back().date_floor_ms = cargo.date_floor_ms;
+  add(&SlotContents::accounts, 160), add(&SlotContents::holds, 170), add(&SlotContents::ids, 72),
+      add(&SlotContents::leases, 170);
+  pages.back().date_floor_ms = contents.date_floor_ms;
   return pages;
 }
 
@@ -58,9 +59,10 @@ Result<bool> as_progress(const Result<void>& done) {
 }  // namespace
 
 Result<bool> Mover::advance(const Layout* wanted) {
-  given_.reset();
-  const book::SlotHead head = seat_.slots().head();
-  if (auto admitted = book::check_admitted(seat_.core().store); !admitted) return admitted.error();
+  completed_move_.reset();
+  const book::SlotHead head = session_.slots().head();
+  if (auto admitted = book::check_admitted(session_.core().store); !admitted)
+    return admitted.error();
   if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
   move_ = head.move;
   switch (move_.phase) {
@@ -83,8 +85,9 @@ Result<bool> Mover::advance(const Layout* wanted) {
 }
 
 Result<void> Mover::join() {
-  if (auto named = book::name_accounts(seat_.writer(), seat_.core().tables); !named) return named;
-  return seat_.edit([](book::SlotEdit& edit) {
+  if (auto named = book::name_accounts(session_.writer(), session_.core().tables); !named)
+    return named;
+  return session_.edit([](book::SlotEdit& edit) {
     return std::exchange(edit.head().membership, book::Membership::placed) !=
            book::Membership::placed;
   });
@@ -96,22 +99,22 @@ std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::Slot
   for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
     const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
     if (target == head.group || (!slots.empty() && target != wanted.owners[slots[0]])) continue;
-    const SlotState state = seat_.slots().state(slot);
+    const SlotState state = session_.slots().state(slot);
     if (state.group == head.group && state.epoch < wanted.revision) slots.push_back(slot);
   }
   return slots;
 }
 
 Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
-  const auto theirs = link_.ask(seat_.core(), target, Describe{}, kMoverPatience);
+  const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverPatience);
   if (!theirs) return theirs.error();
-  Terms own = read_terms(seat_.core());
-  own.scales = read_scales(seat_.core());
+  Terms own = read_terms(session_.core());
+  own.scales = read_scales(session_.core());
   return check_same_terms(head.group, own, target, theirs->terms);
 }
 
 Result<bool> Mover::move_next(const Layout& wanted) {
-  const book::SlotHead before = seat_.slots().head();
+  const book::SlotHead before = session_.slots().head();
   std::vector<uint32_t> slots = choose_slots(wanted, before);
   if (slots.empty()) return false;
   const uint32_t target = wanted.owners[slots[0]];
@@ -119,14 +122,14 @@ Result<bool> Mover::move_next(const Layout& wanted) {
     next_slot_ = slots.back() + 1;
     return same.error();
   }
-  const auto begun = seat_.edit([&](book::SlotEdit& edit) {
+  const auto begun = session_.edit([&](book::SlotEdit& edit) {
     book::SlotHead& head = edit.head();
     slots = choose_slots(wanted, head);
     if (head.move.phase != MovePhase::none || (!slots.empty() && wanted.owners[slots[0]] != target))
       slots.clear();
     if (slots.empty()) return false;
     for (const uint32_t slot : slots)
-      edit.put(slot, {head.group, seat_.slots().state(slot).epoch, true});
+      edit.put(slot, {head.group, session_.slots().state(slot).epoch, true});
     head.move = move_ = {MovePhase::copying, target, wanted.revision, head.changes + 1};
     return true;
   });
@@ -139,20 +142,21 @@ Result<bool> Mover::move_next(const Layout& wanted) {
   }
   slots_per_move_ = std::min(2 * slots_per_move_, kSlotsPerMoveMax);
   if (auto handed = hand_over(); !handed) return handed.error();
-  given_ = {move_.peer, static_cast<uint32_t>(slots.size()),
-            std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - fenced_at_)};
+  completed_move_ = {
+      move_.peer, static_cast<uint32_t>(slots.size()),
+      std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - fenced_at_)};
   return true;
 }
 
 Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
-  book::SlotLoader loader(seat_.writer(), seat_.core().tables, set_of(slots));
+  book::SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots));
   for (size_t copy = 0; copy < kCopiesMax; ++copy) {
-    Cargo cargo;
-    if (auto loaded = loader.load(cargo); !loaded) return loaded.error();
+    SlotContents contents;
+    if (auto loaded = loader.load(contents); !loaded) return loaded.error();
     if (copy == 0)
       if (auto told = tell(MoveStep::Kind::receive, slots); !told) return told;
-    if (auto sent = send_cargo(cargo); !sent) return sent;
-    if (copy > 0 && count_items(cargo) <= kFewChanges) break;
+    if (auto sent = send_contents(contents); !sent) return sent;
+    if (copy > 0 && count_items(contents) <= kFewChanges) break;
   }
   fenced_at_ = Clock::now();
   if (auto fenced = enter(MovePhase::fenced); !fenced) return fenced;
@@ -163,35 +167,35 @@ Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
 // Only the crossings that were open at the fence still change these slots.
 Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
   for (;; std::this_thread::sleep_for(std::chrono::microseconds(200))) {
-    Cargo cargo;
-    const auto is_whole = loader.load(cargo);
+    SlotContents contents;
+    const auto is_whole = loader.load(contents);
     if (!is_whole) return is_whole.error();
-    if (*is_whole) cargo.leases = load_leases(seat_, slots);
-    auto sent = *is_whole || count_items(cargo) != 0 ? send_cargo(cargo) : Result<void>();
+    if (*is_whole) contents.leases = load_leases(session_, slots);
+    auto sent = *is_whole || count_items(contents) != 0 ? send_contents(contents) : Result<void>();
     if (*is_whole || !sent) return sent;
-    if (patience().count() == 0)
+    if (remaining_timeout().count() == 0)
       return base::error_of(Code::wait_timeout,
                             "a payment from these slots waits for its payee's group");
   }
 }
 
-Result<void> Mover::send_cargo(const Cargo& cargo) {
-  for (Cargo& page : split_cargo(cargo))
-    if (auto told = tell(MoveStep::Kind::unload, {}, std::move(page)); !told) return told;
+Result<void> Mover::send_contents(const SlotContents& contents) {
+  for (SlotContents& page : split_cargo(contents))
+    if (auto told = tell(MoveStep::Kind::write, {}, std::move(page)); !told) return told;
   return {};
 }
 
-Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, Cargo cargo) {
-  auto synced = seat_.sync(patience());
-  if (patience().count() == 0)
+Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, SlotContents contents) {
+  auto synced = session_.sync(remaining_timeout());
+  if (remaining_timeout().count() == 0)
     return base::error_of(Code::wait_timeout, "the last copy takes longer than move_pause");
   if (!synced) return synced;
-  const book::SlotHead head = seat_.slots().head();
-  MoveStep step{kind, head.group,      move_.epoch, move_.attempt, std::move(slots),
-                0,    std::move(cargo)};
-  step.terms = read_terms(seat_.core());
-  if (kind == MoveStep::Kind::unload) step.page = ++pages_;
-  const auto told = link_.ask(seat_.core(), move_.peer, std::move(step), patience());
+  const book::SlotHead head = session_.slots().head();
+  MoveStep step{kind, head.group,         move_.epoch, move_.attempt, std::move(slots),
+                0,    std::move(contents)};
+  step.terms = read_terms(session_.core());
+  if (kind == MoveStep::Kind::write) step.page = ++pages_;
+  const auto told = link_.ask(session_.core(), move_.peer, std::move(step), remaining_timeout());
   return told ? Result<void>() : told.error();
 }
 
@@ -202,19 +206,19 @@ Result<void> Mover::hand_over() {
 
 Result<void> Mover::clear() {
   const book::SlotSet slots = set_of(list_moving());
-  book::SlotStore store(seat_.writer(), seat_.core().tables, move_);
+  book::SlotStore store(session_.writer(), session_.core().tables, move_);
   if (auto emptied = store.empty(slots); !emptied) return emptied;
-  if (auto released = release_leases(seat_, move_, slots); !released) return released;
+  if (auto released = release_leases(session_, move_, slots); !released) return released;
   return enter(MovePhase::none, unmark);
 }
 
 Result<void> Mover::enter(MovePhase phase, void (*change)(SlotState&, const book::Move&)) {
-  auto entered = seat_.edit([&](book::SlotEdit& edit) -> Result<bool> {
+  auto entered = session_.edit([&](book::SlotEdit& edit) -> Result<bool> {
     if (edit.head().move != move_)
       return base::error_of(Code::undone, "another has ended the move");
     edit.head().move.phase = phase;
     for (const uint32_t slot : change ? list_moving() : std::vector<uint32_t>()) {
-      SlotState state = seat_.slots().state(slot);
+      SlotState state = session_.slots().state(slot);
       change(state, move_);
       edit.put(slot, state);
     }
@@ -227,15 +231,15 @@ Result<void> Mover::enter(MovePhase phase, void (*change)(SlotState&, const book
 std::vector<uint32_t> Mover::list_moving() const {
   std::vector<uint32_t> slots;
   for (uint32_t slot = 0; slot < kSlotCount && slots.size() < kSlotsPerMoveMax; ++slot)
-    if (seat_.slots().state(slot).is_moving) slots.push_back(slot);
+    if (session_.slots().state(slot).is_moving) slots.push_back(slot);
   return slots;
 }
 
-std::chrono::milliseconds Mover::patience() const {
+std::chrono::milliseconds Mover::remaining_timeout() const {
   if (move_.phase != MovePhase::fenced) return kMoverPatience;
   const auto left =
       std::chrono::ceil<std::chrono::milliseconds>(fenced_at_ + fence_max_ - Clock::now());
   return std::max(left, std::chrono::milliseconds(0));
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -6,28 +6,28 @@
 #pragma once
 
 #include "protocol/messages.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 constexpr uint32_t kSlotsPerMoveMax = 256;
 
 class Mover {
  public:
   // A move goes back if it is not decided `fence_max` after its slots stopped taking payments.
-  Mover(Seat& seat, Link& link, std::chrono::milliseconds fence_max)
-      : seat_(seat), link_(link), fence_max_(fence_max) {}
+  Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max)
+      : session_(session), link_(link), fence_max_(fence_max) {}
 
   // Does the next thing that is due; with `wanted` that may be a new move. Returns false where
   // nothing was due. After an error the book is in a phase from which the next call goes on.
   Result<bool> advance(const Layout* wanted);
 
   // Of the move that the last call has decided.
-  struct Given {
+  struct CompletedMove {
     uint32_t group = 0, slots = 0;
     std::chrono::microseconds pause{};  // from the fence until the target served them
   };
-  const std::optional<Given>& given() const { return given_; }
+  const std::optional<CompletedMove>& completed_move() const { return completed_move_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -37,8 +37,9 @@ class Mover {
   Result<bool> move_next(const Layout& wanted);
   Result<void> copy_and_give(const std::vector<uint32_t>& slots);
   Result<void> copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots);
-  Result<void> send_cargo(const book::Cargo& cargo);
-  Result<void> tell(MoveStep::Kind kind, std::vector<uint32_t> slots = {}, book::Cargo cargo = {});
+  Result<void> send_contents(const book::SlotContents& contents);
+  Result<void> tell(MoveStep::Kind kind, std::vector<uint32_t> slots = {},
+                    book::SlotContents contents = {});
   Result<void> hand_over();
   Result<void> clear();
   Result<void> join();
@@ -46,9 +47,9 @@ class Mover {
   Result<void> enter(book::MovePhase phase,
                      void (*change)(book::SlotState&, const book::Move&) = nullptr);
   std::vector<uint32_t> list_moving() const;
-  std::chrono::milliseconds patience() const;
+  std::chrono::milliseconds remaining_timeout() const;
 
-  Seat& seat_;
+  PinnedSession& session_;
   Link& link_;
   const std::chrono::milliseconds fence_max_;
   book::Move move_;     // as the book has it
@@ -56,7 +57,7 @@ class Mover {
   Clock::time_point fenced_at_;
   uint32_t next_slot_ = 0;                      // slots that cannot move now hold up no others
   uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure
-  std::optional<Given> given_;
+  std::optional<CompletedMove> completed_move_;
 };
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

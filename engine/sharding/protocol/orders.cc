@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "book/pay/transit.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 uint64_t Order::content() const {
   uint64_t names[kPaymentPostingsMax] = {};
@@ -30,7 +30,7 @@ std::optional<Result<Receipt>> find_answer(const api::Core& core, const PaymentI
   return refusal;
 }
 
-Result<uint32_t> begin_crossing(Seat& seat, const Order& order) {
+Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order) {
   const Payment& payment = order.payment;
   if (order.relation.kind != PaymentKind::payment || payment.posting_count() != 2)
     return base::bad_argument(
@@ -38,11 +38,11 @@ Result<uint32_t> begin_crossing(Seat& seat, const Order& order) {
         "one debit and one credit");
   if (auto sound = book::check_postings(payment); !sound) return sound.error();
   const auto debit = static_cast<uint32_t>(payment.postings()[0].side);
-  const api::Core& core = seat.core();
+  const api::Core& core = session.core();
   const auto payer = core.accounts.find(order.accounts[debit]);
   // Now, while the payment can still be refused for want of room.
   if (payer)
-    if (auto transit = book::open_transit(seat.writer(), core.tables, payer->ledger); !transit)
+    if (auto transit = book::open_transit(session.writer(), core.tables, payer->ledger); !transit)
       return transit.error();
   Payment hold(payment.id());
   hold.debit({payer ? payer->index : Account{}.index, payment.postings()[debit].account.ledger},
@@ -51,21 +51,22 @@ Result<uint32_t> begin_crossing(Seat& seat, const Order& order) {
   hold.reference(payment.reference());
   book::Guard guards[kGuardsMax];
   for (const Lease& lease : std::span(payment.guards()).first(payment.guard_count())) {
-    guards[hold.guard_count()] = {seat.leases().table().unit_of(lease), lease::kHolder,
+    guards[hold.guard_count()] = {session.leases().table().unit_of(lease), lease::kHolder,
                                   lease.token.value};
     hold.guard(lease);
   }
   const AccountId& payee_id = order.accounts[debit ^ 1];
-  const book::Payee payee{payee_id, seat.slots().state(slot_of(payee_id)).group, order.content()};
+  const book::Payee payee{payee_id, session.slots().state(slot_of(payee_id)).group,
+                          order.content()};
   const book::Compound request{
       .kind = PaymentKind::hold, .payments = {&hold, 1}, .ttl = kHoldForever, .payee = &payee};
   if (auto sound = book::check_compound(request); !sound) return sound.error();
   Receipt receipt;
-  const auto held = seat.payer().pay(request, {guards, hold.guard_count()}, {&receipt, 1});
+  const auto held = session.payer().pay(request, {guards, hold.guard_count()}, {&receipt, 1});
   if (held) return payee.group;
   Error refusal = held.error();
   if (refusal.posting) refusal.posting = debit;
   return refusal;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

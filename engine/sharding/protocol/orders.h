@@ -1,9 +1,9 @@
 // A payment by the ids of its accounts, for when this group does not serve them all.
 #pragma once
 
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 struct Order {
   Payment payment;  // of its postings' accounts only the ledger counts
@@ -18,9 +18,9 @@ struct Order {
 std::optional<Result<Receipt>> find_answer(const api::Core& core, const PaymentId& id,
                                            uint64_t content);
 
-// Holds the money of a payment with one debit here and one credit elsewhere; a Courier does the
-// rest. Returns the payee's group. Errors: those of Session::hold(); bad_argument for any other
+// Holds the money of a payment with one debit here and one credit elsewhere; a CreditSender does
+// the rest. Returns the payee's group. Errors: those of Session::hold(); bad_argument for any other
 // payment.
-Result<uint32_t> begin_crossing(Seat& seat, const Order& order);
+Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

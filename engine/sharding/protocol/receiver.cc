@@ -5,7 +5,7 @@
 #include "slots/moved_leases.h"
 #include "slots/slot_store.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -65,56 +65,56 @@ Result<bool> plan_withdraw(const book::SlotTable& table, book::SlotEdit& edit,
   return true;
 }
 
-Result<void> unload(Seat& seat, const MoveStep& step) {
+Result<void> write(PinnedSession& session, const MoveStep& step) {
   const book::Move move = as_received(step);
   // From here on no commit of an earlier page succeeds.
-  auto begun = seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
+  auto begun = session.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
     if (!is_receiving(head.move, step) || head.move.page > step.page) return move_is_over();
-    head.date_floor_ms = std::max(head.date_floor_ms, step.cargo.date_floor_ms);
+    head.date_floor_ms = std::max(head.date_floor_ms, step.contents.date_floor_ms);
     return std::exchange(head.move, move) != move;
   });
   if (!begun) return begun;
-  book::SlotStore store(seat.writer(), seat.core().tables, move);
-  if (auto done = store.unload(step.cargo); !done) return done;
-  return unload_leases(seat, move, step.cargo.leases);
+  book::SlotStore store(session.writer(), session.core().tables, move);
+  if (auto done = store.write(step.contents); !done) return done;
+  return write_leases(session, move, step.contents.leases);
 }
 
 }  // namespace
 
-Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission) {
+Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32_t admission) {
   const auto is_slot = [](uint32_t slot) { return slot < kSlotCount; };
-  const auto is_id = [](const book::CarriedId& id) {
+  const auto is_id = [](const book::MovedId& id) {
     return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
   };
-  const auto is_hold = [](const book::CarriedHold& hold) {
+  const auto is_hold = [](const book::MovedHold& hold) {
     return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount > 0;
   };
   if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
-      !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.cargo.ids, is_id) ||
-      !std::ranges::all_of(step.cargo.holds, is_hold))
+      !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.contents.ids, is_id) ||
+      !std::ranges::all_of(step.contents.holds, is_hold))
     return base::bad_argument("expected a step of a move");
   // For each page too, because a resize may change the window while slots are copied.
-  if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::unload) {
-    const uint32_t own = seat.slots().head().group;
-    auto same = check_same_terms(step.source, step.terms, own, read_terms(seat.core()));
+  if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {
+    const uint32_t own = session.slots().head().group;
+    auto same = check_same_terms(step.source, step.terms, own, read_terms(session.core()));
     if (!same) return same;
   }
   const auto edit_by = [&](auto plan) {
-    return seat.edit([&](book::SlotEdit& edit) -> Result<bool> {
-      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+    return session.edit([&](book::SlotEdit& edit) -> Result<bool> {
+      if (auto current = session.slots().check_current({step.source, admission}); !current)
         return current.error();
-      return plan(seat.slots(), edit, step);
+      return plan(session.slots(), edit, step);
     });
   };
   switch (step.kind) {
     case MoveStep::Kind::receive:
       return edit_by(plan_receive);
-    case MoveStep::Kind::unload:
-      if (auto current = seat.slots().check_current({step.source, admission}); !current)
+    case MoveStep::Kind::write:
+      if (auto current = session.slots().check_current({step.source, admission}); !current)
         return current;
-      return unload(seat, step);
+      return write(session, step);
     case MoveStep::Kind::adopt:
       return edit_by(plan_adopt);
     case MoveStep::Kind::withdraw:
@@ -123,4 +123,4 @@ Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission
   return base::bad_argument("expected a step of a move");
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "protocol/messages.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 // Errors: slot_moving: this book is in another move; undone: that one is over; those of
-// SlotStore::unload(); not_admitted: the source, which has that `admission`, has been replaced.
-Result<void> take_move_step(Seat& seat, const MoveStep& step, uint32_t admission);
+// SlotStore::write(); not_admitted: the source, which has that `admission`, has been replaced.
+Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32_t admission);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

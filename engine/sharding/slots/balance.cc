@@ -4,7 +4,7 @@
 #include <cmath>
 #include <numeric>
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -14,16 +14,16 @@ constexpr double kEvenPart = 0.1, kLoadTolerance = 0.05;
 // those groups out of `open`, and returns the share of each of the others.
 double place_hot_slots(std::vector<uint32_t>& owners, const std::vector<double>& loads,
                        std::set<uint32_t>& open, std::vector<bool>& is_hot) {
-  std::vector<uint32_t> slots(kSlotCount), homeless;
+  std::vector<uint32_t> slots(kSlotCount), unassigned;
   std::iota(slots.begin(), slots.end(), 0);
   std::ranges::sort(slots, std::greater(), [&](uint32_t slot) { return loads[slot]; });
   double rest = 1, count = static_cast<double>(open.size());
   for (const uint32_t slot : slots) {
     if (count == 1 || loads[slot] <= rest / count) break;
     is_hot[slot] = true, rest -= loads[slot], --count;
-    if (open.erase(owners[slot]) == 0) homeless.push_back(slot);
+    if (open.erase(owners[slot]) == 0) unassigned.push_back(slot);
   }
-  for (const uint32_t slot : homeless) owners[slot] = open.extract(*open.rbegin()).value();
+  for (const uint32_t slot : unassigned) owners[slot] = open.extract(*open.rbegin()).value();
   return rest / count;
 }
 
@@ -73,4 +73,4 @@ std::vector<uint32_t> balance_slots(std::vector<uint32_t> owners, const std::vec
   return owners;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

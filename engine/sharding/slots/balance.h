@@ -5,9 +5,9 @@
 #include <set>
 #include <vector>
 
-#include "slots/slot_cargo.h"
+#include "slots/slot_contents.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 // Returns each slot's part of the load; they sum to 1. Accounts and payments weigh alike. A tenth
 // is spread evenly, for the accounts that are yet to be opened.
@@ -19,4 +19,4 @@ std::vector<double> share_load(const book::SlotWeights& weights);
 std::vector<uint32_t> balance_slots(std::vector<uint32_t> owners, const std::vector<double>& loads,
                                     const std::set<uint32_t>& groups);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -90,4 +90,4 @@ std::vector<std::string> split_hosts(const std::string& hosts) {
   return parts;
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -8,7 +8,7 @@
 
 #include "book/accounts/slot_table.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 using Directory = std::map<uint32_t, book::GroupHosts>;
 
@@ -33,4 +33,4 @@ struct Layout {
 // Returns the parts of GroupHosts::hosts.
 std::vector<std::string> split_hosts(const std::string& hosts);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

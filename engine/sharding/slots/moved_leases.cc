@@ -5,7 +5,7 @@
 #include "lease/listing.h"
 #include "lease/step.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -16,10 +16,10 @@ std::vector<std::string> list_lease_names(const api::Core& core, const book::Slo
   return names;
 }
 
-int64_t read_grace_ms(Seat& seat, const std::string& name) {
-  const lease::Table& table = seat.leases().table();
+int64_t read_grace_ms(PinnedSession& session, const std::string& name) {
+  const lease::Table& table = session.leases().table();
   lease::Slot slot;
-  if (!table.find(table.key_of(name), &seat.writer().executor(), slot) || !slot.is_revoking())
+  if (!table.find(table.key_of(name), &session.writer().executor(), slot) || !slot.is_revoking())
     return -1;
   const int64_t left_ns = std::max<int64_t>(slot.latest_deadline() - base::boot_clock_ns(), 0);
   return (left_ns + base::kNsPerMs - 1) / base::kNsPerMs;
@@ -27,15 +27,15 @@ int64_t read_grace_ms(Seat& seat, const std::string& name) {
 
 // Runs work(step, view) on a name of a slot that is not served here, as long as `move` is on.
 template <class Work>
-Result<Position> change_moved_lease(Seat& seat, const book::Move& move, const std::string& name,
-                                    Work work) {
+Result<Position> change_moved_lease(PinnedSession& session, const book::Move& move,
+                                    const std::string& name, Work work) {
   return lease::retry_conflicts([&]() -> Result<Position> {
     book::SlotHead head;
-    const book::SlotState state = seat.slots().state(slot_of(name), head);
+    const book::SlotState state = session.slots().state(slot_of(name), head);
     if (head.move != move || !state.is_moving || state.group == head.group) return Code::undone;
-    lease::Step step(seat.leases(), seat.writer());
+    lease::Step step(session.leases(), session.writer());
     step.demand(
-        {[](std::string_view) { return Result<void>(); }, seat.slots().unit(0), head.version});
+        {[](std::string_view) { return Result<void>(); }, session.slots().unit(0), head.version});
     const auto view = step.read(name);
     return step.finish(view ? work(step, *view) : view.error());
   });
@@ -43,52 +43,53 @@ Result<Position> change_moved_lease(Seat& seat, const book::Move& move, const st
 
 }  // namespace
 
-std::vector<book::CarriedLease> load_leases(Seat& seat, const book::SlotSet& slots) {
-  std::vector<book::CarriedLease> leases;
-  for (const std::string& name : list_lease_names(seat.core(), slots)) {
+std::vector<book::MovedLease> load_leases(PinnedSession& session, const book::SlotSet& slots) {
+  std::vector<book::MovedLease> leases;
+  for (const std::string& name : list_lease_names(session.core(), slots)) {
     Result<LeaseView> view = Code::lease_superseded;
     // Progress: another round follows a commit on a lease.
     while (!view && view.error().code == Code::lease_superseded)
-      view = lease::Step(seat.leases(), seat.writer()).read(name);
+      view = lease::Step(session.leases(), session.writer()).read(name);
     if (!view || !view->held || view->native) continue;
     const auto left = view->remaining == kNoEndRemaining
                           ? kNoEnd
                           : std::chrono::ceil<std::chrono::milliseconds>(view->remaining);
     leases.push_back(
-        {name, view->value, std::max<int64_t>(left.count(), 1), read_grace_ms(seat, name)});
+        {name, view->value, std::max<int64_t>(left.count(), 1), read_grace_ms(session, name)});
   }
   return leases;
 }
 
-Result<void> unload_leases(Seat& seat, const book::Move& move,
-                           const std::vector<book::CarriedLease>& leases) {
-  for (const book::CarriedLease& carried : leases) {
+Result<void> write_leases(PinnedSession& session, const book::Move& move,
+                          const std::vector<book::MovedLease>& leases) {
+  for (const book::MovedLease& moved : leases) {
     const auto grant = [&](LeaseStep& step, const LeaseView& view) -> Result<void> {
       if (view.held && view.native)
-        return base::error_of(Code::lease_held, base::quoted(carried.name) + " in both groups");
-      step.grant(carried.name, carried.value, std::chrono::milliseconds(carried.remaining_ms));
+        return base::error_of(Code::lease_held, base::quoted(moved.name) + " in both groups");
+      step.grant(moved.name, moved.value, std::chrono::milliseconds(moved.remaining_ms));
       return {};
     };
-    const auto token = change_moved_lease(seat, move, carried.name, grant);
+    const auto token = change_moved_lease(session, move, moved.name, grant);
     if (!token) return token.error();
-    if (carried.grace_ms < 0) continue;
-    const RevokeOptions revocation{.grace = std::chrono::milliseconds(carried.grace_ms),
+    if (moved.grace_ms < 0) continue;
+    const RevokeOptions revocation{.grace = std::chrono::milliseconds(moved.grace_ms),
                                    .token = *token};
-    const auto asked = seat.leases().request_release(seat.writer(), carried.name, revocation);
+    const auto asked = session.leases().request_release(session.writer(), moved.name, revocation);
     if (!asked) return asked.error();
   }
   return {};
 }
 
-Result<void> release_leases(Seat& seat, const book::Move& move, const book::SlotSet& slots) {
-  for (const std::string& name : list_lease_names(seat.core(), slots)) {
+Result<void> release_leases(PinnedSession& session, const book::Move& move,
+                            const book::SlotSet& slots) {
+  for (const std::string& name : list_lease_names(session.core(), slots)) {
     const auto release = [&](LeaseStep& step, const LeaseView& view) {
       if (!view.native) step.release(name);
       return Result<void>();
     };
-    if (auto done = change_moved_lease(seat, move, name, release); !done) return done.error();
+    if (auto done = change_moved_lease(session, move, name, release); !done) return done.error();
   }
   return {};
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

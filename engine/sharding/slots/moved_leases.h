@@ -3,16 +3,17 @@
 // token.
 #pragma once
 
-#include "slots/seat.h"
-#include "slots/slot_cargo.h"
+#include "slots/pinned_session.h"
+#include "slots/slot_contents.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 // Behind the fence only: it does not look twice.
-std::vector<book::CarriedLease> load_leases(Seat& seat, const book::SlotSet& slots);
+std::vector<book::MovedLease> load_leases(PinnedSession& session, const book::SlotSet& slots);
 // Errors of both: undone: `move` is over. Of the first: lease_held: a process here holds that name.
-Result<void> unload_leases(Seat& seat, const book::Move& move,
-                           const std::vector<book::CarriedLease>& leases);
-Result<void> release_leases(Seat& seat, const book::Move& move, const book::SlotSet& slots);
+Result<void> write_leases(PinnedSession& session, const book::Move& move,
+                          const std::vector<book::MovedLease>& leases);
+Result<void> release_leases(PinnedSession& session, const book::Move& move,
+                            const book::SlotSet& slots);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

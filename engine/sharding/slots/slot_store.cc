@@ -28,44 +28,43 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
   }
 }
 
-Result<void> SlotStore::unload(const Cargo& cargo) {
-  for (const CarriedAccount& account : cargo.accounts)
-    if (auto done = unload_account(account); !done) return done;
-  for (const CarriedHold& hold : cargo.holds)
+Result<void> SlotStore::write(const SlotContents& contents) {
+  for (const MovedAccount& account : contents.accounts)
+    if (auto done = write_account(account); !done) return done;
+  for (const MovedHold& hold : contents.holds)
     if (auto done = converge(slot_of(AccountId{hold.account}), [&] { return plan_hold(hold); });
         !done)
       return done;
-  for (const CarriedId& id : cargo.ids)
+  for (const MovedId& id : contents.ids)
     if (auto done = converge(slot_in_content(id.answer.content), [&] { return plan_id(id); });
         !done)
       return done;
   return {};
 }
 
-Result<void> SlotStore::unload_account(const CarriedAccount& carried) {
-  const AccountId id{carried.id};
+Result<void> SlotStore::write_account(const MovedAccount& moved) {
+  const AccountId id{moved.id};
   return converge(slot_of(id), [&]() -> Result<Planned> {
     const auto ledger =
-        accounts_.open_ledger(writer_, carried.ledger, carried.scale, base::wall_clock_ms());
+        accounts_.open_ledger(writer_, moved.ledger, moved.scale, base::wall_clock_ms());
     if (!ledger) return ledger.error();
     auto account = accounts_.find(id);
     if (!account) {
-      AccountOptions options{.ledger = carried.ledger, .code = carried.code};
-      options.user_data = carried.user_data;
-      if (carried.traits & kHasMin) options.limits.min_available = carried.min_available;
-      if (carried.traits & kHasMax) options.limits.max_available = carried.max_available;
-      account =
-          accounts_.open(writer_, id, options, carried.opened_ms, traits_of_name(name_of(id)));
+      AccountOptions options{.ledger = moved.ledger, .code = moved.code};
+      options.user_data = moved.user_data;
+      if (moved.traits & kHasMin) options.limits.min_available = moved.min_available;
+      if (moved.traits & kHasMax) options.limits.max_available = moved.max_available;
+      account = accounts_.open(writer_, id, options, moved.opened_ms, traits_of_name(name_of(id)));
     }
     if (!account) return account.error();
     if (account->ledger != ledger->index)
       return base::error_of(Code::account_exists, "in another ledger");
-    if (plan_terms(*account, carried) != Planned::nothing) return Planned::more;
-    return plan_money(*account, WideAmount{carried.available} + carried.held);
+    if (plan_terms(*account, moved) != Planned::nothing) return Planned::more;
+    return plan_money(*account, WideAmount{moved.available} + moved.held);
   });
 }
 
-SlotStore::Planned SlotStore::plan_terms(Account account, const CarriedAccount& carried) {
+SlotStore::Planned SlotStore::plan_terms(Account account, const MovedAccount& moved) {
   const Unit unit = tables_.account(account.index), profile_unit = tables_.profile(account.index);
   const auto hot = commit::read_cell<3>(store_, writer_.executor(), unit);
   const auto profile =
@@ -74,11 +73,11 @@ SlotStore::Planned SlotStore::plan_terms(Account account, const CarriedAccount& 
     if (profile.value[word] != value)
       set_.set(profile_unit, word, profile.version, value, profile.value[word]);
   };
-  put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{carried.code} << 32);
-  put(kMinAvailable, static_cast<uint64_t>(carried.min_available));
-  put(kMaxAvailable, static_cast<uint64_t>(carried.max_available));
+  put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{moved.code} << 32);
+  put(kMinAvailable, static_cast<uint64_t>(moved.min_available));
+  put(kMaxAvailable, static_cast<uint64_t>(moved.max_available));
   const uint64_t own = kClusterTraits | kLedgerMask | kOpened;
-  const uint64_t traits = (hot.value[kTraits] & own) | (carried.traits & ~own);
+  const uint64_t traits = (hot.value[kTraits] & own) | (moved.traits & ~own);
   if (set_.entries().empty() && traits == hot.value[kTraits]) return Planned::nothing;
   set_.set(unit, kTraits, hot.version, traits, hot.value[kTraits]);
   set_.describe(commit::Kind::change_account, base::wall_clock_ms());
@@ -108,22 +107,21 @@ Result<SlotStore::Planned> SlotStore::plan_money(Account account, WideAmount tot
   return Planned::more;
 }
 
-Result<SlotStore::Planned> SlotStore::plan_hold(const CarriedHold& carried) {
-  const auto account = accounts_.find({carried.account});
+Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
+  const auto account = accounts_.find({moved.account});
   if (!account) return account.error();
-  if (carried.amount <= 0) return base::bad_argument("amount: expected 1 to 2^63-1");
-  const HoldKey key = HoldKey::of_hold({carried.id});
-  const bool is_open = carried.state == HoldState::open;
+  if (moved.amount <= 0) return base::bad_argument("amount: expected 1 to 2^63-1");
+  const HoldKey key = HoldKey::of_hold({moved.id});
+  const bool is_open = moved.state == HoldState::open;
   HoldCell home;
   Result<HoldCell> cell = holds_.table().find(key, home);
   if (cell->index != 0 && cell->account() != account->index && !is_open) return Planned::nothing;
   if (cell->index != 0 && cell->is_open()) {
     if (cell->account() != account->index)
       return base::error_of(Code::payment_conflict,
-                            "both groups have an open hold " + base::quoted(carried.id.text()));
-    const bool is_same =
-        cell->image.value[kHoldContent] == carried.content &&
-        cell->image.value[kHoldPlacedMs] == static_cast<uint64_t>(carried.placed_ms);
+                            "both groups have an open hold " + base::quoted(moved.id.text()));
+    const bool is_same = cell->image.value[kHoldContent] == moved.content &&
+                         cell->image.value[kHoldPlacedMs] == static_cast<uint64_t>(moved.placed_ms);
     return is_open && is_same ? Planned::nothing : plan_return(*cell);
   }
   if (cell->index == 0) cell = holds_.take_cell(set_, key, home);
@@ -131,29 +129,29 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const CarriedHold& carried) {
   const auto put = [&](uint32_t word, auto value) {
     holds_.put(set_, *cell, word, static_cast<uint64_t>(value));
   };
-  put(kHoldInfo, hold_info(carried.state, carried.id, account->index));
-  put(kHoldAmount, carried.amount), put(kHoldCaptured, carried.captured);
-  put(kHoldContent, carried.content), put(kHoldCode, carried.code);
-  put(kHoldPlacedMs, carried.placed_ms), put(kHoldEndedMs, carried.ended_ms);
-  for (uint32_t i = 0; i < carried.id.words().size(); ++i) put(kHoldKey + i, carried.id.words()[i]);
-  return is_open ? plan_open_hold(*account, *cell, carried) : Planned::last;
+  put(kHoldInfo, hold_info(moved.state, moved.id, account->index));
+  put(kHoldAmount, moved.amount), put(kHoldCaptured, moved.captured);
+  put(kHoldContent, moved.content), put(kHoldCode, moved.code);
+  put(kHoldPlacedMs, moved.placed_ms), put(kHoldEndedMs, moved.ended_ms);
+  for (uint32_t i = 0; i < moved.id.words().size(); ++i) put(kHoldKey + i, moved.id.words()[i]);
+  return is_open ? plan_open_hold(*account, *cell, moved) : Planned::last;
 }
 
 Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const HoldCell& cell,
-                                                     const CarriedHold& carried) {
+                                                     const MovedHold& moved) {
   const Unit unit = tables_.account(account.index);
   const auto hot = commit::read_cell<2>(store_, writer_.executor(), unit);
   Amount available = 0, held = 0;
-  if (__builtin_sub_overflow(static_cast<Amount>(hot.value[kAvailable]), carried.amount,
+  if (__builtin_sub_overflow(static_cast<Amount>(hot.value[kAvailable]), moved.amount,
                              &available) ||
-      __builtin_add_overflow(static_cast<Amount>(hot.value[kHeld]), carried.amount, &held))
+      __builtin_add_overflow(static_cast<Amount>(hot.value[kHeld]), moved.amount, &held))
     return Code::amount_overflow;
   set_.set(unit, kAvailable, hot.version, static_cast<uint64_t>(available), hot.value[kAvailable]);
   set_.set(unit, kHeld, hot.version, static_cast<uint64_t>(held), hot.value[kHeld]);
-  Payment payment({carried.id});
-  payment.debit(account, carried.amount).code(carried.code);
-  const std::chrono::milliseconds ttl(std::max<int64_t>(carried.remaining_ms, -1));
-  holds_.add_open(set_, cell, {payment, ttl, carried.content, carried.placed_ms});
+  Payment payment({moved.id});
+  payment.debit(account, moved.amount).code(moved.code);
+  const std::chrono::milliseconds ttl(std::max<int64_t>(moved.remaining_ms, -1));
+  holds_.add_open(set_, cell, {payment, ttl, moved.content, moved.placed_ms});
   describe_payment(set_, payment, PaymentKind::hold);
   set_.note(static_cast<uint64_t>(std::max<int64_t>(ttl.count(), 1)));
   return Planned::last;
@@ -167,11 +165,10 @@ Result<SlotStore::Planned> SlotStore::plan_return(const HoldCell& hold) {
   return Planned::more;
 }
 
-Result<SlotStore::Planned> SlotStore::plan_id(const CarriedId& carried) {
-  PaymentIds::Key key{.form = carried.form};
+Result<SlotStore::Planned> SlotStore::plan_id(const MovedId& moved) {
+  PaymentIds::Key key{.form = moved.form};
   ids_.hash_form(key);
-  const auto planned =
-      ids_.put(writer_.executor(), key, slots_.head().placed, carried.answer, set_);
+  const auto planned = ids_.put(writer_.executor(), key, slots_.head().placed, moved.answer, set_);
   if (planned == IdPlan::Kind::window_full) return Code::payment_window_full;
   return Planned::last;
 }

@@ -1,4 +1,4 @@
-// Writes to the accounts of slots that this book does not serve: unloads those that arrive, and
+// Writes to the accounts of slots that this book does not serve: stores those that arrive, and
 // empties those that have left. Money comes from the transit account and goes to it, by payments
 // with the id casbook:slot-move. No limit binds.
 //
@@ -9,7 +9,7 @@
 
 #include "book/accounts/slot_check.h"
 #include "book/pay/holds.h"
-#include "slots/slot_cargo.h"
+#include "slots/slot_contents.h"
 
 namespace casbook::book {
 
@@ -25,9 +25,9 @@ class SlotStore {
         holds_(writer, tables, ids_.age()),
         slots_(store_, tables) {}
 
-  // Unloads all but leases and date. Errors: undone: the move is over; book_full,
+  // Writes all but leases and date. Errors: undone: the move is over; book_full,
   // payment_window_full; ledger_exists, account_exists, payment_conflict: this book has another.
-  Result<void> unload(const Cargo& cargo);
+  Result<void> write(const SlotContents& contents);
   // Voids the holds of the accounts in these slots, and takes their money.
   Result<void> empty(const SlotSet& slots);
 
@@ -35,13 +35,13 @@ class SlotStore {
   // Calls `plan` until it says that nothing is left to do, and commits what it has put into set_.
   enum class Planned { nothing, last, more };
   Result<void> converge(uint32_t slot, const std::function<Result<Planned>()>& plan);
-  Result<void> unload_account(const CarriedAccount& carried);
-  Planned plan_terms(Account account, const CarriedAccount& carried);
+  Result<void> write_account(const MovedAccount& moved);
+  Planned plan_terms(Account account, const MovedAccount& moved);
   Result<Planned> plan_money(Account account, WideAmount total);
-  Result<Planned> plan_hold(const CarriedHold& carried);
-  Result<Planned> plan_open_hold(Account account, const HoldCell& cell, const CarriedHold& carried);
+  Result<Planned> plan_hold(const MovedHold& moved);
+  Result<Planned> plan_open_hold(Account account, const HoldCell& cell, const MovedHold& moved);
   Result<Planned> plan_return(const HoldCell& hold);
-  Result<Planned> plan_id(const CarriedId& carried);
+  Result<Planned> plan_id(const MovedId& moved);
 
   log::LogWriter& writer_;
   const commit::Store& store_;

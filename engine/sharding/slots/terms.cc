@@ -5,7 +5,7 @@
 #include "base/duration.h"
 #include "base/error.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -60,16 +60,16 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
   return base::bad_argument("expected the same settings in all groups: " + text);
 }
 
-Result<void> learn_ledgers(Seat& seat, const Terms& other) {
-  const api::Core& core = seat.core();
+Result<void> learn_ledgers(PinnedSession& session, const Terms& other) {
+  const api::Core& core = session.core();
   for (const auto& [name, scale] : other.scales) {
     if (2 * core.accounts.ledgers_opened() >= core.tables.ledger_count()) break;
     const auto opened =
-        core.accounts.open_ledger(seat.writer(), name, scale, base::wall_clock_ms());
+        core.accounts.open_ledger(session.writer(), name, scale, base::wall_clock_ms());
     // A ledger that both groups have opened with different scales is reported by the audit.
     if (!opened && opened.error().code != Code::ledger_exists) return opened.error();
   }
   return {};
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

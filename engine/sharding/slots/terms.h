@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 struct Terms {
   uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its terms
@@ -33,6 +33,6 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
 
 // Opens the ledgers that another group has, so that a later attempt to open one of them with
 // another scale fails. Leaves half of the ledger table to the book's own users.
-Result<void> learn_ledgers(Seat& seat, const Terms& other);
+Result<void> learn_ledgers(PinnedSession& session, const Terms& other);
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -29,8 +29,8 @@ class Crossing : public testing::Test {
   }
   std::string funds() { return books->funds_of("alice") + " " + books->funds_of("bob"); }
   void lose(Fate fate) {
-    books->fate = [fate](const cluster::Envelope& sent) {
-      return std::holds_alternative<cluster::Credits>(sent.request) ? fate : Fate::arrives;
+    books->fate = [fate](const sharding::Envelope& sent) {
+      return std::holds_alternative<sharding::Credits>(sent.request) ? fate : Fate::arrives;
     };
   }
   GroupBooks::Group& group(uint32_t number) { return (*books)[number]; }
@@ -47,13 +47,13 @@ TEST_F(Crossing, HoldsThenCreditsThenCapturesAndSumsToZeroAtEachStep) {
   lose(Fate::answer_lost);
   EXPECT_EQ(code_of(books->deliver()), Code::io_error);
   EXPECT_EQ(funds(), "70/30 30/0");
-  auto audit = must(cluster::audit_cluster(*books, books->layout, {}));
+  auto audit = must(sharding::audit_cluster(*books, books->layout, {}));
   EXPECT_THAT(audit.problems, testing::IsEmpty());
   EXPECT_EQ(static_cast<Amount>(audit.ledgers["EUR"].under_way), 30);
   lose(Fate::arrives);
   EXPECT_EQ(pay("p", 30), kDone);
   EXPECT_EQ(funds(), "70/0 30/0");
-  audit = must(cluster::audit_cluster(*books, books->layout, {}));
+  audit = must(sharding::audit_cluster(*books, books->layout, {}));
   EXPECT_EQ(audit.ledgers["EUR"].transit, (std::map<uint32_t, Amount>{{1, 30}, {2, -30}}));
   EXPECT_EQ(books->find_problems(), "");
   EXPECT_EQ(pay("p", 31), Code::payment_conflict);
@@ -129,7 +129,7 @@ TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
       must(group(number).session.void_hold(payment_id(n)));
     }
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
-  ASSERT_FALSE(group(1).seat->core().ids.find(payment_id("p")));
+  ASSERT_FALSE(group(1).pinned_session->core().ids.find(payment_id("p")));
   EXPECT_EQ(must(group(1).book.lookup(payment_id("p"))).refusal, Code::outcome_unknown);
   // From here on a retry is a payment within the group.
   books->move("bob", 1, 2);
@@ -145,22 +145,24 @@ TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
 
 TEST_F(Crossing, OfAReplacedPayersGroupIsRefusedWithOrWithoutItsIncarnation) {
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
-  must(books->ask(kTestCluster, 2, cluster::Admit{.admissions = {{1, 5}}}, {}));
+  must(books->ask(kTestCluster, 2, sharding::Admit{.admissions = {{1, 5}}}, {}));
   EXPECT_EQ(code_of(books->deliver()), Code::not_admitted);
-  const cluster::Credits as_older_release{.source = 1, .settled = UINT64_MAX};
+  const sharding::Credits as_older_release{.source = 1, .settled = UINT64_MAX};
   EXPECT_EQ(code_of(books->ask(kTestCluster, 2, as_older_release, {})), Code::not_admitted);
-  const cluster::MoveStep move{.source = 1, .epoch = 9, .attempt = 99, .slots = {0}};
+  const sharding::MoveStep move{.source = 1, .epoch = 9, .attempt = 99, .slots = {0}};
   EXPECT_EQ(code_of(books->ask(kTestCluster, 2, move, {})), Code::not_admitted);
   EXPECT_EQ(funds(), "70/30 0/0");
 }
 
 TEST_F(Crossing, IsNotEndedByTheAnswerOfAPayeesGroupThatWasReplacedMeanwhile) {
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
-  books->fate = [&](const cluster::Envelope&) {
-    books->answer(1, cluster::encode({kTestCluster, 1, cluster::Admit{.admissions = {{2, 5}}}}));
+  books->fate = [&](const sharding::Envelope&) {
+    books->answer(1, sharding::encode({kTestCluster, 1, sharding::Admit{.admissions = {{2, 5}}}}));
     return Fate::arrives;
   };
-  const auto deliver = [&] { return cluster::Courier(*group(1).seat, *books, 2).deliver(); };
+  const auto deliver = [&] {
+    return sharding::CreditSender(*group(1).pinned_session, *books, 2).deliver();
+  };
   EXPECT_EQ(code_of(deliver()), Code::not_admitted);
   EXPECT_EQ(funds(), "70/30 30/0");
   EXPECT_EQ(send("q", 1), Code::outcome_unknown);
@@ -235,7 +237,7 @@ TEST(GroupStory, EndsTheSameWhicheverMessageIsLostAndWhenAllComeAgain) {
     GroupBooks books(files);
     books.found();
     size_t sent = 0;
-    books.fate = [&](const cluster::Envelope&) {
+    books.fate = [&](const sharding::Envelope&) {
       // Before each message all earlier ones come again, the newest first.
       for (size_t i = books.requests.size() - 1; lost == 0 && i-- > 0;)
         books.answer(books.requests[i].first, books.requests[i].second);
@@ -244,7 +246,7 @@ TEST(GroupStory, EndsTheSameWhicheverMessageIsLostAndWhenAllComeAgain) {
     books.requests.clear();
     tell_group_story(books);
     if (lost == 0) count = sent + 1;
-    books.fate = [](const cluster::Envelope&) { return Fate::arrives; };
+    books.fate = [](const sharding::Envelope&) { return Fate::arrives; };
     for (const auto& [to, request] : std::vector(books.requests)) books.answer(to, request);
     must(books.try_move());
     ASSERT_EQ(describe_group_story(books), kGroupStoryEnd)

@@ -36,8 +36,8 @@ class SlotMove : public testing::Test {
   void move_to(uint32_t group) { books.move("{a}", group, books.layout.revision + 1); }
   // Calls `act` before each message that is sent in that phase of group 1.
   void during(book::MovePhase phase, const std::function<void()>& act) {
-    books.fate = [this, phase, act](const cluster::Envelope&) {
-      if (books[1].seat->slots().head().move.phase == phase) act();
+    books.fate = [this, phase, act](const sharding::Envelope&) {
+      if (books[1].pinned_session->slots().head().move.phase == phase) act();
       return Fate::arrives;
     };
   }
@@ -230,10 +230,11 @@ TEST_F(SlotMove, GoesBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
   // One that ends behind the fence comes along.
   books.fence_max = 1min;
   during(book::MovePhase::copying, [&] { (void)books.send(payment_id("r"), "{a}1", "bob", 5); });
-  std::jthread courier([&](const std::stop_token& stop) {
+  std::jthread sender([&](const std::stop_token& stop) {
     GroupBooks own(files);
     while (!stop.stop_requested())
-      if (own[1].seat->slots().head().move.phase == book::MovePhase::fenced) (void)own.deliver();
+      if (own[1].pinned_session->slots().head().move.phase == book::MovePhase::fenced)
+        (void)own.deliver();
   });
   must(books.try_move());
   EXPECT_TRUE(must(books.send(payment_id("r"), "{a}1", "bob", 5)).replayed);
@@ -260,8 +261,8 @@ TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutNorByHearsay) {
   books.move("{a}", 2, 5);
   books.move("{a}", 1, 4);
   const uint32_t slot = slot_of("a");
-  must(cluster::learn_owners(*books[2].seat, {{slot, slot, 1, 9}}));
-  must(cluster::learn_owners(*books[1].seat, {{slot, slot, 1, 9}}));
+  must(sharding::learn_owners(*books[2].pinned_session, {{slot, slot, 1, 9}}));
+  must(sharding::learn_owners(*books[1].pinned_session, {{slot, slot, 1, 9}}));
   EXPECT_EQ(books.group_of("{a}"), 2u);
   EXPECT_EQ(books.find_problems(), "");
 }
@@ -287,13 +288,13 @@ TEST(Founding, TakesNoBookWithAccountsButTheFirstAndNoneTwice) {
   GroupBooks books(files);
   must(books[2].session.open_ledger("EUR", 2));
   must(books[2].session.open_account(account_id("alice"), {"EUR"}));
-  EXPECT_THAT(books.ask(kTestCluster, 2, cluster::Join{}, {}).error().detail,
+  EXPECT_THAT(books.ask(kTestCluster, 2, sharding::Join{}, {}).error().detail,
               HasSubstr("without accounts"));
-  must(books.ask(kTestCluster, 1, cluster::Join{}, {}));
-  EXPECT_THAT(books.ask(kTestCluster + 1, 1, cluster::Join{}, {}).error().detail,
+  must(books.ask(kTestCluster, 1, sharding::Join{}, {}));
+  EXPECT_THAT(books.ask(kTestCluster + 1, 1, sharding::Join{}, {}).error().detail,
               HasSubstr("another cluster"));
-  const std::string as_second = cluster::encode({kTestCluster, 2, cluster::Credits{}});
-  EXPECT_THAT(cluster::decode_answer(books.answer(1, as_second)).error().detail,
+  const std::string as_second = sharding::encode({kTestCluster, 2, sharding::Credits{}});
+  EXPECT_THAT(sharding::decode_answer(books.answer(1, as_second)).error().detail,
               HasSubstr("is group 1"));
 }
 

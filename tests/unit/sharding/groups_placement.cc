@@ -34,10 +34,10 @@ TEST(Slots, AreOneForAllFormsOfAnId) {
 }
 
 TEST(Layout, IsReadAsItWasWrittenAndAnyOtherTextIsRefused) {
-  cluster::Layout layout{UINT64_MAX, 3, {{1, {"a:1,b:2", 1}}, {32, {"c:3", 2}}}};
+  sharding::Layout layout{UINT64_MAX, 3, {{1, {"a:1,b:2", 1}}, {32, {"c:3", 2}}}};
   std::fill_n(layout.owners.begin() + 5, 10, 32);
   const std::string text = layout.text();
-  const cluster::Layout read = must(cluster::Layout::parse(text));
+  const sharding::Layout read = must(sharding::Layout::parse(text));
   EXPECT_EQ(std::tie(read.cluster, read.revision, read.groups, read.owners),
             std::tie(layout.cluster, layout.revision, layout.groups, layout.owners));
   for (const auto& [right, wrong] :
@@ -48,7 +48,7 @@ TEST(Layout, IsReadAsItWasWrittenAndAnyOtherTextIsRefused) {
                                           {"\"format\":1", "\"format\":2"},
                                           {"]]}", ""}}) {
     const std::string spoilt = std::string(text).replace(text.find(right), right.size(), wrong);
-    EXPECT_THAT(cluster::Layout::parse(spoilt).error().detail, HasSubstr("layout: expected"))
+    EXPECT_THAT(sharding::Layout::parse(spoilt).error().detail, HasSubstr("layout: expected"))
         << wrong;
   }
 }
@@ -62,14 +62,14 @@ class Balancing : public testing::Test {
   }
   // Returns how many slots move.
   double balance(const std::set<uint32_t>& groups) {
-    const Owners before =
-        std::exchange(owners, cluster::balance_slots(owners, cluster::share_load(weights), groups));
+    const Owners before = std::exchange(
+        owners, sharding::balance_slots(owners, sharding::share_load(weights), groups));
     double moved = 0;
     for (uint32_t slot = 0; slot < kSlotCount; ++slot) moved += before[slot] != owners[slot];
     return moved;
   }
   double load_of(uint32_t group) const {
-    const std::vector<double> loads = cluster::share_load(weights);
+    const std::vector<double> loads = sharding::share_load(weights);
     double load = 0;
     for (uint32_t slot = 0; slot < kSlotCount; ++slot)
       load += owners[slot] == group ? loads[slot] : 0;
@@ -88,7 +88,7 @@ TEST_F(Balancing, GivesANewGroupItsShareAndMovesNothingElse) {
     for (const uint32_t group : groups) EXPECT_NEAR(load_of(group), 1.0 / count, 0.002);
     EXPECT_EQ(balance(groups), 0);
   }
-  EXPECT_LT(cluster::runs_of(owners).size(), 60u);
+  EXPECT_LT(sharding::runs_of(owners).size(), 60u);
   groups.erase(3);
   const auto drained = static_cast<double>(std::ranges::count(owners, 3));
   EXPECT_NEAR(balance(groups), drained, 10);
@@ -118,11 +118,11 @@ TEST(GroupMessages, ThatAreDamagedAreAnsweredAndLeaveEachBookSummingToZero) {
     auto [to, bytes] = requests[random.below(requests.size())];
     bytes[random.below(bytes.size())] = static_cast<char>(random.below(256));
     if (random.one_in(9)) bytes.resize(random.below(bytes.size()));
-    refused += !cluster::decode_answer(books.answer(to, bytes));
+    refused += !sharding::decode_answer(books.answer(to, bytes));
   }
   EXPECT_GT(refused, 1000u);
   for (const uint32_t group : {1, 2, 3}) EXPECT_TRUE(must(books[group].book.audit()).ok);
-  EXPECT_THAT(cluster::decode_request(std::string(60'000, '\x81')).error().detail,
+  EXPECT_THAT(sharding::decode_request(std::string(60'000, '\x81')).error().detail,
               HasSubstr("too deeply"));
 }
 

@@ -118,10 +118,10 @@ uint32_t SlotTable::admission_of(uint32_t group) const {
   return static_cast<uint32_t>(word >> shift_of_admission(group));
 }
 
-Result<void> SlotTable::check_current(const Speaker& speaker) const {
-  if (speaker.admission >= admission_of(speaker.group)) return {};
+Result<void> SlotTable::check_current(const PeerIdentity& identity) const {
+  if (identity.admission >= admission_of(identity.group)) return {};
   return base::error_of(Code::not_admitted, "another incarnation has been admitted as group " +
-                                                std::to_string(speaker.group));
+                                                std::to_string(identity.group));
 }
 
 Error replaced_refusal() {

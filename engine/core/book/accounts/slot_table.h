@@ -49,7 +49,7 @@ struct Move {
   uint32_t peer = 0;
   uint32_t epoch = 0;    // that the slots get
   uint64_t attempt = 0;  // grows with each move from one source
-  uint32_t page = 0;     // at the target: of the cargo that it unloads, 24 bits
+  uint32_t page = 0;     // at the target: of the contents that it writes, 24 bits
   bool operator==(const Move&) const = default;
 };
 
@@ -95,7 +95,7 @@ struct GroupHosts {
 
 // Another group as the sender of a request or of an answer. Its admission is a fencing token: once
 // a restored book has been admitted as that group, the lower token of the former one is refused.
-struct Speaker {
+struct PeerIdentity {
   uint32_t group = 0, admission = 0;
 };
 
@@ -121,8 +121,8 @@ class SlotTable {
   GroupHosts hosts(uint32_t group) const;
   uint64_t admitted_incarnation() const;
   uint32_t admission_of(uint32_t group) const;
-  // Fails with not_admitted if a later incarnation of the speaker's group has been admitted.
-  Result<void> check_current(const Speaker& speaker) const;
+  // Fails with not_admitted if a later incarnation of the peer's group has been admitted.
+  Result<void> check_current(const PeerIdentity& identity) const;
 
  private:
   const commit::Store& store_;

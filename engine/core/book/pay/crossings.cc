@@ -104,14 +104,14 @@ std::optional<Credit> Crossings::read_credit(uint32_t cell, uint32_t group) cons
   return order ? std::optional(std::move(order->credit)) : std::nullopt;
 }
 
-Result<void> Crossings::begin_attempt(const Speaker& speaker) {
+Result<void> Crossings::begin_attempt(const PeerIdentity& identity) {
   set_.clear();
   slots_.begin();
   slots_.add_to(set_);
-  return SlotTable(store_).check_current(speaker);
+  return SlotTable(store_).check_current(identity);
 }
 
-Result<void> Crossings::finish(const Speaker& target, const Credit& credit,
+Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
                                const Decision& decision) {
   // Progress: another round follows a commit on the account's holds, or on the id's bucket.
   for (;;) {
@@ -173,12 +173,12 @@ Result<void> Crossings::add_capture(const HoldCell& hold, const Credit& credit) 
   return {};
 }
 
-Result<Decision> Crossings::decide(const Speaker& speaker, const Credit& credit) {
-  const uint32_t source = speaker.group;
+Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit) {
+  const uint32_t source = identity.group;
   const SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {
-    if (auto begun = begin_attempt(speaker); !begun) return begun.error();
+    if (auto begun = begin_attempt(identity); !begun) return begun.error();
     // Before the decision, whose cell another key may take as soon as this has passed it.
     const auto settled = commit::read_cell<1>(store_, writer_.executor(), table.unit(source));
     if (credit.attempt < settled.value[kSettled] &&
@@ -240,7 +240,7 @@ Result<void> Crossings::add_decision(uint32_t source, const Credit& credit,
   return add_keyed(holds_, set_, {{source, credit.attempt}, kDecisionState}, home, words);
 }
 
-Result<void> Crossings::settle(const Speaker& source, uint64_t below) {
+Result<void> Crossings::settle(const PeerIdentity& source, uint64_t below) {
   const Unit unit = SlotTable(store_).unit(source.group);
   // Progress: a conflict means that another call changed the cell.
   for (;;) {

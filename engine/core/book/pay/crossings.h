@@ -64,17 +64,17 @@ class Crossings {
   // Returns the attempt that a cell of the table of holds has for `group`, if it has one.
   std::optional<Credit> read_credit(uint32_t cell, uint32_t group) const;
 
-  // The next three act on what another group has said. They fail with not_admitted if that speaker
+  // The next three act on what another group has said. They fail with not_admitted if that peer
   // has been replaced, and their commits guard against its replacement.
 
   // Ends the attempt, or begins the next. Does nothing where it is over.
-  Result<void> finish(const Speaker& target, const Credit& credit, const Decision& decision);
+  Result<void> finish(const PeerIdentity& target, const Credit& credit, const Decision& decision);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:
   // slot_moving, book_full; payment_too_old: the source has finished it.
-  Result<Decision> decide(const Speaker& speaker, const Credit& credit);
+  Result<Decision> decide(const PeerIdentity& identity, const Credit& credit);
   // Lets the decisions below that attempt be forgotten.
-  Result<void> settle(const Speaker& source, uint64_t below);
+  Result<void> settle(const PeerIdentity& source, uint64_t below);
 
  private:
   struct Order {
@@ -83,7 +83,7 @@ class Crossings {
   };
   std::optional<Order> read_order(const HoldCell& hold) const;
   Result<void> add_capture(const HoldCell& hold, const Credit& credit);
-  Result<void> begin_attempt(const Speaker& speaker);
+  Result<void> begin_attempt(const PeerIdentity& identity);
   Result<bool> try_finish(const HoldCell& hold, const Decision& decision);
   Result<Decision> judge_credit(const Credit& credit);
   Result<void> add_decision(uint32_t source, const Credit& credit, const Decision& decision,

@@ -22,11 +22,11 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
       session_(std::move(session)),
       wake_(wake) {}
 
-Result<cluster::Seat*> BookFile::seat() {
-  if (seat_) return seat_.get();
-  auto opened = cluster::Seat::open(core_);
+Result<sharding::PinnedSession*> BookFile::pinned_session() {
+  if (pinned_session_) return pinned_session_.get();
+  auto opened = sharding::PinnedSession::open(core_);
   if (!opened) return opened.error();
-  return (seat_ = std::move(*opened)).get();
+  return (pinned_session_ = std::move(*opened)).get();
 }
 
 Level BookFile::best_level() const {

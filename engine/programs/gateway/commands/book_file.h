@@ -11,7 +11,7 @@
 #include "api/core.h"
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/event_relay.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
 namespace casbook::gateway {
 
@@ -26,8 +26,8 @@ class BookFile {
   std::shared_ptr<const Book> share_book() const { return book_; }
   std::shared_ptr<api::Core> share_core() const { return core_; }
   Session& session() { return session_; }
-  // Opens it at the first call. Errors: those of Seat::open().
-  Result<cluster::Seat*> seat();
+  // Opens it at the first call. Errors: those of PinnedSession::open().
+  Result<sharding::PinnedSession*> pinned_session();
 
   bool is_of_group() const { return core_->store.is_replicated(); }
   bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
@@ -66,7 +66,7 @@ class BookFile {
   const std::shared_ptr<api::Core> core_;
   const std::shared_ptr<const Book> book_;
   Session session_;
-  std::unique_ptr<cluster::Seat> seat_;
+  std::unique_ptr<sharding::PinnedSession> pinned_session_;
   uv_async_t* const wake_;
   std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes
   uint64_t reserved_round_ = 0;

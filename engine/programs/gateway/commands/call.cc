@@ -8,7 +8,7 @@
 namespace casbook::gateway {
 
 uint64_t Call::deadline_ms() const {
-  return client.postponed_ms.value_or(service.loop.now_ms()) + patience.timeout.count();
+  return client.postponed_ms.value_or(service.loop.now_ms()) + wait_policy.timeout.count();
 }
 
 Result<void> Call::enter_to_change(Effect effect) { return enter(effect, true); }
@@ -36,7 +36,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   if (auto own = check_route(*this); !own) return own;
   if (needs_leader && !current->leads()) return Code::not_leader;
   if (current->core().has_diverged()) return api::diverged(current->core());
-  const Level best = current->best_level(), level = patience.level.value_or(best);
+  const Level best = current->best_level(), level = wait_policy.level.value_or(best);
   // What is durable already can be read without a daemon.
   if (effect != Effect::reads || level != best)
     if (auto given = api::check_level(current->core(), level); !given) return given;

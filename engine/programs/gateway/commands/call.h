@@ -16,7 +16,7 @@ struct Call {
   Words words;
   Reply& reply;
   std::string_view routing_key{};  // whose slot MOVED names
-  Patience patience = client.patience;
+  WaitPolicy wait_policy = client.wait_policy;
   // In a cluster, before the book is entered: the slot that it is about, or else the group.
   std::optional<uint32_t> slot{}, group{};
   bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
@@ -47,10 +47,10 @@ struct Call {
   // Returns the Result of `work`, which runs in another thread while the request is postponed. It
   // runs anew if a later try has another `key`.
   template <class Work>
-  auto offload(JobLane& lane, std::string key, Work work) -> decltype(work()) {
+  auto offload(JobQueue& queue, std::string key, Work work) -> decltype(work()) {
     if (!client.job || client.job->key != key) {
       client.job = std::make_shared<Job>(Job{std::move(key), std::move(work)});
-      lane.add(client.job);
+      queue.add(client.job);
     }
     if (client.job->is_done) return std::any_cast<decltype(work())>(client.job->result);
     return postpone({.code = Code::wait_timeout});

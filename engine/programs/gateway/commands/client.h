@@ -1,7 +1,7 @@
 // What commands know of one connection.
 #pragma once
 
-#include "gateway/commands/job_lane.h"
+#include "gateway/commands/job_queue.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
 #include "gateway/protocol/users.h"
@@ -12,7 +12,7 @@ namespace casbook::gateway {
 constexpr std::chrono::milliseconds kLoginTimeMax = std::chrono::seconds(30);
 
 // How safe an answer has to be, and how long it may wait for that.
-struct Patience {
+struct WaitPolicy {
   std::optional<Level> level;  // none: the best that the book has
   std::chrono::milliseconds timeout{};
 };
@@ -40,7 +40,7 @@ struct Client {
   std::shared_ptr<const User> user{};  // null: not authenticated
   std::string name{};
   Protocol protocol = Protocol::resp2;
-  Patience patience{};
+  WaitPolicy wait_policy{};
   bool accepts_stale_reads = false;   // READONLY
   bool is_asking = false;             // the request before this one was ASKING
   bool is_dismissed = false;          // no further request is read

@@ -13,14 +13,14 @@ Result<bool> check_password(Call& call, const Credentials& credentials, std::str
   if (credentials.is_open && call.client.is_local) return true;
   if (call.service.passwords.contains(hash, password)) return true;
   auto matches = call.offload(
-      call.service.password_lane, hash,
+      call.service.password_jobs, hash,
       [hash, sent = std::string(password)] { return Result<bool>(matches_hash(hash, sent)); });
   if (matches && *matches) call.service.passwords.add(hash, password);
   return matches;
 }
 
 Result<void> log_in(Call& call, std::string_view name, std::string_view password) {
-  call.patience.timeout = kLoginTimeMax;
+  call.wait_policy.timeout = kLoginTimeMax;
   auto user = call.service.find_user(name);
   const auto matches = check_password(call, user ? user->credentials : Credentials{}, password);
   if (!matches) return matches.error();
@@ -28,7 +28,7 @@ Result<void> log_in(Call& call, std::string_view name, std::string_view password
     call.client.user = std::move(user);
     return {};
   }
-  ++call.service.tally.logins_refused;
+  ++call.service.counters.logins_refused;
   daemon::log_event(daemon::Severity::warn, "login_refused",
                     {{"user", user ? name : "(unknown)"}, {"from", call.client.there.text()}});
   return redis_error("WRONGPASS invalid username-password pair or user is disabled.");

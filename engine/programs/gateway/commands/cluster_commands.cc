@@ -28,7 +28,7 @@ Reply& write_slots(Call& call, const Shards& shards) {
   for (const Shard& shard : shards) count += shard.runs.size();
   Reply& reply = call.reply.array(count);
   for (const auto& [peers, runs] : shards)
-    for (const cluster::SlotRun& run : runs) {
+    for (const sharding::SlotRun& run : runs) {
       reply.array(2 + peers.size()).integer(run.first).integer(run.last);
       for (const Peer& peer : peers)
         reply.array(3)
@@ -44,7 +44,7 @@ Reply& write_shards(Call& call, const Shards& shards) {
   Reply& reply = call.reply.array(shards.size());
   for (const auto& [peers, runs] : shards) {
     reply.map(2).text("slots").array(2 * runs.size());
-    for (const cluster::SlotRun& run : runs) reply.integer(run.first).integer(run.last);
+    for (const sharding::SlotRun& run : runs) reply.integer(run.first).integer(run.last);
     reply.text("nodes").array(peers.size());
     for (const Peer& peer : peers) {
       reply.map(7).text("id").text(redis_node_id(call, peer));
@@ -66,7 +66,7 @@ std::string describe_nodes(const Call& call, const Shards& shards) {
       if (peer.is_self) lines += "myself,";
       lines += is_master ? "master -" : "slave " + redis_node_id(call, peers.front());
       lines += " 0 0 " + std::to_string(call.service.topology.term()) + " connected";
-      for (const cluster::SlotRun& run : std::span(runs).first(is_master ? runs.size() : 0))
+      for (const sharding::SlotRun& run : std::span(runs).first(is_master ? runs.size() : 0))
         lines += " " + std::to_string(run.first) + "-" + std::to_string(run.last);
       lines += "\n";
     }
@@ -84,7 +84,7 @@ std::string describe_cluster(const Topology& topology, size_t shard_count) {
 // since the question came, or just before the clients' own time-out of a second.
 bool try_await_leader(Call& call, const Topology& topology) {
   const uint64_t now_ms = call.service.loop.now_ms();
-  call.patience.timeout = std::chrono::milliseconds(700);
+  call.wait_policy.timeout = std::chrono::milliseconds(700);
   if (topology.is_in_doubt(now_ms - call.client.postponed_ms.value_or(now_ms)))
     call.postpone({.code = Code::wait_timeout});
   return call.is_postponed;

@@ -15,7 +15,7 @@ Error handle_shut_book(Call& call, const Error& refusal) {
   const uint64_t now_ms = call.service.loop.now_ms();
   std::optional<uint64_t>& since_ms = call.service.shut_since_ms;
   if (!since_ms) since_ms = now_ms;
-  return now_ms < *since_ms + call.patience.timeout.count() ? call.postpone(refusal) : refusal;
+  return now_ms < *since_ms + call.wait_policy.timeout.count() ? call.postpone(refusal) : refusal;
 }
 
 Result<void> run_command(Call& call, const Command& command) {
@@ -55,7 +55,7 @@ Condition condition_of(const Call& call) {
 void write_refusal(Call& call, const Error& error) {
   call.reply.clear();
   call.reply.error(error_line(error));
-  ++call.service.tally.errors;
+  ++call.service.counters.errors;
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.postponed_ms.reset();
   client.job.reset();
   client.is_asking = command && (*command)->is(kAsks);
-  ++service.tally.requests;
+  ++service.counters.requests;
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {
     transaction.is_spoilt |= !outcome;

@@ -72,10 +72,10 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
             : reach == Reach::journal && known.error().code == Code::payment_missing;
   if (!is_older || call.file->best_level() == Level::memory) return known;
   Service& service = call.service;
-  const int64_t until_ns = base::monotonic_ns() + call.patience.timeout.count() * base::kNsPerMs;
+  const int64_t until_ns = base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs;
   const std::string key =
       std::to_string(service.file_number) + " " + std::to_string(known ? known->position.value : 0);
-  auto found = call.offload(service.journal_lane, key,
+  auto found = call.offload(service.journal_jobs, key,
                             JournalSearch{service.config.book, service.config.directory, id, known,
                                           until_ns, reach == Reach::journal});
   if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);

@@ -7,7 +7,7 @@ const char* level_name(Level level) {
   return level == Level::quorum ? "quorum" : "durable";
 }
 
-Result<void> parse_level(std::string_view word, Patience& into) {
+Result<void> parse_level(std::string_view word, WaitPolicy& into) {
   into.level.reset();
   for (const Level level : {Level::memory, Level::quorum, Level::durable})
     if (is_keyword(word, level_name(level))) into.level = level;
@@ -15,7 +15,7 @@ Result<void> parse_level(std::string_view word, Patience& into) {
   return bad_word("LEVEL", "memory, quorum, durable or best", word);
 }
 
-Result<void> parse_timeout(std::string_view word, Patience& into) {
+Result<void> parse_timeout(std::string_view word, WaitPolicy& into) {
   return parse_within("TIMEOUT in ms", word, 1, kAnswerTimeoutMax.count(), into.timeout);
 }
 

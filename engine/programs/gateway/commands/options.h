@@ -14,8 +14,8 @@ struct Option {
 };
 
 const char* level_name(Level level);
-Result<void> parse_level(std::string_view word, Patience& into);
-Result<void> parse_timeout(std::string_view word, Patience& into);
+Result<void> parse_level(std::string_view word, WaitPolicy& into);
+Result<void> parse_timeout(std::string_view word, WaitPolicy& into);
 // Parses "ms" or "forever", for which it stores `forever`.
 Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
                        std::chrono::milliseconds& into);
@@ -33,11 +33,11 @@ Result<void> parse_id(std::string_view field, std::string_view word, Id& into) {
 // For what has a member `call`.
 template <class Into>
 constexpr Option<Into> kLevelOption{"level", 1, [](Into& into, Words values) {
-                                      return parse_level(values[0], into.call.patience);
+                                      return parse_level(values[0], into.call.wait_policy);
                                     }};
 template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
-                                        return parse_timeout(values[0], into.call.patience);
+                                        return parse_timeout(values[0], into.call.wait_policy);
                                       }};
 // For what has a member `account`.
 template <class Into>

@@ -15,9 +15,7 @@ namespace casbook::gateway {
 
 namespace {
 
-// A list with room for N, without the heap.
-template <class T, size_t N>
-using Few = boost::container::static_vector<T, N>;
+using boost::container::static_vector;
 
 // A request as it was sent: judged without the book.
 struct Instruction {
@@ -37,8 +35,8 @@ struct Instruction {
   Call& call;
   Payment payment;          // postings and guards come with resolve()
   std::string_view ledger;  // of the legs that follow
-  Few<Leg, kPaymentPostingsMax> legs;
-  Few<Fence, kPaymentGuardsMax> fences;
+  static_vector<Leg, kPaymentPostingsMax> legs;
+  static_vector<Fence, kPaymentGuardsMax> fences;
   PaymentId related;
   std::chrono::milliseconds ttl{};
   std::optional<std::string_view> amount;
@@ -192,8 +190,8 @@ bool has_leg_elsewhere(const Instruction& sent) {
   });
 }
 
-cluster::Order order_of(const Instruction& sent, PaymentKind kind) {
-  cluster::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
+sharding::Order order_of(const Instruction& sent, PaymentKind kind) {
+  sharding::Order order{sent.payment, {}, {kind, sent.related, sent.ttl.count()}};
   std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
   return order;
 }
@@ -209,8 +207,8 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
       return base::bad_argument("the payment's accounts are in several groups by now: pay it back");
     // Only the account's id can tell whether this is the retry of a payment to a missing account.
     if (code == Code::account_missing)
-      if (const auto first = cluster::find_answer(call.file->core(), sent.payment.id(),
-                                                  order_of(sent, kind).content()))
+      if (const auto first = sharding::find_answer(call.file->core(), sent.payment.id(),
+                                                   order_of(sent, kind).content()))
         return answer_payment(call, *first);
     if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
       return answer_payment(call, receipt);
@@ -259,11 +257,11 @@ Result<void> check_original(const Instruction& sent, const PaymentInfo& original
 
 // The payment that this book now has under the original's id may be that of another slot's payer.
 std::optional<Result<Receipt>> find_first_refund(const Instruction& sent, const Refund& refund) {
-  const cluster::Order order{
+  const sharding::Order order{
       sent.payment, {}, {PaymentKind::refund, refund.of, refund.amount.value_or(0)}};
   const uint64_t hash = order.content() & book::kContentHashMask;
   const uint64_t slot = uint64_t{*sent.call.slot} << book::kContentSlotShift;
-  return cluster::find_answer(sent.call.file->core(), sent.payment.id(), slot | hash);
+  return sharding::find_answer(sent.call.file->core(), sent.payment.id(), slot | hash);
 }
 
 Result<Receipt> send_refund(Session& session, const Instruction& sent) {

@@ -98,7 +98,7 @@ void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
   reply.text("reference").text(payment.reference());
 }
 
-// Reads the whole ring at worst: in a lane.
+// May read the whole ring, so it runs as a job.
 Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
                                                    Position since, uint32_t count) {
   if (since.value == 0) return book.history(account, {}, count);
@@ -112,7 +112,7 @@ Result<void> run_history(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kHistoryOptions);
   if (!account) return account.error();
-  const auto lines = call.offload(call.service.ring_lane, std::to_string(call.service.file_number),
+  const auto lines = call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
                                   [book = call.file->share_book(), of = account->account,
                                    since = query.since.value_or(Position{}), count = query.count] {
                                     return read_history_page(*book, of, since, count);
@@ -153,7 +153,7 @@ Result<void> run_payment(Call& call) {
 // Waits for the best level also where the connection has asked for less: that is what it is for.
 Result<void> run_wait(Call& call) {
   Query query{call};
-  call.patience.level.reset();
+  call.wait_policy.level.reset();
   if (auto parsed = parse_position("position", call.words[1], query.after); !parsed) return parsed;
   if (query.after->value == 0) return bad_word("position", "that of a commit", call.words[1]);
   if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions, query); !parsed)
@@ -172,10 +172,10 @@ Result<void> run_wait(Call& call) {
 
 Result<void> run_level(Call& call) {
   Query query{call};
-  if (auto parsed = parse_level(call.words[1], call.patience); !parsed) return parsed;
+  if (auto parsed = parse_level(call.words[1], call.wait_policy); !parsed) return parsed;
   if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions.first(1), query); !parsed)
     return parsed;
-  call.client.patience = call.patience;
+  call.client.wait_policy = call.wait_policy;
   return answered(call.reply.ok());
 }
 

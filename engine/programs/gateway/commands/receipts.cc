@@ -33,7 +33,7 @@ struct AwaitedCrossing {
   bool is_replay;
 
   std::optional<LateAnswer> operator()() const {
-    auto answer = cluster::find_answer(core, id, content);
+    auto answer = sharding::find_answer(core, id, content);
     if (!answer || is_crossing(*answer)) return std::nullopt;
     Reply reply;
     reply.set_protocol(protocol);
@@ -62,14 +62,15 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt) {
   return {};
 }
 
-Result<void> answer_across(Call& call, const cluster::Order& order) {
+Result<void> answer_across(Call& call, const sharding::Order& order) {
   const api::Core& core = call.file->core();
   const uint64_t content = order.content();
-  const auto first = cluster::find_answer(core, order.payment.id(), content);
+  const auto first = sharding::find_answer(core, order.payment.id(), content);
   if (first && !is_crossing(*first)) return answer_payment(call, *first);
   if (!first) {
-    const auto seat = call.file->seat();
-    const auto group = seat ? cluster::begin_crossing(**seat, order) : seat.error();
+    const auto pinned_session = call.file->pinned_session();
+    const auto group =
+        pinned_session ? sharding::begin_crossing(**pinned_session, order) : pinned_session.error();
     if (!group && api::is_shut(group.error())) return api::why_shut(core, group.error());
     const Code code = group ? Code{} : group.error().code;
     Service& service = call.service;
@@ -77,7 +78,7 @@ Result<void> answer_across(Call& call, const cluster::Order& order) {
         service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs)
       return call.postpone(group.error());
     if (!group && code != Code::outcome_unknown) return group.error();
-    if (group) service.board.wake(*group), service.crossing_begun_ms = service.loop.now_ms();
+    if (group) service.peer_state.wake(*group), service.crossing_begun_ms = service.loop.now_ms();
   }
   call.condition.promise = std::make_shared<Promise>(
       AwaitedCrossing{core, order.payment.id(), content, call.client.protocol, call.condition.level,

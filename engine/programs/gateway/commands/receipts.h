@@ -10,6 +10,6 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt);
 
 // Answers an order of which this group does not serve all accounts: with the id's first answer, or
 // by a promise, once the crossing that it begins or finds has ended.
-Result<void> answer_across(Call& call, const cluster::Order& order);
+Result<void> answer_across(Call& call, const sharding::Order& order);
 
 }  // namespace casbook::gateway

@@ -24,9 +24,9 @@ Result<void> check_book_admitted(const Service& service) {
 // Its leader as far as known, then its other gateways.
 std::vector<Peer> list_gateways(Service& service, const book::SlotTable& table, uint32_t group) {
   std::vector<Peer> peers;
-  if (auto leader = service.board.with([&](auto& state) { return state.leaders[group]; }))
+  if (auto leader = service.peer_state.with([&](auto& state) { return state.leaders[group]; }))
     peers.push_back({.gateway = *leader});
-  for (const std::string& host : cluster::split_hosts(table.hosts(group).hosts))
+  for (const std::string& host : sharding::split_hosts(table.hosts(group).hosts))
     if (const auto gateway = Endpoint::parse(host);
         gateway && (peers.empty() || gateway->text() != peers[0].gateway.text()))
       peers.push_back({.gateway = *gateway});
@@ -60,9 +60,10 @@ Result<void> check_membership(Call& call, bool is_reading) {
     return check_book_admitted(service);
   }
   if (service.config.etcd.empty()) return {};
-  const auto [has_read_etcd, has_layout, founded_at] = service.board.with([](const auto& state) {
-    return std::tuple(state.has_read_etcd, state.wanted != nullptr, state.founded_at);
-  });
+  const auto [has_read_etcd, has_layout, founded_at] =
+      service.peer_state.with([](const auto& state) {
+        return std::tuple(state.has_read_etcd, state.wanted != nullptr, state.founded_at);
+      });
   // A follower that is being rebuilt has not applied the record by which its book joined.
   if (service.file() && !service.file()->leads() && (has_layout || !has_read_etcd))
     return redis_error(
@@ -79,7 +80,8 @@ Result<void> check_membership(Call& call, bool is_reading) {
   const Error down =
       cluster_down("not_joined",
                    "etcd has a layout of groups, and this book has not joined: casbook groups add");
-  const bool is_founding = founded_at && AgentBoard::Clock::now() < *founded_at + kFoundingTimeMax;
+  const bool is_founding =
+      founded_at && SharedPeerState::Clock::now() < *founded_at + kFoundingTimeMax;
   return is_founding ? call.postpone(down) : down;
 }
 
@@ -129,7 +131,7 @@ std::vector<Shard> list_shards(Service& service, const Endpoint& here) {
   if (!table) return {{service.topology.list_peers(here), {{0, kSlotCount - 1}}}};
   std::vector<uint32_t> owners;
   for (const book::SlotState& state : table->states()) owners.push_back(state.group);
-  const std::vector<cluster::SlotRun> runs = cluster::runs_of(owners);
+  const std::vector<sharding::SlotRun> runs = sharding::runs_of(owners);
   std::vector<Shard> shards;
   for (uint32_t group = 1; group <= kGroupsMax; ++group) {
     Shard shard{group == table->head().group ? service.topology.list_peers(here)

@@ -30,7 +30,7 @@ Error reroute(Call& call, const Error& refusal);
 // A group as CLUSTER shows it. The first peer is the one to ask.
 struct Shard {
   std::vector<Peer> peers;
-  std::vector<cluster::SlotRun> runs;
+  std::vector<sharding::SlotRun> runs;
 };
 std::vector<Shard> list_shards(Service& service, const Endpoint& here);
 

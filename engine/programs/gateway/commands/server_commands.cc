@@ -11,7 +11,7 @@ namespace {
 
 std::string describe_server(Service& service) {
   const Topology& topology = service.observe_topology();
-  const Tally& tally = service.tally;
+  const Counters& counters = service.counters;
   std::ostringstream out;
   const auto section = [&](const char* title) { out << "# " << title << "\r\n"; };
   const auto field = [&](const char* key, const auto& value) {
@@ -32,15 +32,15 @@ std::string describe_server(Service& service) {
   field("loading", 0);
   field("casbook_best_level", service.file() ? level_name(service.file()->best_level()) : "none");
   section("Stats");
-  field("total_connections_received", tally.connections);
-  field("rejected_connections", tally.connections_refused);
-  field("evicted_clients", tally.connections_evicted);
-  field("total_commands_processed", tally.requests);
-  field("total_error_replies", tally.errors);
-  field("acl_access_denied_auth", tally.logins_refused);
+  field("total_connections_received", counters.connections);
+  field("rejected_connections", counters.connections_refused);
+  field("evicted_clients", counters.connections_evicted);
+  field("total_commands_processed", counters.requests);
+  field("total_error_replies", counters.errors);
+  field("acl_access_denied_auth", counters.logins_refused);
   section("Replication");
   field("role", topology.leads() ? "master" : "slave");
-  field("casbook_confirmation_rounds", tally.confirmation_rounds);
+  field("casbook_confirmation_rounds", counters.confirmation_rounds);
   section("Cluster");
   field("cluster_enabled", 1);
   return out.str();

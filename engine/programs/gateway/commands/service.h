@@ -5,13 +5,13 @@
 #include "gateway/commands/grants.h"
 #include "gateway/commands/topology.h"
 #include "gateway/lua/scripts.h"
-#include "gateway/peers/agent_board.h"
+#include "gateway/peers/shared_peer_state.h"
 #include "gateway/protocol/passwords.h"
 
 namespace casbook::gateway {
 
 // Since the start; shown by INFO.
-struct Tally {
+struct Counters {
   uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
   uint64_t requests = 0, errors = 0, logins_refused = 0;
   uint64_t confirmation_rounds = 0;
@@ -26,17 +26,17 @@ struct Service {
   std::optional<uint64_t> shut_since_ms{};  // since when requests have found the book moving
   uint64_t crossing_begun_ms = 0;           // the last one
   Topology topology{config};
-  AgentBoard board{};
+  SharedPeerState peer_state{};
 
   Users users{};
   VerifiedPasswords passwords{};
   Scripts scripts{};
-  JobLane password_lane{loop}, ring_lane{loop}, journal_lane{loop};
+  JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
   size_t client_bytes = 0;
-  Tally tally{};
+  Counters counters{};
 
   BookFile* file() const { return attached ? attached->get() : nullptr; }
   Topology& observe_topology() {

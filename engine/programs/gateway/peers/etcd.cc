@@ -109,7 +109,7 @@ Result<StoredLayout> Etcd::read() try {
   StoredLayout stored{.seen = std::stoull(json.at("header").at("revision").get<std::string>())};
   if (!json.contains("kvs")) return stored;
   const auto& entry = json.at("kvs").at(0);
-  auto layout = cluster::Layout::parse(from_base64(entry.value("value", "")));
+  auto layout = sharding::Layout::parse(from_base64(entry.value("value", "")));
   if (!layout) return layout.error();
   stored.layout = std::move(*layout);
   stored.changed = std::stoull(entry.at("mod_revision").get<std::string>());
@@ -118,7 +118,7 @@ Result<StoredLayout> Etcd::read() try {
   return not_etcd(failure);
 }
 
-Result<void> Etcd::write(const cluster::Layout& layout, const StoredLayout& read) try {
+Result<void> Etcd::write(const sharding::Layout& layout, const StoredLayout& read) try {
   nlohmann::json request;
   request["compare"].push_back({{"key", key_}, {"target", "MOD"}, {"mod_revision", read.changed}});
   request["success"][0]["request_put"] = {{"key", key_}, {"value", to_base64(layout.text())}};

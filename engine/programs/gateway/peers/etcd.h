@@ -11,7 +11,7 @@
 namespace casbook::gateway {
 
 struct StoredLayout {
-  std::optional<cluster::Layout> layout;  // none: the key is not there
+  std::optional<sharding::Layout> layout;  // none: the key is not there
   uint64_t changed = 0, seen = 0;  // etcd's revisions: of the key, and of all when it was read
 };
 
@@ -24,7 +24,7 @@ class Etcd {
   // Errors of all: io_error: no member answered. Also bad_argument: the key holds no layout.
   Result<StoredLayout> read();
   // Also settings_changed: the key is no longer as it was read.
-  Result<void> write(const cluster::Layout& layout, const StoredLayout& read);
+  Result<void> write(const sharding::Layout& layout, const StoredLayout& read);
   // Returns when the key has changed since it was read, or after half a minute.
   Result<void> wait_for_change(const StoredLayout& read);
 

@@ -67,8 +67,8 @@ std::optional<Result<std::string>> take_answer(std::string_view input) {
   return std::string("$").append(input.substr(end + 2, *bytes));
 }
 
-Result<std::string> converse(Channel& channel, std::string_view request,
-                             PeerClock::time_point deadline) {
+Result<std::string> send_and_receive(Channel& channel, std::string_view request,
+                                     PeerClock::time_point deadline) {
   const auto broken = [&] {
     return peer_error("the connection ended" + channel.describe_failure());
   };
@@ -105,54 +105,54 @@ Result<PeerAccess> load_peer_access(const GatewayConfig& config) {
                   config.peer_password_file);
 }
 
-Result<std::string> PeerLink::try_exchange(Way& way, const std::string& request,
+Result<std::string> PeerLink::try_exchange(PeerConnection& peer, const std::string& request,
                                            Deadline deadline) {
-  if (!way.channel) {
-    auto socket = connect_to(*way.endpoint, deadline);
+  if (!peer.channel) {
+    auto socket = connect_to(*peer.endpoint, deadline);
     if (!socket) return socket.error();
-    way.channel.emplace(std::move(*socket), access_.tls.get(), way.endpoint->host);
+    peer.channel.emplace(std::move(*socket), access_.tls.get(), peer.endpoint->host);
     if (!access_.password.empty()) {
       Reply login;
       login.array(3).text("AUTH").text(access_.user).text(access_.password);
-      auto answer = converse(*way.channel, login.bytes(), deadline);
+      auto answer = send_and_receive(*peer.channel, login.bytes(), deadline);
       if (!answer || *answer != "+OK") return answer;
     }
   }
-  return converse(*way.channel, Reply().array(2).text("CASBOOK.GROUP").text(request).bytes(),
-                  deadline);
+  return send_and_receive(*peer.channel,
+                          Reply().array(2).text("CASBOOK.GROUP").text(request).bytes(), deadline);
 }
 
-void PeerLink::take_next_host(uint32_t group, Way& way) {
-  const std::vector<std::string> hosts = cluster::split_hosts(hosts_of_(group));
-  way.endpoint = hosts.empty() ? std::nullopt : Endpoint::parse(hosts[way.turn++ % hosts.size()]);
+void PeerLink::take_next_host(uint32_t group, PeerConnection& peer) {
+  const std::vector<std::string> hosts = sharding::split_hosts(hosts_of_(group));
+  peer.endpoint = hosts.empty() ? std::nullopt : Endpoint::parse(hosts[peer.turn++ % hosts.size()]);
 }
 
 Result<std::string> PeerLink::exchange(uint32_t group, const std::string& request,
                                        std::chrono::milliseconds timeout) {
   const Deadline deadline = PeerClock::now() + timeout;
-  Way& way = ways_[group];
+  PeerConnection& peer = peers_[group];
   // The gateway of a replaced book may still answer at the former address.
-  if (std::string hosts = hosts_of_(group); hosts != way.hosts) {
-    way.endpoint.reset();
-    way.channel.reset();
-    way.hosts = std::move(hosts);
+  if (std::string hosts = hosts_of_(group); hosts != peer.hosts) {
+    peer.endpoint.reset();
+    peer.channel.reset();
+    peer.hosts = std::move(hosts);
   }
-  if (!way.endpoint) take_next_host(group, way);
+  if (!peer.endpoint) take_next_host(group, peer);
   std::string why;
-  for (uint32_t tries = 0; way.endpoint; ++tries) {
-    const auto answer = try_exchange(way, request, deadline);
+  for (uint32_t tries = 0; peer.endpoint; ++tries) {
+    const auto answer = try_exchange(peer, request, deadline);
     if (answer && answer->starts_with('$')) return answer->substr(1);
-    way.channel.reset();
+    peer.channel.reset();
     const std::string said = answer ? answer->substr(!answer->empty()) : answer.error().detail;
     // A try that the deadline has cut short says less than the one before it.
     if (answer || why.empty() || PeerClock::now() < deadline)
-      why = way.endpoint->text() + ": " + said;
+      why = peer.endpoint->text() + ": " + said;
     if (said.starts_with("NOAUTH") || said.starts_with("NOPERM") || said.starts_with("WRONGPASS"))
       return base::error_of(Code::no_permission, why + "; see peer_user and peer_password_file");
     if (said.starts_with("ERR")) return peer_error(why);
     const bool is_redirect = said.starts_with("MOVED ") || said.starts_with("ASK ");
-    way.endpoint = is_redirect ? Endpoint::parse(said.substr(said.rfind(' ') + 1)) : std::nullopt;
-    if (!way.endpoint) take_next_host(group, way);
+    peer.endpoint = is_redirect ? Endpoint::parse(said.substr(said.rfind(' ') + 1)) : std::nullopt;
+    if (!peer.endpoint) take_next_host(group, peer);
     if (PeerClock::now() + kPeerRetryPause > deadline) return peer_error(why);
     if (tries > 1) std::this_thread::sleep_for(kPeerRetryPause);
   }

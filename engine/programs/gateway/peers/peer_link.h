@@ -14,18 +14,18 @@ struct PeerAccess {
 // Reads the files that the configuration names.
 Result<PeerAccess> load_peer_access(const GatewayConfig& config);
 
-class PeerLink final : public cluster::Link {
+class PeerLink final : public sharding::Link {
  public:
   // `hosts_of` returns GroupHosts::hosts.
   PeerLink(PeerAccess access, std::function<std::string(uint32_t)> hosts_of)
       : access_(std::move(access)), hosts_of_(std::move(hosts_of)) {}
 
   // Returns the gateway that was asked last, or is to be asked next: the leader's, if it answered.
-  std::optional<Endpoint> endpoint_of(uint32_t group) { return ways_[group].endpoint; }
+  std::optional<Endpoint> endpoint_of(uint32_t group) { return peers_[group].endpoint; }
 
  private:
   using Deadline = std::chrono::steady_clock::time_point;
-  struct Way {
+  struct PeerConnection {
     std::optional<Endpoint> endpoint;
     std::optional<Channel> channel;
     size_t turn = 0;
@@ -35,12 +35,13 @@ class PeerLink final : public cluster::Link {
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
   // Returns the answer as RESP2 has it, with its first byte and without its length.
-  Result<std::string> try_exchange(Way& way, const std::string& request, Deadline deadline);
-  void take_next_host(uint32_t group, Way& way);
+  Result<std::string> try_exchange(PeerConnection& peer, const std::string& request,
+                                   Deadline deadline);
+  void take_next_host(uint32_t group, PeerConnection& peer);
 
   const PeerAccess access_;
   const std::function<std::string(uint32_t)> hosts_of_;
-  std::map<uint32_t, Way> ways_;
+  std::map<uint32_t, PeerConnection> peers_;
 };
 
 }  // namespace casbook::gateway

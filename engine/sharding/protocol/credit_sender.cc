@@ -1,8 +1,8 @@
-#include "protocol/courier.h"
+#include "protocol/credit_sender.h"
 
 #include "base/error.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
 namespace {
 
@@ -14,12 +14,12 @@ constexpr std::chrono::milliseconds kSettlePause{50};
 }  // namespace
 
 // Oldest first: a payee sees them in the order in which they were sent.
-std::vector<book::Credit> Courier::collect() {
+std::vector<book::Credit> CreditSender::collect() {
   changes_.look();
   changes_.visit(arena::CellTable::holds, [this](uint64_t cell) { cells_.insert(cell); });
   std::vector<book::Credit> credits;
   std::erase_if(cells_, [&](uint32_t cell) {
-    auto credit = seat_.crossings().read_credit(cell, target_);
+    auto credit = session_.crossings().read_credit(cell, target_);
     if (credit && credit->attempt > stranded_until_) credits.push_back(std::move(*credit));
     return !credit;
   });
@@ -27,16 +27,16 @@ std::vector<book::Credit> Courier::collect() {
   return credits;
 }
 
-Result<size_t> Courier::deliver(const std::function<void()>& finished) {
+Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
   const std::vector<book::Credit> credits = collect();
   const auto now = std::chrono::steady_clock::now();
   if (credits.empty() && (is_settled_ || now < asked_at_ + kSettlePause)) return size_t{0};
   asked_at_ = now, is_settled_ = false;
   // An attempt up to until() was seen, or has ended. Neither may be undone once the target is told.
-  Credits request{seat_.slots().head().group, changes_.until().value + 1};
-  request.level = read_terms(seat_.core()).best_level;
+  Credits request{session_.slots().head().group, changes_.until().value + 1};
+  request.level = read_terms(session_.core()).best_level;
   if (!credits.empty()) request.settled = std::min(request.settled, credits.front().attempt);
-  if (auto synced = seat_.sync(kCourierPatience); !synced) return synced.error();
+  if (auto synced = session_.sync(kCourierPatience); !synced) return synced.error();
   size_t decided = 0;
   do {
     const auto first = credits.begin() + static_cast<ptrdiff_t>(decided);
@@ -49,21 +49,21 @@ Result<size_t> Courier::deliver(const std::function<void()>& finished) {
   return decided;
 }
 
-Result<void> Courier::deliver_batch(const Credits& request, size_t& decided) {
+Result<void> CreditSender::deliver_batch(const Credits& request, size_t& decided) {
   // Before the request: the book that answers has at least this admission.
-  const book::Speaker target{target_, seat_.slots().admission_of(target_)};
-  const auto answer = link_.ask(seat_.core(), target_, request, kCourierPatience);
+  const book::PeerIdentity target{target_, session_.slots().admission_of(target_)};
+  const auto answer = link_.ask(session_.core(), target_, request, kCourierPatience);
   if (!answer) return answer.error();
   Result<void> outcome;
   for (size_t i = 0; i < std::min(answer->decided.size(), request.credits.size()); ++i) {
-    const auto done = seat_.crossings().finish(target, request.credits[i], answer->decided[i]);
+    const auto done = session_.crossings().finish(target, request.credits[i], answer->decided[i]);
     decided += static_cast<bool>(done);
     if (outcome) outcome = done;
   }
   if (!outcome || answer->decided.size() >= request.credits.size()) return outcome;
-  if (answer->hindrance == Code::payment_too_old)
+  if (answer->stop_reason == Code::payment_too_old)
     stranded_until_ = request.credits[answer->decided.size()].attempt;
-  return base::error_of(answer->hindrance, "in group " + std::to_string(target_));
+  return base::error_of(answer->stop_reason, "in group " + std::to_string(target_));
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

@@ -8,14 +8,14 @@
 
 #include "protocol/messages.h"
 #include "slots/cell_changes.h"
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
-class Courier {
+class CreditSender {
  public:
-  Courier(Seat& seat, Link& link, uint32_t target)
-      : seat_(seat), link_(link), target_(target), changes_(seat.core().store) {}
+  CreditSender(PinnedSession& session, Link& link, uint32_t target)
+      : session_(session), link_(link), target_(target), changes_(session.core().store) {}
 
   // Asks once for each open crossing, and calls `finished` after each batch of decisions. Returns
   // how many were decided. An error leaves the rest to the next call.
@@ -25,7 +25,7 @@ class Courier {
   std::vector<book::Credit> collect();
   Result<void> deliver_batch(const Credits& request, size_t& decided);
 
-  Seat& seat_;
+  PinnedSession& session_;
   Link& link_;
   const uint32_t target_;
   book::CellChanges changes_;
@@ -37,4 +37,4 @@ class Courier {
   bool is_settled_ = false;  // the target keeps no decision for this book
 };
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

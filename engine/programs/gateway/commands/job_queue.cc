@@ -1,27 +1,27 @@
-#include "gateway/commands/job_lane.h"
+#include "gateway/commands/job_queue.h"
 
 namespace casbook::gateway {
 
-void JobLane::add(const std::shared_ptr<Job>& job) {
+void JobQueue::add(const std::shared_ptr<Job>& job) {
   // Keeps the line as short as the number of clients, however long one job takes.
   std::erase_if(waiting_, [](const std::weak_ptr<Job>& other) { return other.expired(); });
   waiting_.push_back(job);
   if (is_idle()) start_next();
 }
 
-void JobLane::start_next() {
+void JobQueue::start_next() {
   running_.reset();
   for (; !running_ && !waiting_.empty(); waiting_.pop_front()) running_ = waiting_.front().lock();
   if (!running_) return;
   request_.data = this;
   const auto in_pool = [](uv_work_t* request) {
-    Job& job = *owner_of<JobLane>(request).running_;
+    Job& job = *owner_of<JobQueue>(request).running_;
     job.result = job.work();
   };
   const auto in_loop = [](uv_work_t* request, int) {
-    JobLane& lane = owner_of<JobLane>(request);
-    lane.running_->is_done = true;
-    lane.start_next();
+    JobQueue& queue = owner_of<JobQueue>(request);
+    queue.running_->is_done = true;
+    queue.start_next();
   };
   uv_queue_work(loop_.get(), &request_, in_pool, in_loop);
 }

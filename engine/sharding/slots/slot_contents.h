@@ -1,5 +1,5 @@
-// What moves with a slot, in a form that means the same in every book: states, and no changes. So a
-// later cargo overwrites an earlier one, and the last may be unloaded twice.
+// What moves with a slot, in a form that means the same in every book: states, and no changes. So
+// later contents overwrite earlier ones, and the last may be written twice.
 #pragma once
 
 #include <bitset>
@@ -13,7 +13,7 @@
 
 namespace casbook::book {
 
-struct CarriedAccount {
+struct MovedAccount {
   ExternalId id;
   std::string ledger;
   uint32_t scale = 0, code = 0;
@@ -23,7 +23,7 @@ struct CarriedAccount {
   int64_t opened_ms = 0;
 };
 
-struct CarriedHold {
+struct MovedHold {
   ExternalId id, account;
   HoldState state = HoldState::open;
   Amount amount = 0, captured = 0;
@@ -32,24 +32,24 @@ struct CarriedHold {
   uint64_t content = 0;
 };
 
-struct CarriedId {
+struct MovedId {
   IdForm form{};
   IdAnswer answer;  // but its position
 };
 
-struct CarriedLease {
+struct MovedLease {
   std::string name, value;
   int64_t remaining_ms = 0;
   int64_t grace_ms = -1;  // what is left of a revocation's grace time; negative: it is not revoked
 };
 
-// To be unloaded in this order.
-struct Cargo {
-  std::vector<CarriedAccount> accounts;
-  std::vector<CarriedHold> holds;
-  std::vector<CarriedId> ids;
-  std::vector<CarriedLease> leases;  // of the layer above
-  int64_t date_floor_ms = 0;         // SlotHead::date_floor_ms
+// To be written in this order.
+struct SlotContents {
+  std::vector<MovedAccount> accounts;
+  std::vector<MovedHold> holds;
+  std::vector<MovedId> ids;
+  std::vector<MovedLease> leases;  // of the layer above
+  int64_t date_floor_ms = 0;       // SlotHead::date_floor_ms
 };
 
 using SlotSet = std::bitset<kSlotCount>;
@@ -66,18 +66,18 @@ class SlotLoader {
         age_(store_, tables),
         changes_(store_) {}
 
-  // Fills `cargo`. Returns true if no crossing was open in these slots from the call's start to
+  // Fills `contents`. Returns true if no crossing was open in these slots from the call's start to
   // its end: behind a fence nothing is left to load then. Errors: payment_window_full: the book
   // remembers ids that do not say their slot; overrun: the last call is a window ago.
-  Result<bool> load(Cargo& cargo);
+  Result<bool> load(SlotContents& contents);
 
  private:
   bool is_loaded(uint32_t account) const;
   // False: it is damaged.
-  bool load_account(uint32_t index, Cargo& cargo) const;
-  void load_hold(uint32_t index, Cargo& cargo);
+  bool load_account(uint32_t index, SlotContents& contents) const;
+  void load_hold(uint32_t index, SlotContents& contents);
   // False: it has an id that may be of these slots, and does not say so.
-  bool load_bucket(uint64_t index, uint64_t placed, Cargo& cargo) const;
+  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;

@@ -1,4 +1,4 @@
-// Work that is too slow for the loop, done in libuv's thread pool. A lane runs one job at a time,
+// Work that is too slow for the loop, done in libuv's thread pool. A queue runs one job at a time,
 // so that a flood of one kind takes one processor and delays no other kind.
 #pragma once
 
@@ -19,10 +19,10 @@ struct Job {
   bool is_done = false;
 };
 
-class JobLane {
+class JobQueue {
  public:
-  explicit JobLane(Loop& loop) : loop_(loop) {}
-  ~JobLane() { CASBOOK_ASSERT(is_idle()); }
+  explicit JobQueue(Loop& loop) : loop_(loop) {}
+  ~JobQueue() { CASBOOK_ASSERT(is_idle()); }
 
   // A job that its owner drops before its turn is skipped.
   void add(const std::shared_ptr<Job>& job);

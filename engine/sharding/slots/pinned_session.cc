@@ -1,18 +1,18 @@
-#include "slots/seat.h"
+#include "slots/pinned_session.h"
 
 #include "api/best_level.h"
 #include "log/log_reader.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
-Result<std::unique_ptr<Seat>> Seat::open(std::shared_ptr<api::Core> core) {
+Result<std::unique_ptr<PinnedSession>> PinnedSession::open(std::shared_ptr<api::Core> core) {
   if (!book::SlotTable(core->store).exists()) return book::needs_upgrade("several groups");
   const auto session = core->attachment->open_session();
   if (!session) return session.error();
-  return std::unique_ptr<Seat>(new Seat(std::move(core), *session));
+  return std::unique_ptr<PinnedSession>(new PinnedSession(std::move(core), *session));
 }
 
-Seat::Seat(std::shared_ptr<api::Core> core, uint32_t session)
+PinnedSession::PinnedSession(std::shared_ptr<api::Core> core, uint32_t session)
     : core_(std::move(core)),
       slots_(core_->store),
       writer_(core_->store, session),
@@ -20,12 +20,12 @@ Seat::Seat(std::shared_ptr<api::Core> core, uint32_t session)
       crossings_(writer_, core_->tables),
       payer_(writer_, core_->tables) {}
 
-Result<void> Seat::sync(std::chrono::milliseconds timeout) const {
+Result<void> PinnedSession::sync(std::chrono::milliseconds timeout) const {
   if (core_->has_moved()) return Code::book_moved;
   return api::wait_held(*core_, log::last_position(core_->store), api::best_level(*core_), timeout);
 }
 
-Result<void> Seat::edit(const std::function<Result<bool>(book::SlotEdit&)>& change) {
+Result<void> PinnedSession::edit(const std::function<Result<bool>(book::SlotEdit&)>& change) {
   // Progress: another round means a commit on the table.
   for (;;) {
     book::SlotEdit edit(writer_);
@@ -37,4 +37,4 @@ Result<void> Seat::edit(const std::function<Result<bool>(book::SlotEdit&)>& chan
   }
 }
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

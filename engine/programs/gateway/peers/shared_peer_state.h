@@ -11,15 +11,15 @@
 
 namespace casbook::gateway {
 
-class AgentBoard {
+class SharedPeerState {
  public:
   using Clock = std::chrono::steady_clock;
   // A thread is called by the number of the group that it deals with; the mover by this one.
   static constexpr uint32_t kMover = 0;
 
   struct State {
-    std::shared_ptr<api::Core> core;                // null: the book is between two files
-    std::shared_ptr<const cluster::Layout> wanted;  // as etcd had it last
+    std::shared_ptr<api::Core> core;                 // null: the book is between two files
+    std::shared_ptr<const sharding::Layout> wanted;  // as etcd had it last
     bool has_read_etcd = false;
     std::optional<Clock::time_point> founded_at;  // when this gateway saw the first layout appear
     Clock::time_point moves_paused_until, crossings_paused_until;
@@ -37,15 +37,15 @@ class AgentBoard {
 
   void wake(uint32_t thread) {
     if (!with([&](State&) { return std::exchange(is_woken_[thread], true); }))
-      bells_[thread].notify_one();
+      wakeups_[thread].notify_one();
   }
   void wake_all() {
     for (uint32_t thread = 0; thread <= kGroupsMax; ++thread) wake(thread);
   }
   // Sleeps until it is woken, at most for `time`. Returns false when the thread is to end.
-  bool rest(uint32_t thread, std::chrono::milliseconds time) {
+  bool wait_for_work(uint32_t thread, std::chrono::milliseconds time) {
     std::unique_lock lock(mutex_);
-    bells_[thread].wait_for(lock, time, [&] { return is_woken_[thread] || state_.is_stopping; });
+    wakeups_[thread].wait_for(lock, time, [&] { return is_woken_[thread] || state_.is_stopping; });
     is_woken_[thread] = false;
     return !state_.is_stopping;
   }
@@ -53,7 +53,7 @@ class AgentBoard {
  private:
   std::mutex mutex_;
   State state_;
-  std::array<std::condition_variable, kGroupsMax + 1> bells_;
+  std::array<std::condition_variable, kGroupsMax + 1> wakeups_;
   std::array<bool, kGroupsMax + 1> is_woken_{};
 };
 

@@ -1,20 +1,20 @@
-// One thread's place in one file of a group's book. Unlike a Session it never goes on to the next
-// file: what it has read and what sync() has waited for are of one history.
+// A session that is pinned to one file of a group's book, for one thread. Unlike a Session it never
+// follows the book to its next file, so its reads and its sync() calls concern one history.
 #pragma once
 
 #include "api/core.h"
 #include "book/pay/compound_payer.h"
 #include "book/pay/crossings.h"
 
-namespace casbook::cluster {
+namespace casbook::sharding {
 
-class Seat {
+class PinnedSession {
  public:
   // Errors: sessions_full; format_older.
-  static Result<std::unique_ptr<Seat>> open(std::shared_ptr<api::Core> core);
-  ~Seat() { core_->attachment->close_session(writer_.session()); }
-  Seat(const Seat&) = delete;
-  Seat& operator=(const Seat&) = delete;
+  static Result<std::unique_ptr<PinnedSession>> open(std::shared_ptr<api::Core> core);
+  ~PinnedSession() { core_->attachment->close_session(writer_.session()); }
+  PinnedSession(const PinnedSession&) = delete;
+  PinnedSession& operator=(const PinnedSession&) = delete;
 
   const api::Core& core() const { return *core_; }
   const book::SlotTable& slots() const { return slots_; }
@@ -31,7 +31,7 @@ class Seat {
   Result<void> edit(const std::function<Result<bool>(book::SlotEdit&)>& change);
 
  private:
-  Seat(std::shared_ptr<api::Core> core, uint32_t session);
+  PinnedSession(std::shared_ptr<api::Core> core, uint32_t session);
 
   const std::shared_ptr<api::Core> core_;
   const book::SlotTable slots_;
@@ -41,4 +41,4 @@ class Seat {
   book::CompoundPayer payer_;
 };
 
-}  // namespace casbook::cluster
+}  // namespace casbook::sharding

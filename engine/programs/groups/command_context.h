@@ -11,14 +11,14 @@
 namespace casbook::groups {
 
 // For a group's leader to be found, and to answer.
-constexpr std::chrono::seconds kPatience{5};
+constexpr std::chrono::seconds kAnswerTimeout{5};
 // For a question that only guards against a mistake, to a group that may well be away.
-constexpr std::chrono::seconds kGlance{1};
+constexpr std::chrono::seconds kShortAnswerTimeout{1};
 
-struct Desk {
+struct CommandContext {
   gateway::Etcd& etcd;
   gateway::StoredLayout stored;  // as it was read
-  cluster::Layout& layout;       // the same, or a new one; the link goes by it
+  sharding::Layout& layout;      // the same, or a new one; the link goes by it
   gateway::PeerLink& link;
   std::vector<std::string> operands;
   std::set<uint32_t> drained;
@@ -30,16 +30,16 @@ struct Desk {
 // Returns GroupHosts::hosts for these gateways. Errors: bad_argument.
 Result<std::string> join_hosts(std::span<const std::string> words);
 // Fills a layout that etcd has lost from the book of `group`, whose gateways it has already.
-void restore_layout(cluster::Layout& layout, uint32_t group, const cluster::Description& book);
-// Audits the groups of the desk's layout.
-Result<cluster::ClusterAudit> take_audit(Desk& desk);
+void restore_layout(sharding::Layout& layout, uint32_t group, const sharding::Description& book);
+// Audits the groups of the context's layout.
+Result<sharding::ClusterAudit> take_audit(CommandContext& context);
 
-Result<cli::ExitCode> add_group(Desk& desk);
-Result<cli::ExitCode> admit_groups(Desk& desk);
-Result<cli::ExitCode> show_groups(Desk& desk);
-Result<cli::ExitCode> plan_slots(Desk& desk);
-Result<cli::ExitCode> apply_plan(Desk& desk);
-Result<cli::ExitCode> show_routes(Desk& desk);
-Result<cli::ExitCode> audit_groups(Desk& desk);
+Result<cli::ExitCode> add_group(CommandContext& context);
+Result<cli::ExitCode> admit_groups(CommandContext& context);
+Result<cli::ExitCode> show_groups(CommandContext& context);
+Result<cli::ExitCode> plan_slots(CommandContext& context);
+Result<cli::ExitCode> apply_plan(CommandContext& context);
+Result<cli::ExitCode> show_routes(CommandContext& context);
+Result<cli::ExitCode> audit_groups(CommandContext& context);
 
 }  // namespace casbook::groups

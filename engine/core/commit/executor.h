@@ -78,8 +78,6 @@ class Executor {
   // A fresh lower bound of the first empty slot, with the epoch read after it.
   void refresh_hint();
   uint64_t hint() const { return hint_; }
-  // The first empty log slot, by scanning from the tail. Everything below is claimed.
-  uint64_t first_empty();
 
   const ExecutorCounts& counts() const { return counts_; }
 

@@ -35,21 +35,6 @@ void Executor::help_tail_after_payment(uint64_t lsn) {
   pass_own_claim(lsn);
 }
 
-uint64_t Executor::first_empty() {
-  // Bounded by the commits of others while we look; another round: by a lap of them.
-  uint64_t last = 0;
-  for (uint32_t idle_rounds = 0;; ++idle_rounds) {
-    refresh_hint();
-    uint64_t p = hint_;
-    if (p != last) idle_rounds = 0;
-    last = p;
-    // [claim] Acquire: what is below p is visible.
-    uint64_t found = store_.slot(p).lo.load_acquire();
-    for (; found == p; found = store_.slot(p).lo.load_acquire()) ++p;  // [claim]
-    if (found == p - store_.ring_slots() || idle_rounds > kIdleRoundsMax) return p;
-  }
-}
-
 // Moves the tail from `from` towards `to`, as far as the slots are filled and decided.
 void Executor::walk_tail(uint64_t from, uint64_t to) {
   // Below the hint all is known to be decided, and epochs to show.

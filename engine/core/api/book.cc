@@ -1,7 +1,7 @@
 #include <casbook/book.h>
 
-#include "api/best_level.h"
 #include "api/book_impl.h"
+#include "api/core.h"
 #include "api/log_impl.h"
 #include "api/plan.h"
 #include "api/refusal.h"

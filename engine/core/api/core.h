@@ -11,6 +11,7 @@
 #include "book/accounts/accounts.h"
 #include "book/ids/payment_ids.h"
 #include "lease/leases.h"
+#include "log/durable.h"
 
 namespace casbook::api {
 
@@ -98,5 +99,11 @@ BookStatus read_status(const Core& core);
 ClusterStatus read_cluster_status(const Core& core);
 BookActivity read_activity(const Core& core);
 JournalStatus read_journal_status(const Core& core, std::span<const FollowerStatus> followers);
+
+// Book::best_level(), of one file.
+inline Level best_level(const Core& core) {
+  const bool is_kept = log::is_journaled(core.store) || core.store.is_replicated();
+  return is_kept ? Level::durable : Level::memory;
+}
 
 }  // namespace casbook::api

@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "lease/arguments.h"
-#include "lease/with_write_set.h"
 
 namespace casbook::lease {
 

@@ -164,4 +164,12 @@ inline Result<Grant> grant_of(const Lease& lease, int64_t deadline_ns, uint64_t 
   return Grant{lease, remaining, static_cast<uint32_t>(count), false, position};
 }
 
+// A write set takes 24 KiB of stack. A function that may commit an eviction before its own change
+// gets its set here, so that a call has one at a time.
+template <class Use>
+[[gnu::noinline, gnu::flatten]] auto with_write_set(Use use) {
+  commit::WriteSet set;
+  return use(set);
+}
+
 }  // namespace casbook::lease

@@ -2,7 +2,6 @@
 // was read, so what it saw of the other seats afterwards still holds.
 #include "lease/arguments.h"
 #include "lease/leases.h"
-#include "lease/with_write_set.h"
 
 namespace casbook::lease {
 

@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "lease/arguments.h"
-#include "lease/with_write_set.h"
+#include "lease/leases.h"
 
 namespace casbook::lease {
 

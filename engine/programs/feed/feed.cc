@@ -1,6 +1,6 @@
 #include "feed/feed.h"
 
-#include "api/best_level.h"
+#include "api/core.h"
 #include "api/refusal.h"
 #include "base/error.h"
 #include "base/hash.h"

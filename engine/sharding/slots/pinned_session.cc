@@ -1,6 +1,6 @@
 #include "slots/pinned_session.h"
 
-#include "api/best_level.h"
+#include "api/core.h"
 #include "log/log_reader.h"
 
 namespace casbook::sharding {

@@ -1,6 +1,6 @@
 #include "slots/terms.h"
 
-#include "api/best_level.h"
+#include "api/core.h"
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/error.h"

@@ -6,11 +6,11 @@
 
 #include "arena/header.h"
 #include "base/random_word.h"
-#include "journal/aligned_buffer.h"
 #include "journal/checkpoint_format.h"
 #include "journal/entry_reader.h"
 #include "journal/restore_terms.h"
 #include "journal/state_file.h"
+#include "journal/storage.h"
 
 namespace casbook::journal {
 

@@ -9,8 +9,8 @@
 #include <future>
 #include <memory>
 
-#include "journal/aligned_buffer.h"
 #include "journal/checkpoint_format.h"
+#include "journal/storage.h"
 
 namespace casbook::journal {
 

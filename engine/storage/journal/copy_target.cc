@@ -5,10 +5,10 @@
 #include <cstring>
 
 #include "base/probe.h"
-#include "journal/aligned_buffer.h"
 #include "journal/backup.h"
 #include "journal/configuration_file.h"
 #include "journal/entry_reader.h"
+#include "journal/storage.h"
 
 namespace casbook::journal {
 

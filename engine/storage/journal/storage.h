@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <span>
 #include <string>
@@ -26,6 +27,11 @@ namespace casbook::journal {
 // Offsets, lengths and memory of write() are multiples of this: as direct I/O wants it.
 constexpr uint64_t kBlockBytes = 4096;
 constexpr uint64_t kSectorBytes = 512;
+
+// Deletes memory from aligned_alloc(), which direct I/O needs.
+struct Free {
+  void operator()(std::byte* memory) const { std::free(memory); }
+};
 
 constexpr uint64_t round_up_to_block(uint64_t bytes) {
   return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;

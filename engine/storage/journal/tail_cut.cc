@@ -5,8 +5,8 @@
 #include <cstring>
 #include <memory>
 
-#include "journal/aligned_buffer.h"
 #include "journal/checkpoint.h"
+#include "journal/storage.h"
 
 namespace casbook::journal {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/apply/apply_summary.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

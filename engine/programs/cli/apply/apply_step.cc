@@ -5,7 +5,7 @@
 #include <map>
 
 #include "base/error.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

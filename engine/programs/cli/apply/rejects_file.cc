@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "cli/apply/earlier_rejects.h"
 #include "shared/csv_cell.h"
-#include "shared/readable_message.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

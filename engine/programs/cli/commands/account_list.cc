@@ -4,7 +4,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/balance_json.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

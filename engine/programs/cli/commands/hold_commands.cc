@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "cli/commands/paying.h"
 #include "cli/names.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {

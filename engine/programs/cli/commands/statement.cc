@@ -2,7 +2,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/payment_json.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {

@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "cli/apply/formats/foreign.h"
-#include "cli/sums.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

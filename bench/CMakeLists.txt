@@ -71,12 +71,10 @@ function(add_peer target peer package source)
   endif()
 endfunction()
 
-list(FILTER durable_sources EXCLUDE REGEX "/peer_(sqlite|lmdb|postgres|redis)\\.cc$")
+list(FILTER durable_sources EXCLUDE REGEX "/peer_(sqlite|lmdb)\\.cc$")
 add_served_bench(bench_durable ${durable_sources})
 add_peer(bench_durable SQLITE sqlite3 durable/peer_sqlite.cc)
 add_peer(bench_durable LMDB lmdb durable/peer_lmdb.cc)
-add_peer(bench_durable POSTGRES libpq durable/peer_postgres.cc)
-add_peer(bench_durable REDIS hiredis durable/peer_redis.cc)
 add_bench_test(bench_durable --tiny)
 
 add_served_bench(bench_restart restart/main.cc)

@@ -1,7 +1,7 @@
 // The durable path beside its floors and beside other systems, on one disk, in one run. Prints
 // Markdown.
 //
-//   bench_durable [--tiny] [--without-servers] [--without-peers] [--without-engine]
+//   bench_durable [--tiny] [--without-peers] [--without-engine]
 //   bench_durable --one-voter [--tiny]      a host alone beside a group of one
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.

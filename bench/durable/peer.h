@@ -41,13 +41,10 @@ class Peer {
 struct PeerEntry {
   const char* name;
   std::unique_ptr<Peer> peer;
-  bool needs_server;
 };
 std::vector<PeerEntry> all_peers();
 
 std::unique_ptr<Peer> make_sqlite();
 std::unique_ptr<Peer> make_lmdb();
-std::unique_ptr<Peer> make_postgres();
-std::unique_ptr<Peer> make_redis();
 
 }  // namespace casbook::bench

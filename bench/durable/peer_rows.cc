@@ -8,14 +8,12 @@ namespace casbook::bench {
 
 void add_peer_rows(const Place& place, const Effort& effort, Table& table) {
   std::vector<PeerEntry> peers = all_peers();
-  peers.insert(peers.begin(), PeerEntry{"casbook", make_casbook(effort.payments), false});
+  peers.insert(peers.begin(), PeerEntry{"casbook", make_casbook(effort.payments)});
   uint32_t number = 0;
   for (PeerEntry& entry : peers) {
     std::string why;
     if (!entry.peer)
       why = "not built in";
-    else if (entry.needs_server && !effort.with_servers)
-      why = "servers are off in this run";
     else {
       const std::string folder = place.folder(("peer" + std::to_string(++number)).c_str());
       why = drive_peer(entry.name, *entry.peer, folder, effort, table,

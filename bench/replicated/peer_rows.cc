@@ -46,19 +46,19 @@ std::string folder_on(const Hosts& hosts, uint32_t host, const std::string& name
 std::vector<PeerEntry> all_host_peers([[maybe_unused]] const Hosts& hosts) {
   std::vector<PeerEntry> peers;
 #ifdef CASBOOK_PEER_ETCD
-  peers.push_back({"etcd, JSON gateway", make_host_etcd(hosts), true});
+  peers.push_back({"etcd, JSON gateway", make_host_etcd(hosts)});
 #else
-  peers.push_back({"etcd (built without libcurl)", nullptr, true});
+  peers.push_back({"etcd (built without libcurl)", nullptr});
 #endif
 #ifdef CASBOOK_PEER_REDIS
-  peers.push_back({"Redis, appendfsync always, WAIT 1", make_host_redis(hosts), true});
+  peers.push_back({"Redis, appendfsync always, WAIT 1", make_host_redis(hosts)});
 #else
-  peers.push_back({"Redis (built without libhiredis)", nullptr, true});
+  peers.push_back({"Redis (built without libhiredis)", nullptr});
 #endif
 #ifdef CASBOOK_PEER_POSTGRES
-  peers.push_back({"PostgreSQL, synchronous standby", make_host_postgres(hosts), true});
+  peers.push_back({"PostgreSQL, synchronous standby", make_host_postgres(hosts)});
 #else
-  peers.push_back({"PostgreSQL (built without libpq)", nullptr, true});
+  peers.push_back({"PostgreSQL (built without libpq)", nullptr});
 #endif
   return peers;
 }

@@ -207,132 +207,186 @@ bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   return true;
 }
 
-IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
-                             commit::WriteSet& set) {
-  const uint32_t all_words = bucket_.words;
-  CellImage* const heads = heads_;
-  Unit units[kIdChainMax];
-  bool full_image[kIdChainMax] = {};
-  uint32_t read = 0;
-  const auto read_bucket = [&](uint32_t k, uint32_t words) {
-    units[k] = bucket(key, k);
-    commit::read_cell(store_, executor, units[k], words, heads[k]);
-    if (earlier_) commit::overlay(*earlier_, units[k], heads[k]);
-    full_image[k] = words == all_words;
-  };
-  // 1. Every bucket that may hold the id.
-  do {
-    read_bucket(read, kEntries);
-    if (bucket_.has(heads[read].value[kSummary], key.fingerprint) && !takes_any_) {
-      read_bucket(read, all_words);
-      const uint32_t entry = find_entry(heads[read], key, bucket_);
-      if (entry != kNoEntry) return {IdPlan::Kind::found, answer_of(heads[read], entry)};
+// The steps of plan_slow(), with the buckets that they have read. The images are in heads_.
+class PaymentIds::SlowPlan {
+ public:
+  SlowPlan(PaymentIds& ids, commit::Executor& executor, const Key& key, int64_t now_ms)
+      : ids_(ids),
+        bucket_(ids.bucket_),
+        heads_(ids.heads_),
+        executor_(executor),
+        key_(key),
+        now_ms_(now_ms),
+        own_ms_(ids.takes_any_ ? -1 : key.form.own_time_ms()),
+        needed_(key.form.is_long() ? 2 : 1) {}
+
+  // 1. Reads every bucket that may hold the id. Returns the id's answer if one of them has it.
+  std::optional<IdAnswer> look_up() {
+    do {
+      read_bucket(read_, kEntries);
+      if (bucket_.has(heads_[read_].value[kSummary], key_.fingerprint) && !ids_.takes_any_) {
+        read_bucket(read_, bucket_.words);
+        const uint32_t entry = find_entry(heads_[read_], key_, bucket_);
+        if (entry != kNoEntry) return answer_of(heads_[read_], entry);
+      }
+      ++read_;
+    } while (read_ < kIdChainMax && heads_[read_ - 1].value[kOver] != 0 &&
+             !base::mutated(Mutant::ids_over_ignored));
+    return std::nullopt;
+  }
+
+  // 2. Judges the id's own date by GONE of what was read: the id may have been there.
+  IdPlan::Kind judge_date() const {
+    for (uint32_t k = 0; k < read_; ++k)
+      if (is_gone(k)) return IdPlan::Kind::too_old;
+    return ids_.is_from_future(own_ms_, now_ms_) ? IdPlan::Kind::from_future : IdPlan::Kind::fresh;
+  }
+
+  // 3. Chooses the first bucket with room: free entries, or ones that may be evicted.
+  IdPlan::Kind choose_bucket() {
+    for (at_ = 0; at_ < kIdChainMax; ++at_) {
+      if (at_ == read_) {
+        read_bucket(read_++, kEntries);
+        if (is_gone(at_)) return IdPlan::Kind::too_old;
+      }
+      if (find_room(at_)) return has_raced_ ? IdPlan::Kind::raced : IdPlan::Kind::fresh;
     }
-    ++read;
-  } while (read < kIdChainMax && heads[read - 1].value[kOver] != 0 &&
-           !base::mutated(Mutant::ids_over_ignored));
-  // 2. GONE of what was read: the id may have been there.
-  const int64_t own = takes_any_ ? -1 : key.form.own_time_ms();
-  const auto is_gone = [&](uint32_t k) {
-    auto gone = static_cast<int64_t>(heads[k].value[kGone]);
+    return has_raced_ ? IdPlan::Kind::raced : IdPlan::Kind::window_full;
+  }
+
+  // 4. Guards the buckets around it: what was seen absent (and full) there must still hold at the
+  // commit. OVER is written though it may stay the same: its version says when an id went past.
+  void guard_other_buckets(commit::WriteSet& set) const {
+    const auto latest = static_cast<uint64_t>(
+        std::max({own_ms_, date_of(key_.form, ids_.latest_date_ms()), ids_.age_.date_ms()}));
+    for (uint32_t k = 0; k < read_; ++k) {
+      if (k == at_) continue;
+      const CellImage& head = heads_[k];
+      if (k < at_ && base::mutated(Mutant::ids_home_unguarded)) continue;
+      if (k < at_)
+        set.set(units_[k], kOver, head.version, std::max(latest, head.value[kOver]),
+                head.value[kOver]);
+      else  // for an older library that is attached: it may go past at_ and write nothing there
+        set.guard(units_[k], head.version);
+    }
+  }
+
+  // 5. Remembers where the entry goes; insert() writes it once the answer is known.
+  void fill_target(Target& target) const {
+    CASBOOK_ASSERT(at_ < read_);
+    const CellImage& head = heads_[at_];
+    target.unit = units_[at_];
+    target.version = head.version;
+    target.entry = room_[0];
+    target.continuation = room_[1];
+    target.form = &key_.form;
+    target.old_summary = head.value[kSummary];
+    target.old_gone = head.value[kGone];
+    target.old_over = head.value[kOver];
+    target.summary = bucket_.with_print(head.value[kSummary], room_[0], key_.fingerprint);
+    if (needed_ == 2)
+      target.summary = bucket_.with_print(target.summary, room_[1], ids_.continuation_);
+    target.gone = head.value[kGone];
+    for (uint32_t i = 0; i < needed_; ++i)
+      if (evicts_[i]) evict(head, room_[i], target);
+    const uint64_t over = head.value[kOver];
+    target.clears_over = over != 0 && ids_.has_expired(head.word_version[kOver]) &&
+                         static_cast<int64_t>(over) < ids_.age_.horizon_date_ms();
+    if (target.clears_over && !base::mutated(Mutant::ids_over_cleared_plain))
+      target.gone = std::max(target.gone, over);
+  }
+
+ private:
+  void read_bucket(uint32_t k, uint32_t words) {
+    units_[k] = ids_.bucket(key_, k);
+    commit::read_cell(ids_.store_, executor_, units_[k], words, heads_[k]);
+    if (ids_.earlier_) commit::overlay(*ids_.earlier_, units_[k], heads_[k]);
+    is_whole_[k] = words == bucket_.words;
+  }
+
+  bool is_gone(uint32_t k) const {
+    auto gone = static_cast<int64_t>(heads_[k].value[kGone]);
     // Of a time when the clock was far ahead. What went since then has an ordinary date, or one
     // that is refused as of the future.
-    if (gone > latest_date_ms() && has_expired(heads[k].word_version[kGone]))
-      gone = age_.horizon_date_ms() + kFutureToleranceMs;
-    return own >= 0 && own <= gone && !base::mutated(Mutant::ids_gone_unseen);
-  };
-  for (uint32_t k = 0; k < read; ++k)
-    if (is_gone(k)) return {IdPlan::Kind::too_old, {}};
-  if (is_from_future(own, now_ms)) return {IdPlan::Kind::from_future, {}};
-  // 3. The first bucket with room: free entries, or ones that may be evicted.
-  const uint32_t needed = key.form.is_long() ? 2 : 1;
-  uint32_t room[2] = {kNoEntry, kNoEntry};
-  bool evicts[2] = {false, false};
-  const auto is_free = [&](uint32_t k, uint32_t i) {
-    return bucket_.print_at(heads[k].value[kSummary], i) == 0;
-  };
-  const auto is_evictable = [&](uint32_t k, uint32_t i) {
+    if (gone > ids_.latest_date_ms() && ids_.has_expired(heads_[k].word_version[kGone]))
+      gone = ids_.age_.horizon_date_ms() + kFutureToleranceMs;
+    return own_ms_ >= 0 && own_ms_ <= gone && !base::mutated(Mutant::ids_gone_unseen);
+  }
+
+  uint64_t print_at(uint32_t k, uint32_t entry) const {
+    return bucket_.print_at(heads_[k].value[kSummary], entry);
+  }
+
+  bool is_evictable(uint32_t k, uint32_t entry) const {
+    const Age& age = ids_.age_;
+    const int64_t answered = answer_time(heads_[k].value[word_of(entry, kIdAnswer)]);
     if (base::mutated(Mutant::ids_evict_unexpired)) return true;
     if (base::mutated(Mutant::ids_clock_evicts))
-      return answer_time(heads[k].value[word_of(i, kIdAnswer)]) <
-             now_ms - (age_.date_ms() - age_.horizon_date_ms());
-    const uint64_t position = heads[k].word_version[word_of(i, kIdAnswer)];
-    const int64_t date = date_of(form_of(heads[k], i), latest_date_ms());
-    if (has_expired(position)) return date < 0 || date < age_.horizon_date_ms();
-    const int64_t answered = answer_time(heads[k].value[word_of(i, kIdAnswer)]);
-    return age_.was_expired(position, std::max(answered, date));
-  };
-  bool raced = false;
-  const auto find_room = [&](uint32_t k) {
+      return answered < now_ms_ - (age.date_ms() - age.horizon_date_ms());
+    const uint64_t position = heads_[k].word_version[word_of(entry, kIdAnswer)];
+    const int64_t date = date_of(form_of(heads_[k], entry), ids_.latest_date_ms());
+    if (ids_.has_expired(position)) return date < 0 || date < age.horizon_date_ms();
+    return age.was_expired(position, std::max(answered, date));
+  }
+
+  // Takes free entries, and with `may_evict` expired ones too. Returns whether there are enough.
+  bool take_entries(uint32_t k, bool may_evict) {
     uint32_t found = 0;
-    for (uint32_t i = 0; i < bucket_.entries && found < needed; ++i)
-      if (is_free(k, i)) evicts[found] = false, room[found++] = i;
-    if (found == needed) return true;
-    if (!full_image[k]) {
-      const uint64_t version = heads[k].version;
-      read_bucket(k, all_words);
-      raced |= heads[k].version != version;  // the id itself may have come in meanwhile
+    for (uint32_t i = 0; i < bucket_.entries && found < needed_; ++i) {
+      const bool is_free = print_at(k, i) == 0;
+      const bool is_continuation = print_at(k, i) == ids_.continuation_;
+      if (!is_free && (!may_evict || is_continuation || !is_evictable(k, i))) continue;
+      evicts_[found] = !is_free;
+      room_[found] = i;
+      ++found;
     }
-    found = 0;
-    for (uint32_t i = 0; i < bucket_.entries && found < needed; ++i) {
-      const bool is_continuation = bucket_.print_at(heads[k].value[kSummary], i) == continuation_;
-      if (is_free(k, i) || (!is_continuation && is_evictable(k, i)))
-        evicts[found] = !is_free(k, i), room[found++] = i;
-    }
-    return found == needed;
-  };
-  uint32_t at = 0;
-  for (;; ++at) {
-    if (at == kIdChainMax)
-      return {raced ? IdPlan::Kind::raced : IdPlan::Kind::window_full, {}};
-    if (at == read) {
-      read_bucket(read++, kEntries);
-      if (is_gone(at)) return {IdPlan::Kind::too_old, {}};
-    }
-    if (find_room(at)) break;
+    return found == needed_;
   }
-  if (raced) return {IdPlan::Kind::raced, {}};
-  // 4. The buckets around it: what was seen absent (and full) there must still hold at the commit.
-  // OVER is written though it may stay the same: its version says when an id went past last.
-  const auto latest =
-      static_cast<uint64_t>(std::max({own, date_of(key.form, latest_date_ms()), age_.date_ms()}));
-  for (uint32_t k = 0; k < read; ++k) {
-    if (k == at) continue;
-    const CellImage& head = heads[k];
-    if (k < at && base::mutated(Mutant::ids_home_unguarded)) continue;
-    if (k < at)
-      set.set(units[k], kOver, head.version, std::max(latest, head.value[kOver]),
-              head.value[kOver]);
-    else  // for an older library that is attached: it may go past `at` and write nothing there
-      set.guard(units[k], head.version);
+
+  bool find_room(uint32_t k) {
+    if (take_entries(k, false)) return true;
+    if (!is_whole_[k]) {
+      const uint64_t version = heads_[k].version;
+      read_bucket(k, bucket_.words);
+      has_raced_ |= heads_[k].version != version;  // the id itself may have come in meanwhile
+    }
+    return take_entries(k, true);
   }
-  // 5. Remember the place; insert() writes it once the answer is known.
-  const CellImage& head = heads[at];
-  target_.unit = units[at];
-  target_.version = head.version;
-  target_.entry = room[0];
-  target_.continuation = room[1];
-  target_.form = &key.form;
-  target_.old_summary = head.value[kSummary];
-  target_.old_gone = head.value[kGone];
-  target_.old_over = head.value[kOver];
-  target_.summary = bucket_.with_print(head.value[kSummary], room[0], key.fingerprint);
-  if (needed == 2) target_.summary = bucket_.with_print(target_.summary, room[1], continuation_);
-  target_.gone = head.value[kGone];
-  for (uint32_t i = 0; i < needed; ++i) {
-    if (!evicts[i]) continue;
-    const uint64_t answer = head.value[word_of(room[i], kIdAnswer)];
-    if (const int64_t evicted = date_of(form_of(head, room[i]), latest_date_ms()); evicted >= 0)
-      target_.gone = std::max(target_.gone, static_cast<uint64_t>(evicted));
+
+  void evict(const CellImage& head, uint32_t entry, Target& target) const {
+    const uint64_t answer = head.value[word_of(entry, kIdAnswer)];
+    if (const int64_t evicted = date_of(form_of(head, entry), ids_.latest_date_ms()); evicted >= 0)
+      target.gone = std::max(target.gone, static_cast<uint64_t>(evicted));
     const uint32_t rest = static_cast<uint32_t>(answer & 7);  // its continuation goes with it
-    if (rest != 0 && rest - 1 != target_.entry && !(needed == 2 && rest - 1 == room[1]))
-      target_.summary = bucket_.with_print(target_.summary, rest - 1, 0);
+    if (rest != 0 && rest - 1 != target.entry && !(needed_ == 2 && rest - 1 == room_[1]))
+      target.summary = bucket_.with_print(target.summary, rest - 1, 0);
   }
-  const uint64_t over = head.value[kOver];
-  target_.clears_over = over != 0 && has_expired(head.word_version[kOver]) &&
-                        static_cast<int64_t>(over) < age_.horizon_date_ms();
-  if (target_.clears_over && !base::mutated(Mutant::ids_over_cleared_plain))
-    target_.gone = std::max(target_.gone, over);
+
+  PaymentIds& ids_;
+  const IdBucket& bucket_;
+  CellImage* const heads_;
+  commit::Executor& executor_;
+  const Key& key_;
+  const int64_t now_ms_;
+  const int64_t own_ms_;   // the time that the id carries; negative if it has none
+  const uint32_t needed_;  // entries
+  Unit units_[kIdChainMax];
+  bool is_whole_[kIdChainMax] = {};
+  uint32_t read_ = 0;  // buckets of the chain
+  uint32_t at_ = 0;    // the chosen one
+  uint32_t room_[2] = {kNoEntry, kNoEntry};
+  bool evicts_[2] = {false, false};
+  bool has_raced_ = false;
+};
+
+IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
+                             commit::WriteSet& set) {
+  SlowPlan plan(*this, executor, key, now_ms);
+  if (const auto answer = plan.look_up()) return {IdPlan::Kind::found, *answer};
+  if (const auto kind = plan.judge_date(); kind != IdPlan::Kind::fresh) return {kind, {}};
+  if (const auto kind = plan.choose_bucket(); kind != IdPlan::Kind::fresh) return {kind, {}};
+  plan.guard_other_buckets(set);
+  plan.fill_target(target_);
   return {IdPlan::Kind::fresh, {}};
 }
 

@@ -121,6 +121,7 @@ class PaymentIds {
   Fill fill() const;
 
  private:
+  class SlowPlan;
   struct Location {
     uint32_t k, entry;
   };

@@ -13,38 +13,52 @@ function(casbook_precompile target)
   target_compile_options(${target} PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
 endfunction()
 
-# The folders through which payments pass. They keep the build type's optimisation. The others are
-# compiled with -O1, which takes less time.
-set(casbook_hot_folders base arena commit log book.* lease api c journal raft transport node
+# The folders through which payments pass. They keep the build type's optimisation. The rest of the
+# engine is compiled with casbook_cold_options, which takes less time.
+set(casbook_hot_folders base arena commit log book.* lease api journal raft transport node
     daemon/serving daemon/cluster gateway gateway/protocol gateway/lua gateway/commands cli/apply.* workload)
+set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
+
+# These sources of release 0.1 have file-local names that a neighbour has too. They get a unit of their own.
+set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/state_file.cc
+    transport/key_file.cc transport/sealed_stream.cc
+    support/history.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc)
 
 # Adds to `target` the `sources`, which are named relative to `root`, one of its include directories.
-# With CASBOOK_UNITY, up to `together` sources of one folder share a translation unit, so a new file
-# recompiles only its own folder. CMake's own unity files use absolute paths, which would keep
-# another clone from finding them in the compiler cache.
+# With CASBOOK_UNITY, up to `together` of them share a translation unit. That saves most of the time,
+# because each unit spends 2 to 10 seconds on the templates of the standard library, JSON and CLI11.
+# CMake's own unity files use absolute paths, which would keep another clone from finding them in the
+# compiler cache.
 function(casbook_add_sources target root together)
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
-  list(JOIN casbook_hot_folders "|" hot)
-  list(TRANSFORM ARGN REPLACE "/?[^/]+$" "/" OUTPUT_VARIABLE folders)
-  list(REMOVE_DUPLICATES folders)
-  foreach(folder IN LISTS folders)
-    set(sources ${ARGN})
-    list(FILTER sources INCLUDE REGEX "^${folder}[^/]+$")
-    if(CASBOOK_UNITY)
-      casbook_write_unity_files(files ${target}_${folder} ${together} ${sources})
+  list(JOIN casbook_hot_folders "|" folders)
+  set(hot ${ARGN})
+  set(cold ${ARGN})
+  list(FILTER hot INCLUDE REGEX "^(${folders})/[^/]+$")
+  list(FILTER cold EXCLUDE REGEX "^(${folders})/[^/]+$")
+  foreach(kind hot cold)
+    if(NOT ${kind})
+      continue()
+    elseif(CASBOOK_UNITY)
+      set(usual ${${kind}})
+      set(apart ${${kind}})
+      list(REMOVE_ITEM usual ${casbook_apart_sources})
+      list(REMOVE_ITEM apart ${usual})
+      casbook_write_unity_files(files ${target}_${kind}_ ${together} ${usual})
+      if(apart)
+        casbook_write_unity_files(more ${target}_${kind}_apart_ ${together} ${apart})
+        list(APPEND files ${more})
+      endif()
     else()
-      list(TRANSFORM sources PREPEND ${root}/ OUTPUT_VARIABLE files)
+      list(TRANSFORM ${kind} PREPEND ${root}/ OUTPUT_VARIABLE files)
     endif()
     target_sources(${target} PRIVATE ${files})
-    if(NOT folder MATCHES "^(${hot})/$")
-      set_property(SOURCE ${files} PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
-    endif()
+    set_property(SOURCE ${files} PROPERTY COMPILE_OPTIONS ${casbook_${kind}_options})
   endforeach()
 endfunction()
 
 # Spreads the sources evenly over as few files as `together` allows, and lists those in `files`.
 function(casbook_write_unity_files files name together)
-  string(MAKE_C_IDENTIFIER ${name} name)
   list(TRANSFORM ARGN REPLACE "(.+)" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
   list(LENGTH includes count)
   math(EXPR file_count "(${count} + ${together} - 1) / ${together}")
@@ -78,7 +92,7 @@ function(casbook_add_layer name)
     set(target casbook_${name}${variant})
     list(TRANSFORM layer_ON REPLACE "(.+)" "casbook_\\1${variant}" OUTPUT_VARIABLE below)
     add_library(${target} STATIC)
-    casbook_add_sources(${target} ${layer_ROOT} 16 ${sources})
+    casbook_add_sources(${target} ${layer_ROOT} 32 ${sources})
     target_include_directories(${target} PUBLIC ${layer_ROOT})
     target_link_libraries(${target} PUBLIC ${below} ${layer_PUBLIC} PRIVATE ${layer_PRIVATE})
   endforeach()

@@ -9,6 +9,7 @@ find_package(Threads REQUIRED)
 find_package(rapidcheck REQUIRED)
 
 set(tests ${CMAKE_CURRENT_SOURCE_DIR})
+set(casbook_cold_options)  # each target here has its own
 casbook_list_files(support_sources ${tests} cc support)
 # The one source that knows where this clone and its programs lie.
 set(places ${CMAKE_CURRENT_SOURCE_DIR}/support/places.cc)
@@ -23,16 +24,16 @@ set_source_files_properties(${places} PROPERTIES COMPILE_DEFINITIONS
 
 # Tests are compiled more often than they run: less optimisation, less debug information.
 add_library(casbook_test_support STATIC ${places})
-casbook_add_sources(casbook_test_support ${tests} 16 ${support_sources})
+casbook_add_sources(casbook_test_support ${tests} 24 ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(casbook_test_support PRIVATE -O1 -g1)
 target_link_libraries(casbook_test_support
   PUBLIC casbook_workload casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
-function(compile_test_sources target)
-  casbook_add_sources(${target} ${tests} 14 ${ARGN})
-  target_compile_options(${target} PRIVATE -O1 -g1 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+function(compile_test_sources target level)
+  casbook_add_sources(${target} ${tests} 24 ${ARGN})
+  target_compile_options(${target} PRIVATE ${level} -g1 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
   target_precompile_headers(${target} REUSE_FROM casbook_test_support)
   target_link_libraries(${target} PRIVATE casbook_test_support)
 endfunction()
@@ -40,7 +41,7 @@ endfunction()
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.
 function(add_test_program name kind)
   add_executable(${name})
-  compile_test_sources(${name} ${ARGN})
+  compile_test_sources(${name} -Og ${ARGN})
   set_target_properties(${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
   if(CASBOOK_SANITIZE MATCHES "undefined")
     target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # for what is tested
@@ -75,7 +76,7 @@ foreach(kind unit schedule crash property sim fuzz stress)
   if(own_support)
     list(REMOVE_ITEM sources ${own_support})
     add_library(${kind}_support STATIC)
-    compile_test_sources(${kind}_support ${own_support})
+    compile_test_sources(${kind}_support -O1 ${own_support})
   endif()
   # ThreadSanitizer sees one process only: the tests that run threads over two mappings.
   if(CASBOOK_SANITIZE MATCHES "thread")

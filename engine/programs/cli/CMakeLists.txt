@@ -15,18 +15,22 @@ set(probed_sources levels.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/journal_commands.cc commands/serve_command.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
-list(REMOVE_ITEM command_sources ${probed_sources})
 
-add_library(casbook_cli_objects OBJECT)
-casbook_add_sources(casbook_cli_objects ${programs} 32 ${command_sources})
-casbook_compile_unprobed(casbook_cli_objects)
-target_include_directories(casbook_cli_objects
-  PRIVATE ${PROJECT_SOURCE_DIR}/engine/storage ${PROJECT_SOURCE_DIR}/engine/replication)
-target_link_libraries(casbook_cli_objects PRIVATE ${command_libraries})
+if(CASBOOK_TESTS)
+  list(REMOVE_ITEM command_sources ${probed_sources})
+  add_library(casbook_cli_objects OBJECT)
+  casbook_add_sources(casbook_cli_objects ${programs} 64 ${command_sources})
+  casbook_compile_unprobed(casbook_cli_objects)
+  target_include_directories(casbook_cli_objects
+    PRIVATE ${PROJECT_SOURCE_DIR}/engine/storage ${PROJECT_SOURCE_DIR}/engine/replication)
+  target_link_libraries(casbook_cli_objects PRIVATE ${command_libraries})
+  set(command_sources ${probed_sources})
+  list(APPEND command_libraries casbook_cli_objects)
+endif()
 
 function(add_command target library)
-  add_executable(${target} $<TARGET_OBJECTS:casbook_cli_objects>)
-  casbook_add_sources(${target} ${programs} 16 ${probed_sources})
+  add_executable(${target})
+  casbook_add_sources(${target} ${programs} 64 ${command_sources})
   target_link_libraries(${target}
     PRIVATE casbook_gateway_core ${library} ${command_libraries} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()

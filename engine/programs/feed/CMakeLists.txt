@@ -4,7 +4,7 @@ pkg_check_modules(stores REQUIRED IMPORTED_TARGET libpq hiredis)
 
 casbook_list_files(sources ${programs} cc feed)
 add_executable(casbook_feed)
-casbook_add_sources(casbook_feed ${programs} 16 ${sources})
+casbook_add_sources(casbook_feed ${programs} 32 ${sources})
 target_link_libraries(casbook_feed PRIVATE casbook_storage casbook_program_support PkgConfig::stores)
 set_target_properties(casbook_feed PROPERTIES
   OUTPUT_NAME casbook-feed RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

@@ -8,7 +8,7 @@ casbook_list_files(sources ${programs} cc gateway)
 set(core_sources commands/answer_queue.cc protocol/reply.cc protocol/request_reader.cc protocol/users.cc)
 list(TRANSFORM core_sources PREPEND gateway/)
 add_library(casbook_gateway_core STATIC)
-casbook_add_sources(casbook_gateway_core ${programs} 16 ${core_sources})
+casbook_add_sources(casbook_gateway_core ${programs} 32 ${core_sources})
 casbook_compile_unprobed(casbook_gateway_core)
 
 # The way to etcd and to other gateways; `casbook groups` links it too.
@@ -16,14 +16,14 @@ pkg_check_modules(peer_libraries REQUIRED IMPORTED_TARGET libcurl openssl>=3 lib
 set(peer_sources protocol/channel.cc protocol/config.cc peers/etcd.cc peers/peer_link.cc)
 list(TRANSFORM peer_sources PREPEND gateway/)
 add_library(casbook_gateway_peers STATIC)
-casbook_add_sources(casbook_gateway_peers ${programs} 16 ${peer_sources})
+casbook_add_sources(casbook_gateway_peers ${programs} 32 ${peer_sources})
 target_link_libraries(casbook_gateway_peers
   PUBLIC casbook_gateway_core casbook_sharding casbook_daemon
   PRIVATE PkgConfig::peer_libraries tomlplusplus::tomlplusplus)
 
 list(REMOVE_ITEM sources ${core_sources} ${peer_sources})
 add_executable(casbook_gateway)
-casbook_add_sources(casbook_gateway ${programs} 16 ${sources})
+casbook_add_sources(casbook_gateway ${programs} 32 ${sources})
 target_link_libraries(casbook_gateway PRIVATE casbook_gateway_peers PkgConfig::gateway_libraries)
 set_target_properties(casbook_gateway PROPERTIES
   OUTPUT_NAME casbook-gateway RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

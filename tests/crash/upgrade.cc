@@ -282,10 +282,19 @@ TEST_F(ResizeOfAStoppedBook, RefusesADamagedFile) {
   expect_answers("file.answers");
 }
 
-TEST_F(ResizeOfAStoppedBook, RefusesTheJournalOfAnotherUser) {
-  if (chown((place_.journal + "/state").c_str(), geteuid() + 1, getegid()) != 0)
+TEST_F(ResizeOfAStoppedBook, ByRootLeavesTheJournalToItsUser) {
+  const uid_t user = geteuid() + 1;
+  if (chown(place_.journal.c_str(), user, getegid()) != 0)
     GTEST_SKIP() << "only root gives a file away";
-  EXPECT_THAT(resize().err, HasSubstr("run this as that user"));
+  for (const auto& entry : fs::recursive_directory_iterator(place_.journal))
+    ASSERT_EQ(chown(entry.path().c_str(), user, getegid()), 0);
+  const Ended ended = resize();
+  ASSERT_EQ(ended.exit_code, 0) << ended.err;
+  for (const auto& entry : fs::recursive_directory_iterator(place_.journal)) {
+    struct stat status {};
+    ASSERT_EQ(stat(entry.path().c_str(), &status), 0);
+    EXPECT_EQ(status.st_uid, user) << entry.path();
+  }
 }
 
 // More books of that release, beside the repository.

@@ -16,6 +16,7 @@
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/journal_place.h"
 #include "daemon/serving/opening.h"
+#include "journal/ownership.h"
 #include "shared/listen_address.h"
 #include "transport/key_file.h"
 
@@ -32,6 +33,9 @@ bool has_daemon(const std::string& directory) {
 
 Result<void> check_journal(const Config& config) {
   const std::string& directory = config.journal.directory;
+  if (const std::string missing = journal::find_missing_parent(directory); !missing.empty())
+    return base::bad_argument("journal.directory: " + missing +
+                              " does not exist: create or mount it");
   const bool is_there = access(directory.c_str(), F_OK) == 0;
   const auto written =
       (std::filesystem::path(directory) / (is_there ? "." : "..")).lexically_normal();

@@ -120,9 +120,19 @@ OsFile create(const std::string& path) {
   return OsFile(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
 }
 
-Result<void> check_rights(const struct stat& status, const std::string& path) {
+enum class Use { seal, change };
+
+// Root changes the key file of any user, but seals only with keys that no other user has chosen.
+bool is_owner_trusted(uid_t owner, Use use) {
+  if (owner == geteuid() || owner == 0) return true;
+  if (use == Use::change) return geteuid() == 0;
+  const auto service = journal::find_service_user_as_root();
+  return service && service->user == owner;
+}
+
+Result<void> check_rights(const struct stat& status, const std::string& path, Use use) {
   if (!S_ISREG(status.st_mode)) return error_in(path, Code::damaged, " is not a regular file");
-  if (status.st_uid != geteuid() && status.st_uid != 0)
+  if (!is_owner_trusted(status.st_uid, use))
     return error_in(
         path, Code::no_permission,
         " belongs to user " + std::to_string(status.st_uid) + "; expected this user or root");
@@ -132,11 +142,11 @@ Result<void> check_rights(const struct stat& status, const std::string& path) {
   return {};
 }
 
-Result<ClusterKeys> read_keys(const std::string& path, struct stat& status) {
+Result<ClusterKeys> read_keys(const std::string& path, struct stat& status, Use use) {
   const OsFile file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
   if (!file.is_open()) return file_error(errno, "open key file", path);
   if (fstat(file.fd(), &status) != 0) return file_error(errno, "stat", path);
-  if (auto checked = check_rights(status, path); !checked) return checked.error();
+  if (auto checked = check_rights(status, path, use); !checked) return checked.error();
   char text[kFileBytesMax + 1];
   ssize_t bytes;
   do bytes = read(file.fd(), text, sizeof text);
@@ -187,15 +197,16 @@ Result<void> replace(const std::string& path, const struct stat& status, std::st
 
 }  // namespace
 
-Result<ClusterKeys> write_new_key(const std::string& path) {
+Result<ClusterKeys> write_new_key(const std::string& path, std::optional<journal::Owner> owner) {
   auto key = new_key();
   if (!key) return key.error();
   std::string text = text_of(*key);
   Result<void> done;
   {
     const OsFile file = create(path);
-    done = file.is_open() ? write_and_sync(file, text, path)
-                          : Result<void>(file_error(errno, "create key file", path));
+    if (!file.is_open()) done = file_error(errno, "create key file", path);
+    if (done && owner) done = journal::give_file(file, path, *owner);
+    if (done) done = write_and_sync(file, text, path);
     if (done) done = sync_directory_of(path);
     if (file.is_open() && !done) (void)unlink(path.c_str());
   }
@@ -206,7 +217,7 @@ Result<ClusterKeys> write_new_key(const std::string& path) {
 
 Result<ClusterKeys> read_keys(const std::string& path) {
   struct stat status;
-  return read_keys(path, status);
+  return read_keys(path, status, Use::seal);
 }
 
 Result<ClusterKeys> change_keys(const std::string& path, KeyChange change) {
@@ -214,7 +225,7 @@ Result<ClusterKeys> change_keys(const std::string& path, KeyChange change) {
   const std::string file = std::filesystem::canonical(path, failure).string();  // not the link
   if (failure) return file_error(failure.value(), "open key file", path);
   struct stat status;
-  auto keys = read_keys(file, status);
+  auto keys = read_keys(file, status, Use::change);
   if (!keys) return keys;
   auto next = changed(*keys, change, file);
   if (!next) return next;

@@ -8,6 +8,7 @@
 
 #include <string>
 
+#include "journal/ownership.h"
 #include "transport/keys.h"
 
 namespace casbook::transport {
@@ -16,10 +17,13 @@ namespace casbook::transport {
 // damaged, format_newer, bad_argument (no such file), io_error, no_space.
 
 // A new key to a new file, mode 0600; synced. file_exists: there is such a file.
-Result<ClusterKeys> write_new_key(const std::string& path);
+Result<ClusterKeys> write_new_key(const std::string& path,
+                                  std::optional<journal::Owner> owner = std::nullopt);
+// Root may also read the file of the service's user.
 Result<ClusterKeys> read_keys(const std::string& path);
 
-// Owner and mode stay. bad_argument: the file has not as many keys as that needs.
+// Owner and mode stay, and root may change the file of any user.
+// bad_argument: the file has not as many keys as that needs.
 enum class KeyChange {
   append,  // a new key as the second
   swap,    // the second first

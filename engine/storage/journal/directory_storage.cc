@@ -13,6 +13,7 @@
 
 #include "arena/file_room.h"
 #include "journal/disk_queue.h"
+#include "journal/ownership.h"
 
 namespace casbook::journal {
 
@@ -117,8 +118,22 @@ Result<void> sync_path(const Shortage& shortage, const std::string& path) {
   return {};
 }
 
-Error no_directory(const std::string& path, const char* why) {
+Error no_directory(const std::string& path, const std::string& why) {
   return {.code = Code::bad_argument, .detail = "journal directory " + path + ": " + why};
+}
+
+// Parents are not created: they may be on a disk that is not mounted, and a daemon would then begin
+// an empty book in place of its own.
+Result<void> make_if_missing(const std::string& path) {
+  if (path.empty()) return {};
+  if (mkdir(path.c_str(), 0750) == 0) {
+    const auto owner = find_inherited_owner(path);
+    return owner ? give_directory(path, *owner) : Result<void>();
+  }
+  if (errno == EEXIST) return {};
+  if (errno == ENOTDIR) return no_directory(path, "a file is in the place of one of its parents");
+  if (errno != ENOENT) return disk_error(errno, "create directory", path);
+  return no_directory(path, find_missing_parent(path) + " does not exist: create or mount it");
 }
 
 }  // namespace
@@ -144,11 +159,7 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::observe(const std::s
 
 Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::open(const std::string& path,
                                                                  const DirectoryOptions& options) {
-  if (!path.empty() && mkdir(path.c_str(), 0750) != 0 && errno != EEXIST) {
-    if (errno == ENOENT || errno == ENOTDIR)
-      return no_directory(path, "the directory that it is to be made in is not there");
-    return disk_error(errno, "create directory", path);
-  }
+  if (auto made = make_if_missing(path); !made) return made.error();
   auto storage = observe(path);
   if (!storage) return storage;
   if (auto synced = sync_path({}, fs::path((*storage)->path_).parent_path().string()); !synced)
@@ -199,6 +210,8 @@ Result<std::unique_ptr<File>> DirectoryStorage::open_file(const std::string& nam
   const std::string path = path_of(name);
   OsFile buffered = open_patiently(shortage_, path, flags | O_NOFOLLOW);
   if (!buffered.is_open()) return disk_error(errno, "open", path);
+  if (const auto owner = flags & O_CREAT ? find_inherited_owner(path) : std::nullopt)
+    if (auto given = give_file(buffered, path, *owner); !given) return given.error();
   struct stat status;
   if (fstat(buffered.fd(), &status) != 0) return disk_error(errno, "stat", path);
   if (!S_ISREG(status.st_mode))

@@ -3,6 +3,8 @@
 //
 // With `limits` that may wait, it waits for descriptors, and for room that was allocated and is
 // needed again (shortage.h). Room for what is new is never waited for: that is no_space.
+//
+// What root creates belongs to the owner of the directory that contains it (ownership.h).
 #pragma once
 
 #include "arena/os_file.h"

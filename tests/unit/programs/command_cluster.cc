@@ -118,11 +118,13 @@ TEST_F(CommandCluster, KeysChangeStepByStep) {
   EXPECT_EQ(run_plain({"cluster", "keygen", path("key"), "--swap", "--drop"}).exit_code, 2);
 }
 
-TEST_F(CommandCluster, AKeyNeedsItsDirectory) {
-  const Ended ended = keygen(path("none/key"));
-  EXPECT_EQ(ended.exit_code, 2);
-  EXPECT_THAT(ended.err, HasSubstr(path("none/key") + ": No such file or directory"));
-  EXPECT_FALSE(fs::exists(path("none")));
+TEST_F(CommandCluster, AKeyGetsItsDirectory) {
+  const Ended ended = keygen(path("new/deeper/key"));
+  EXPECT_EQ(ended.exit_code, 0) << ended.err;
+  EXPECT_TRUE(fs::is_regular_file(path("new/deeper/key")));
+  const Ended below_file = keygen(path("new/deeper/key/key"));
+  EXPECT_EQ(below_file.exit_code, 3);
+  EXPECT_THAT(below_file.err, HasSubstr(path("new/deeper/key/key") + ": Not a directory"));
   const Ended unnamed = run_plain({"cluster", "keygen"});
   EXPECT_EQ(unnamed.exit_code, 2);
   EXPECT_THAT(unnamed.err, HasSubstr("FILE is required"));

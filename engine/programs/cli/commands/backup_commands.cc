@@ -5,6 +5,7 @@
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/owner_option.h"
 #include "daemon/cluster/divergence.h"
 #include "history/archive.h"
 #include "journal/directory_storage.h"
@@ -28,7 +29,8 @@ constexpr CommandText kCheckpointText{
 constexpr CommandText kBackupText{
     "backup", "Copy a whole book, as it is now, while it is served",
     "Takes a checkpoint, copies it to DIR, which must be new or empty, and reads the copy whole.\n"
-    "An archive goes with it, and comes back with casbook restore.\n"
+    "An archive goes with it, and comes back with casbook restore. Missing parents of DIR are\n"
+    "created. Root gives the backup to the owner of the journal.\n"
     "\n"
     "Examples:\n"
     "  casbook backup demo /backup/demo-2026-11-26\n"
@@ -45,6 +47,8 @@ constexpr CommandText kRestoreText{
     "memory for that. The DIR that it makes is a backup for further hosts.\n"
     "--before-divergence does the same with the records that casbook journal divergence does not\n"
     "list.\n"
+    "Missing parents of DIR are created. Root gives the journal to --owner, else to the owner of\n"
+    "DIR or of its parent if that is not root, else to the user casbook if that user exists.\n"
     "\n"
     "Examples:\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
@@ -92,6 +96,8 @@ ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common)
 Result<journal::CheckpointInfo> back_up(const Book& book, Position at, const std::string& target) {
   auto from = DirectoryStorage::observe(book.status().journal.directory);
   if (!from) return from.error();
+  const auto owner = geteuid() == 0 ? journal::find_owner((*from)->describe()) : std::nullopt;
+  if (auto made = journal::make_directory_for(target, owner); !made) return made.error();
   auto to = DirectoryStorage::open(target);
   if (!to) return to.error();
   return journal::back_up(**from, journal::checkpoint_name(at), **to);
@@ -119,7 +125,17 @@ struct RestoreArguments {
   std::string backup, directory, book, shm;
   std::optional<std::string> until;
   bool is_before_divergence = false;
+  std::optional<journal::Owner> owner;
 };
+
+Result<std::unique_ptr<DirectoryStorage>> open_restore_target(const RestoreArguments& arguments) {
+  const std::string& path = arguments.directory;
+  if (auto made = journal::make_directory_for(path, arguments.owner); !made) return made.error();
+  if (const auto owner = journal::find_owner(path); !arguments.owner && owner && owner->user == 0)
+    if (auto given = journal::make_directory_for(path, journal::find_service_user_as_root()); !given)
+      return given.error();
+  return DirectoryStorage::open(path);
+}
 
 Result<journal::CheckpointInfo> restore_sound_part(const journal::Storage& from,
                                                    journal::Storage& to,
@@ -161,7 +177,7 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   if (!from) return from.error();
   const auto until_ms = arguments.until ? read_until(*arguments.until, **from) : int64_t{0};
   if (!until_ms) return until_ms.error();
-  const auto to = DirectoryStorage::open(arguments.directory);
+  const auto to = open_restore_target(arguments);
   if (!to) return to.error();
   const journal::RestoreRequest request{.book = arguments.book,
                                         .checkpoint = is_file ? path.filename().string() : "",
@@ -221,6 +237,7 @@ void add_restore(Menu& menu) {
       .add_option("--shm", arguments->shm, "Where --until and --before-divergence build the book")
       ->type_name("DIR")
       ->default_str("/dev/shm");
+  add_owner_option(command, arguments->owner, "Owner of the new journal");
 }
 
 void add_timeout(CLI::App& command, BackupArguments& arguments) {

@@ -6,6 +6,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/cluster_json.h"
+#include "cli/owner_option.h"
 #include "cli/stop_signals.h"
 #include "cli/trouble_json.h"
 #include "transport/key_file.h"
@@ -20,6 +21,7 @@ constexpr CommandText kKeygenText{
     "it\n"
     "to every host of the cluster, over a channel that you trust, and name it as key_file in\n"
     "[cluster]. Whoever has it can be a member; the daemon refuses a file that others may open.\n"
+    "Root gives the new file to the user casbook, if that user exists.\n"
     "\n"
     "Another key without a gap: --append makes a second one in the same file, --swap has the\n"
     "daemons seal with it, --drop removes the old. After each step copy the file to all hosts and\n"
@@ -33,7 +35,14 @@ constexpr CommandText kKeygenText{
 struct KeygenArguments {
   std::string file;
   bool must_append = false, must_swap = false, must_drop = false;
+  std::optional<journal::Owner> owner;
 };
+
+Result<transport::ClusterKeys> create_key_file(const KeygenArguments& arguments) {
+  if (auto made = journal::make_parent_directories(arguments.file); !made) return made.error();
+  const auto owner = arguments.owner ? arguments.owner : journal::find_service_user_as_root();
+  return transport::write_new_key(arguments.file, owner);
+}
 
 ExitCode keygen(const KeygenArguments& arguments, const Common& common) {
   using transport::KeyChange;
@@ -42,7 +51,7 @@ ExitCode keygen(const KeygenArguments& arguments, const Common& common) {
                            : arguments.must_swap ? KeyChange::swap
                                                  : KeyChange::drop;
   const auto keys = is_change ? transport::change_keys(arguments.file, change)
-                              : transport::write_new_key(arguments.file);
+                              : create_key_file(arguments);
   if (!keys) return refuse(common, keys.error());
   const auto ids = keys->ids();
   Json object{{"key_file", arguments.file}, {"sealing", transport::text_of(ids[0])}};
@@ -145,6 +154,7 @@ void add_keygen(Menu& menu, CLI::App& group) {
   command.add_flag("--drop", arguments->must_drop, "The second key away")
       ->excludes(append)
       ->excludes(swap);
+  add_owner_option(command, arguments->owner, "Owner of a new file; as root, default casbook");
 }
 
 }  // namespace

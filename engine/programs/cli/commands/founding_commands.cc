@@ -26,9 +26,10 @@ constexpr CommandText kGrowText{
 constexpr CommandText kRecoverText{
     "recover", "Go on after a majority of the hosts is lost for good",
     "Asks the members how far their logs are, says which has most and what is lost, and changes\n"
-    "nothing. With --yes, as the daemon's user and with this host's daemon stopped, it founds the\n"
-    "group anew on this disk. The other nodes of CONFIG come in with join = true and an empty\n"
-    "directory. Payments that only the lost hosts had are gone, durable ones too. Hosts that are\n"
+    "nothing. With --yes, as root or the daemon's user, and with this host's daemon stopped, it\n"
+    "founds the group again on this disk. The other nodes of CONFIG join with join = true and an\n"
+    "empty directory. Payments that only the lost hosts had are gone, durable ones too. Hosts that "
+    "are\n"
     "only cut off go on paying until they hear this one: make sure that they are off.\n"
     "\n"
     "Examples:\n"

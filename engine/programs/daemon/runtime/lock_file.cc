@@ -6,6 +6,7 @@
 
 #include "arena/life_lock.h"
 #include "journal/directory_storage.h"
+#include "journal/ownership.h"
 
 namespace casbook::daemon {
 
@@ -27,6 +28,8 @@ Result<LockFile> LockFile::hold(const std::string& directory) {
     (void)!pread(file.fd(), pid, sizeof pid - 1, 0);
     return served(path + " is held by process " + pid);
   }
+  if (const auto owner = journal::find_inherited_owner(path))
+    if (auto given = journal::give_file(file, path, *owner); !given) return given.error();
   // For people: what a reader sees while it is written is of no consequence.
   const std::string pid = std::to_string(getpid());
   if (ftruncate(file.fd(), 0) != 0 ||

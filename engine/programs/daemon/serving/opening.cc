@@ -359,10 +359,10 @@ Result<LockedJournal> lock_own_journal(const std::string& directory) {
   const std::string path = directory + "/state";
   struct stat status {};
   if (stat(path.c_str(), &status) != 0) return arena::os_error(errno, "stat", path);
-  if (status.st_uid != geteuid())
+  if (status.st_uid != geteuid() && geteuid() != 0)
     return error_of(Code::no_permission, directory + " is written by user " +
                                              std::to_string(status.st_uid) +
-                                             ": run this as that user");
+                                             ": run this as that user or as root");
   auto storage = journal::DirectoryStorage::open(directory);
   if (!storage) return storage.error();
   auto lock = LockFile::hold(directory);

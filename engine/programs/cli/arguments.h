@@ -34,6 +34,9 @@ void add_csv(CLI::App& command, bool& as_csv);
 // An account or payment id: 1 to 40 bytes. Positional unless `name` begins with dashes.
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose);
+// One or more positional ids.
+CLI::Option* add_ids(CLI::App& command, const std::string& name, std::vector<std::string>& ids,
+                     const std::string& purpose);
 // A whole number in decimal digits.
 CLI::Option* add_whole_number(CLI::App& command, const std::string& name, uint64_t& number,
                               const std::string& purpose);

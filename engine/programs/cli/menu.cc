@@ -21,7 +21,7 @@ constexpr const char* kRootFooter =
     "  casbook ledger open demo CZK --scale 2\n"
     "  casbook account open demo bank --ledger CZK\n"
     "  casbook account open demo alice --ledger CZK --min-available 0\n"
-    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50 --ledger CZK\n"
+    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50\n"
     "  casbook balance demo alice\n"
     "  casbook audit demo";
 

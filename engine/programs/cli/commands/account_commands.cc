@@ -14,10 +14,10 @@ constexpr CommandText kOpenText{
     "open", "Open an account",
     "An id of 1 to 38 digits without a leading zero is a number, a UUID is a UUID, anything\n"
     "else up to 40 bytes is text. Opening an account again with the same properties changes\n"
-    "nothing.\n"
+    "nothing. Several accounts are opened in turn, up to the first that is refused.\n"
     "\n"
     "Examples:\n"
-    "  casbook account open demo bank --ledger CZK\n"
+    "  casbook account open demo bank fees --ledger CZK\n"
     "  casbook account open demo alice --ledger CZK --min-available 0\n"
     "  casbook account open demo bob --ledger CZK --min-available -500.00 --max-available 10000"};
 
@@ -54,7 +54,8 @@ constexpr CommandText kCloseText{
     "  casbook account close demo alice"};
 
 struct OpenArguments {
-  std::string book, account, ledger;
+  std::string book, ledger;
+  std::vector<std::string> accounts;
   LimitsText limits;
   uint64_t code = 0;
 };
@@ -69,10 +70,13 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
   const AccountOptions options{
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
-  auto account = writer->session.open_account(account_id(arguments.account), options);
-  if (!account) return refuse(common, account.error());
-  const Json object = {{"account", arguments.account}, {"ledger", arguments.ledger}};
-  print_object(object, common.json);
+  for (const std::string& id : arguments.accounts) {
+    auto account = writer->session.open_account(account_id(id), options);
+    if (!account && arguments.accounts.size() > 1)
+      return refuse(common, account.error(), {{"account", id}});
+    if (!account) return refuse(common, account.error());
+    print_object({{"account", id}, {"ledger", arguments.ledger}}, common.json);
+  }
   return ExitCode::done;
 }
 
@@ -178,7 +182,7 @@ void add_open(Menu& menu, CLI::App& group) {
     return open_account(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_ids(command, "ACCOUNT", arguments->accounts, "Id of each account")->required();
   command.add_option("--ledger", arguments->ledger, "Its ledger, which must be open")
       ->required()
       ->type_name("LEDGER");

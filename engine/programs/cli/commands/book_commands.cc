@@ -1,4 +1,8 @@
 // create, destroy.
+#include <iostream>
+
+#include <unistd.h>
+
 #include "base/file_rights.h"
 #include "base/quote.h"
 #include "cli/answers.h"
@@ -34,6 +38,7 @@ constexpr CommandText kDestroyText{
     "The book is shut first: who has it open is answered book_moved, and no payment is executed\n"
     "any more. A book that a daemon serves is refused: stop the daemon first. What a journal\n"
     "keeps of it stays there, and casbook serve builds the book anew from that.\n"
+    "On a terminal it asks first, unless --yes is given.\n"
     "\n"
     "Example:\n"
     "  casbook destroy demo"};
@@ -71,7 +76,39 @@ ExitCode create(const CreateArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
-ExitCode destroy(const std::string& book, const Common& common) {
+struct DestroyArguments {
+  std::string book;
+  bool is_sure = false;
+};
+
+// A script or a background job is never asked, because it could not answer.
+bool is_interactive() {
+  const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+  return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
+         (foreground < 0 || foreground == getpgrp());
+}
+
+// Does not ask about a book that is missing or served, because destroying it fails anyway.
+bool confirm_destroy(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  if (!book && book.error().code == Code::book_missing) return true;
+  const JournalStatus journal = book ? book->status().journal : JournalStatus{};
+  if (journal.state == "serving" || journal.state == "no_space") return true;
+  std::cerr << "Destroy the book " << name << "? "
+            << (journal.directory.empty() ? "No journal is known for it, so its money may be lost."
+                                          : "Only what its journal has can be rebuilt.")
+            << " [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+ExitCode destroy(const DestroyArguments& arguments, const Common& common) {
+  const std::string& book = arguments.book;
+  if (!arguments.is_sure && is_interactive() && !confirm_destroy(book, common)) {
+    print_error("nothing was destroyed");
+    return ExitCode::refused;
+  }
   if (auto destroyed = Book::destroy(book, common.directory); !destroyed)
     return refuse(common, destroyed.error());
   print_object({{"destroyed", book}}, common.json);
@@ -109,10 +146,9 @@ void add_create(Menu& menu) {
 }
 
 void add_destroy(Menu& menu) {
-  auto book = std::make_shared<std::string>();
-  CLI::App& command = menu.command(menu.root(), kDestroyText,
-                                   [book](const Common& common) { return destroy(*book, common); });
-  add_book(command, *book);
+  auto arguments = std::make_shared<DestroyArguments>();
+  add_with_book(menu, menu.root(), kDestroyText, arguments, destroy)
+      .add_flag("--yes", arguments->is_sure, "Do not ask for confirmation");
 }
 
 }  // namespace

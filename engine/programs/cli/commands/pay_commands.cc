@@ -25,10 +25,10 @@ constexpr CommandText kPayText{
     "Without --amount it has 2 to 8 postings ACCOUNT=AMOUNT, which balance in each ledger.\n"
     "\n"
     "Examples:\n"
-    "  casbook pay demo --id 4710 --debit bank --credit alice --amount 1 --ledger CZK --durable\n"
+    "  casbook pay demo --id 4710 --debit bank --credit alice --amount 1 --durable\n"
     "  casbook pay demo --id 4711 --debit alice=100 --credit shop=97 --credit fees=3 \\\n"
     "      --reference 'Invoice 2026-17'\n"
-    "  casbook pay demo --id 4712 --debit alice --credit bob --amount 3 --ledger CZK \\\n"
+    "  casbook pay demo --id 4712 --debit alice --credit bob --amount 3 \\\n"
     "      --lease settlement --token 281474976710700 --json"};
 
 constexpr CommandText kRefundText{
@@ -47,7 +47,7 @@ constexpr CommandText kLinkText{
     "it. Files say the same by a column link_id: see casbook apply --help.\n"
     "\n"
     "Example:\n"
-    "  casbook payment link demo --pay s1,alice,shop,100,CZK --pay s2,shop,fees,3,CZK,Commission"};
+    "  casbook payment link demo --pay s1,alice,shop,100 --pay s2,shop,fees,3,CZK,Commission"};
 
 // A retry has to reach the book also when the records of refund and original are gone.
 Result<uint32_t> find_refund_scale(Draft& draft) {
@@ -88,10 +88,15 @@ Result<void> complete_refund(Draft& draft) {
 Result<Request> parse_linked(const std::string& row, const Book& book) {
   CsvRecord record = split_line(row, ',');
   std::vector<std::string>& fields = record.fields;
-  if (record.problem || fields.size() < 5 || fields.size() > 6)
-    return base::bad_argument("--pay: expected ID,DEBIT,CREDIT,AMOUNT,LEDGER[,REFERENCE], got " +
+  if (record.problem || fields.size() < 4 || fields.size() > 6)
+    return base::bad_argument("--pay: expected ID,DEBIT,CREDIT,AMOUNT[,LEDGER[,REFERENCE]], got " +
                               base::quoted(row));
   fields.resize(6);
+  if (fields[4].empty()) {
+    const auto found = find_ledger_of(book, std::span(fields).subspan(1, 2));
+    if (!found) return found.error();
+    fields[4] = *found;
+  }
   const auto ledger = book.find_ledger(fields[4]);
   if (!ledger) return ledger.error();
   const auto order =
@@ -147,15 +152,13 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
 void add_pay(Menu& menu) {
   auto arguments = std::make_shared<PayArguments>();
   CLI::App& command = menu.command(menu.root(), kPayText, [arguments](const Common& common) {
-    if (!arguments->amount.empty() && arguments->ledger.empty())
-      return refuse_usage(common, "--ledger is required with --amount");
     return run_payment(*arguments, common, PaymentKind::payment, &Draft::post_all);
   });
   add_book(command, arguments->book);
   add_side(command, "--debit", arguments->debits, "Account that pays")->required();
   add_side(command, "--credit", arguments->credits, "Account that is paid")->required();
   add_amount(command, "--amount", arguments->amount, "Decimal, at most as fine as the ledger");
-  command.add_option("--ledger", arguments->ledger, "Ledger of all accounts; needed with --amount")
+  command.add_option("--ledger", arguments->ledger, "Refuse accounts of another ledger")
       ->type_name("LEDGER");
   add_payment_options(command, *arguments);
 }
@@ -189,7 +192,7 @@ void add_pay_commands(Menu& menu, CLI::App& payment_group) {
   });
   add_book(command, arguments->book);
   add_side(command, "--pay", arguments->rows,
-           "ID,DEBIT,CREDIT,AMOUNT,LEDGER[,REFERENCE]; once for each")
+           "ID,DEBIT,CREDIT,AMOUNT[,LEDGER[,REFERENCE]]; once for each")
       ->type_name("ROW")
       ->required();
   add_guard_options(command, *arguments);

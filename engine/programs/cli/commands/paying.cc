@@ -1,5 +1,6 @@
 #include "cli/commands/paying.h"
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/asked_to_write.h"
@@ -27,7 +28,7 @@ Json subject_of(const Draft& draft, const Error& error) {
 Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
                                        const Result<Account>& found) {
   const Book& book = draft.book;
-  if (!draft.arguments.ledger.empty()) return book.find_ledger(draft.arguments.ledger);
+  if (!draft.ledger.empty()) return book.find_ledger(draft.ledger);
   if (found) return book.find_ledger(Names(book).of(*found).ledger);
   const Payment& payment = draft.request.payment;
   const auto route = book.route(id);
@@ -38,7 +39,7 @@ Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
 // A conflict is not certain if the scale of an amount was assumed, and could have been another.
 Error soften_conflict(const Draft& draft, Error error) {
   const std::vector<AbsentAccount>& absent = draft.request.absent;
-  if (error.code != Code::payment_conflict || absent.empty() || !draft.arguments.ledger.empty() ||
+  if (error.code != Code::payment_conflict || absent.empty() || !draft.ledger.empty() ||
       draft.request.kind == PaymentKind::capture)
     return error;
   const auto is_of_same_scale = [&](const LedgerInfo& ledger) {
@@ -102,22 +103,40 @@ CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::stri
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
+Result<std::string> find_ledger_of(const Book& book, std::span<const std::string> accounts) {
+  CASBOOK_ASSERT(!accounts.empty());
+  std::optional<Error> first_error;
+  for (const std::string& text : accounts) {
+    const auto id = AccountId::parse(text);
+    if (!id) return id.error();
+    const auto account = book.find_account(*id);
+    if (account) return Names(book).of(*account).ledger;
+    if (!first_error) first_error = account.error();
+  }
+  return *first_error;
+}
+
 Result<void> Draft::post(Side side, const std::string& account, const std::string& amount) {
   const auto id = AccountId::parse(account);
   if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
   const auto found = book.find_account(*id);
   if (!found && found.error().code != Code::account_missing) return found.error();
-  const auto ledger = find_posting_ledger(*this, *id, found);
-  if (!ledger) return ledger.error();
-  const auto units = parse_amount(amount, ledger->scale);
+  const auto posted_in = find_posting_ledger(*this, *id, found);
+  if (!posted_in) return posted_in.error();
+  const auto units = parse_amount(amount, posted_in->scale);
   if (!units) return units.error();
-  request.post(*id, found, *ledger, side, *units);
+  request.post(*id, found, *posted_in, side, *units);
   accounts.push_back(account);
   return {};
 }
 
 Result<void> Draft::post_all() {
   const bool has_amount = !arguments.amount.empty();
+  // One amount has one ledger. If neither account is found, post() reports that.
+  if (has_amount && ledger.empty() && !arguments.debits.empty() && !arguments.credits.empty())
+    if (const auto found =
+            find_ledger_of(book, std::array{arguments.debits[0], arguments.credits[0]}))
+      ledger = *found;
   for (const Side side : {Side::debit, Side::credit}) {
     const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
     for (const std::string& text : texts) {

@@ -25,6 +25,9 @@ void add_payment_options(CLI::App& command, PayArguments& arguments);
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose);
 
+// Returns the ledger of the first of these accounts that the book has, or the first one's error.
+Result<std::string> find_ledger_of(const Book& book, std::span<const std::string> accounts);
+
 // A request in the making.
 struct Draft {
   const PayArguments& arguments;
@@ -32,8 +35,10 @@ struct Draft {
   PaymentFinder& finder;
   Request request;
   std::vector<std::string> accounts{};  // of the postings, as they were typed
+  // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
+  std::string ledger = arguments.ledger;
 
-  // Adds a posting in --ledger, or in the account's own.
+  // Adds a posting in `ledger`, or in the account's own.
   Result<void> post(Side side, const std::string& account, const std::string& amount);
   // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with --amount.
   Result<void> post_all();

@@ -4,6 +4,7 @@
 #include "daemon/host_check.h"
 #include "daemon/lone_host.h"
 #include "daemon/metrics/reporter.h"
+#include "daemon/runtime/start_delays.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/journal_place.h"
@@ -21,7 +22,8 @@ Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& stor
     if (!read) return read.error();
     keys = std::move(*read);
   }
-  // An address that this host has not is refused before the directory bears the node's id.
+  // The address comes first, so that a wrong cluster.node is never written into the directory.
+  if (!await_own_address(config.cluster, stop)) return Left::stopped;
   auto network = open_network(config.cluster);
   if (!network) return network.error();
   const auto joined = join_if_new(config, storage, keys->keys(), stop);
@@ -51,15 +53,17 @@ Result<void> serve(const Config& at_start) {
   std::optional<LiveKeys> keys;
   Grown grown;
   // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
-  for (;;) {
+  for (bool is_to_run = pace_restarts(stop); is_to_run;) {
     const auto left = config.cluster.is_set()
                           ? serve_as_node(config, **storage, keys, std::exchange(grown, {}), stop)
                           : serve_alone(config, **storage, stop, grown);
     if (!left) return left.error();
-    if (*left == Left::stopped) return {};
+    is_to_run = *left != Left::stopped;
     if (grown.core) config.cluster = grown.cluster;
     clear_troubles("no_next_segment");  // the next life finds out anew
   }
+  forget_restarts();
+  return {};
 }
 
 }  // namespace casbook::daemon

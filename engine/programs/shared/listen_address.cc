@@ -47,4 +47,15 @@ Result<arena::OsFile> listen_at(const std::string& text) {
   return base::error_of(Code::io_error, arena::os_error(errno, "cannot listen at", text).detail);
 }
 
+bool is_missing_address(const std::string& text) {
+  const auto address = parse_listen_address(text.substr(0, text.rfind(':')) + ":0");
+  if (!address) return false;
+  const arena::OsFile file(
+      socket(address->is_v6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  return file.is_open() &&
+         bind(file.fd(), reinterpret_cast<const sockaddr*>(&address->v6), sizeof address->v6) !=
+             0 &&
+         errno == EADDRNOTAVAIL;
+}
+
 }  // namespace casbook::daemon

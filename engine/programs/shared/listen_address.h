@@ -26,5 +26,7 @@ std::optional<ListenAddress> parse_listen_address(const std::string& text);
 // Returns a socket that listens there and does not block. Errors: bad_argument; io_error, with the
 // address and why not.
 Result<arena::OsFile> listen_at(const std::string& text);
+// Returns whether `text` is an IP address with a port that no interface of this host has now.
+bool is_missing_address(const std::string& text);
 
 }  // namespace casbook::daemon

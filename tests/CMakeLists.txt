@@ -4,6 +4,7 @@
 #
 #  tests_KIND   target that builds one kind
 
+enable_language(C)
 find_package(GTest REQUIRED)
 find_package(Threads REQUIRED)
 find_package(rapidcheck REQUIRED)
@@ -126,6 +127,13 @@ if(NOT CASBOOK_SANITIZE)
   add_test(NAME install.abi COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/abi $<TARGET_FILE:casbook_shared>)
   set_tests_properties(install.abi PROPERTIES LABELS install TIMEOUT 60 SKIP_RETURN_CODE 77)
 endif()
+add_executable(libraft_ownership install/libraft_ownership.c)
+target_link_libraries(libraft_ownership PRIVATE casbook_replication_instrumented casbook_raft)
+target_link_options(libraft_ownership PRIVATE LINKER:--wrap=raft_step)
+foreach(rule installed copying keeping)
+  add_test(NAME install.libraft.${rule} COMMAND libraft_ownership ${rule})
+  set_tests_properties(install.libraft.${rule} PROPERTIES LABELS install TIMEOUT 30)
+endforeach()
 set(traced $<TARGET_FILE:${plain_command}>)
 if(CASBOOK_BENCHMARKS)
   list(APPEND traced $<TARGET_FILE:perf_driver>)

@@ -2,7 +2,7 @@
 
 enable_language(C)  # the shim to libraft
 pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
-pkg_check_modules(raft IMPORTED_TARGET raft>=0.22.1)
+pkg_check_modules(raft IMPORTED_TARGET GLOBAL raft>=0.22.1)
 if(NOT raft_FOUND)
   message(FATAL_ERROR
     "libraft 0.22.1 or later is needed. Run scripts/setup: it installs it, on Debian 12 from "
@@ -26,5 +26,5 @@ endif()
 casbook_add_layer(replication ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS raft transport node ON storage
   PRIVATE casbook_raft PkgConfig::libsodium)
 foreach(variant IN ITEMS "" ${casbook_twin})
-  target_sources(casbook_replication${variant} PRIVATE raft/raft_shim.c)
+  target_sources(casbook_replication${variant} PRIVATE raft/raft_shim.c raft/raft_ownership.c)
 endforeach()

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft_ownership.h"
+
 // Peers are known by number; libraft wants an address with each message, and tells a leader from
 // none by it.
 static const char kNoAddress[] = "-";
@@ -14,6 +16,7 @@ struct RaftShim {
   struct raft_update update;
   struct raft_entry* entries;  // of the event, reused
   unsigned capacity;
+  struct RaftOwnership ownership;
 };
 
 static int status_of(int code) {
@@ -105,10 +108,11 @@ static int step(struct RaftShim* shim, struct raft_event* event, struct RaftShim
     out->first_index = update->entries.index;
     out->entries = update->entries.n;
     // A barrier that libraft made is ours to free.
-    if (update->entries.batch == &shim->raft.barrier) {
+    if (update->entries.batch[0].batch == shim->raft.barrier.batch) {
       raft_free(shim->raft.barrier.batch);
       shim->raft.barrier.batch = shim->raft.barrier.buf.base = NULL;
     }
+    if (shim->ownership.allocates_entry_arrays) raft_free(update->entries.batch);
   }
   return 0;
 }
@@ -162,6 +166,8 @@ int raft_shim_start(struct RaftShim* shim, const struct RaftShimStart* start, ui
   void* batch = entries ? entries[0].batch : NULL;
   const int code = step(shim, &event, update);
   if (start->count) release_bodies(shim, start->count);
+  if (start->base_index && shim->ownership.copies_started_configuration)
+    raft_configuration_close(&base.configuration);
   if (code == 0) {
     raft_free(batch);
     raft_free(entries);
@@ -297,9 +303,13 @@ int raft_shim_changed(struct RaftShim* shim, uint64_t index,
                       struct RaftShimUpdate* update) {
   struct raft_event event = event_of(RAFT_CONFIGURATION, now_ms);
   event.configuration.index = index;
-  // libraft closes or keeps it.
-  const int code = fill_configuration(&event.configuration.conf, configuration);
-  return status_of(code != 0 ? code : step(shim, &event, update));
+  int code = fill_configuration(&event.configuration.conf, configuration);
+  if (code != 0) return status_of(code);
+  code = step(shim, &event, update);
+  // Unless libraft copies it, it closes or keeps it.
+  if (shim->ownership.copies_changed_configuration)
+    raft_configuration_close(&event.configuration.conf);
+  return status_of(code);
 }
 
 int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, uint64_t now_ms,
@@ -415,10 +425,17 @@ void raft_shim_message(const struct RaftShim* shim, unsigned place, struct RaftS
   }
 }
 
-struct RaftShim* raft_shim_create(const struct RaftShimOptions* options) {
+int raft_shim_create(const struct RaftShimOptions* options, struct RaftShim** made) {
+  struct RaftOwnership ownership;
+  const int probed = raft_probe_ownership(&ownership);
+  if (probed != kRaftShimOk) return probed;
   struct RaftShim* shim = calloc(1, sizeof *shim);
-  if (!shim) return NULL;
-  if (raft_init(&shim->raft, NULL, NULL, options->id, kNoAddress) != 0) return free(shim), NULL;
+  if (!shim) return kRaftShimNoMemory;
+  if (raft_init(&shim->raft, NULL, NULL, options->id, kNoAddress) != 0) {
+    free(shim);
+    return kRaftShimNoMemory;
+  }
+  shim->ownership = ownership;
   // It formats every step into one static buffer otherwise (D6).
   shim->raft.tracer = NULL;
   raft_seed(&shim->raft, options->seed);
@@ -428,7 +445,8 @@ struct RaftShim* raft_shim_create(const struct RaftShimOptions* options) {
   raft_set_pre_vote(&shim->raft, true);
   // A snapshot is a word here, not a transfer: said again to whoever is still behind (D20).
   raft_set_install_snapshot_timeout(&shim->raft, options->election_timeout_ms);
-  return shim;
+  *made = shim;
+  return kRaftShimOk;
 }
 
 void raft_shim_destroy(struct RaftShim* shim) {

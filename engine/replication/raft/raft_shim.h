@@ -63,6 +63,7 @@ enum RaftShimStatus {
   kRaftShimNotLeader,
   kRaftShimChangePending,  // one change of configuration at a time
   kRaftShimContradiction,  // a committed entry differs from the leader's
+  kRaftShimUnknownLibrary,  // raft_ownership.h
   kRaftShimInvalid,
 };
 
@@ -78,8 +79,8 @@ struct RaftShimOptions {
   uint64_t id;
   uint32_t election_timeout_ms, heartbeat_ms, inflight_max, seed;
 };
-// Null: no memory.
-struct RaftShim* raft_shim_create(const struct RaftShimOptions* options);
+// Returns a status, and sets `made` only if that is kRaftShimOk.
+int raft_shim_create(const struct RaftShimOptions* options, struct RaftShim** made);
 void raft_shim_destroy(struct RaftShim* shim);
 
 struct RaftShimStart {

@@ -19,6 +19,9 @@ Error error_of(int status) {
       return bad_argument("change of configuration: the one before it is not committed yet");
     case kRaftShimContradiction:
       return contradiction("a committed entry of this node's log differs from the leader's");
+    case kRaftShimUnknownLibrary:
+      return {.code = Code::io_error,
+              .detail = "this libraft manages memory in an unknown way: install release 0.22.1"};
     default:
       return bad_argument("consensus refuses this");
   }
@@ -41,8 +44,8 @@ Result<std::unique_ptr<Rules>> Rules::open(const Recovered& recovered,
                              .heartbeat_ms = options.heartbeat_ms,
                              .inflight_max = options.inflight_max,
                              .seed = options.seed};
-  impl->shim = raft_shim_create(&raft);
-  if (!impl->shim) return error_of(kRaftShimNoMemory);
+  if (const int status = raft_shim_create(&raft, &impl->shim); status != kRaftShimOk)
+    return error_of(status);
   if (const auto begun = impl->begin(recovered, now_ms); !begun) return begun.error();
   return std::unique_ptr<Rules>(new Rules(std::move(impl)));
 }

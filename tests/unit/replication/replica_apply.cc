@@ -285,7 +285,8 @@ TEST_F(ReplicaApply, OthersReadMeanwhile) {
       for (; stop->asked.load_relaxed() == 0; ++looks) {
         const auto audited = book.audit();
         require(audited ? audited->ok : audited.error().code == Code::overrun, "audit");
-        require(static_cast<bool>(book.snapshot()) || true, "snapshot");
+        const auto snapshot = book.snapshot();
+        require(snapshot || snapshot.error().code == Code::overrun, "snapshot");
         const auto balance = book.balance(world);
         require(balance || balance.error().code == Code::account_missing, "balance");
         const auto log = book.read_log({}, Level::memory);

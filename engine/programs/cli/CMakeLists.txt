@@ -1,11 +1,11 @@
 # The command `casbook`, and for the tests one with fault points.
 
 find_package(CLI11 REQUIRED)
-pkg_check_modules(file_formats REQUIRED IMPORTED_TARGET expat zlib)
+pkg_check_modules(command_packages REQUIRED IMPORTED_TARGET expat zlib libsodium)
 if(NOT CASBOOK_SANITIZE)
   pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 endif()
-set(command_libraries CLI11::CLI11 PkgConfig::file_formats nlohmann_json::nlohmann_json)
+set(command_libraries CLI11::CLI11 PkgConfig::command_packages nlohmann_json::nlohmann_json)
 
 casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
@@ -13,7 +13,7 @@ set(probed_sources levels.cc
   apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc apply/apply_worker.cc
   apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
-  commands/journal_commands.cc commands/serve_command.cc)
+  commands/init_command.cc commands/journal_commands.cc commands/serve_command.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
 if(CASBOOK_TESTS)

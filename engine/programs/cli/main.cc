@@ -29,6 +29,7 @@ int main(int argc, char** argv) {
     std::abort();
   });
   Menu menu;
+  add_init_command(menu);
   add_book_commands(menu);
   add_health_commands(menu);
   add_resize_commands(menu);

@@ -53,6 +53,7 @@ class Menu {
 
 // Each file of subcommands brings one of these.
 void add_help_commands(Menu& menu);
+void add_init_command(Menu& menu);
 void add_book_commands(Menu& menu);
 void add_resize_commands(Menu& menu);
 void add_status_commands(Menu& menu);

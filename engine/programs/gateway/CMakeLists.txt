@@ -5,11 +5,14 @@ pkg_check_modules(gateway_libraries REQUIRED IMPORTED_TARGET libuv openssl>=3 lu
 casbook_list_files(sources ${programs} cc gateway)
 
 # What needs neither book nor socket; the command and the unit tests link it too.
-set(core_sources commands/answer_queue.cc protocol/reply.cc protocol/request_reader.cc protocol/users.cc)
+set(core_sources commands/answer_queue.cc protocol/passwords.cc protocol/reply.cc protocol/request_reader.cc
+  protocol/users.cc)
 list(TRANSFORM core_sources PREPEND gateway/)
 add_library(casbook_gateway_core STATIC)
 casbook_add_sources(casbook_gateway_core ${programs} 32 ${core_sources})
 casbook_compile_unprobed(casbook_gateway_core)
+pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+target_link_libraries(casbook_gateway_core PRIVATE PkgConfig::libsodium)
 
 # The way to etcd and to other gateways; `casbook groups` links it too.
 pkg_check_modules(peer_libraries REQUIRED IMPORTED_TARGET libcurl openssl>=3 libsodium)

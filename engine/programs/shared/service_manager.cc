@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
+#include <mutex>
 #include <string>
 #include <system_error>
 
@@ -16,6 +17,9 @@
 namespace casbook::daemon {
 
 namespace {
+
+std::mutex ready_mutex;
+arena::OsFile ready_pipe;
 
 // "/run/systemd/notify", or "@name": an abstract socket. 0: it is neither.
 socklen_t address_of(const std::string& name, sockaddr_un& address) {
@@ -52,7 +56,14 @@ void notify(const std::string& message) {
 
 }  // namespace
 
-void notify_ready() { notify("READY=1"); }
+void notify_ready() {
+  notify("READY=1");
+  const std::lock_guard lock(ready_mutex);
+  if (ready_pipe.is_open()) (void)!write(ready_pipe.fd(), "1", 1);
+  ready_pipe.close();
+}
+
+void report_ready_to(int pipe) { ready_pipe = arena::OsFile(pipe); }
 
 void notify_stopping() { notify("STOPPING=1"); }
 

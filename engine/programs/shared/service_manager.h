@@ -11,6 +11,9 @@ namespace casbook::daemon {
 
 // The book is open and durable payments are answered.
 void notify_ready();
+// Has the next notify_ready() also write a byte to this pipe, and close it. Precondition: the process
+// has one thread.
+void report_ready_to(int pipe);
 // The book is being closed.
 void notify_stopping();
 // One line for `systemctl status`; what follows a line feed is cut off.

@@ -1,6 +1,7 @@
 // serve: the daemon that keeps a book durable, in the foreground.
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/background.h"
 #include "daemon/daemon.h"
 #include "daemon/host_check.h"
 #include "daemon/runtime/stop_signal.h"
@@ -20,6 +21,9 @@ constexpr CommandText kServeText{
     "/dev/shm, or in --shm. The limits are those of a book that is created now; one that is there\n"
     "or recovered keeps its own.\n"
     "\n"
+    "--background is for a host without systemd. It returns when the book is served, and prints\n"
+    "the daemon's process id. The events go to a file beside the journal, which is not rotated.\n"
+    "\n"
     "Examples:\n"
     "  casbook serve --book demo --dir /var/lib/casbook/demo\n"
     "  casbook serve --book demo --dir /srv/demo --accounts 100000 --payments 1000000\n"
@@ -31,6 +35,7 @@ struct ServeArguments {
   std::string shm;
   uint64_t sessions = CreateOptions{}.sessions;
   bool only_checks = false;
+  bool is_in_background = false;
 };
 
 // Names every problem; the exit code is that of the first.
@@ -45,9 +50,27 @@ ExitCode check_host(const daemon::Config& config, const Common& common) {
   return code;
 }
 
+ExitCode serve_in_foreground(const daemon::Config& config, const Common& common) {
+  if (auto served = daemon::serve(config); !served) return refuse(common, served.error());
+  return ExitCode::done;
+}
+
+ExitCode serve_in_background(const daemon::Config& config, const Common& common) {
+  std::string log = config.journal.directory;
+  while (log.ends_with('/')) log.pop_back();
+  log += ".log";
+  const auto pid = start_in_background(
+      log, [&] { return static_cast<int>(serve_in_foreground(config, {.directory = common.directory})); });
+  if (!pid) return refuse(common, pid.error());
+  print_object({{"serving", config.book}, {"pid", *pid}, {"log", log}}, common.json);
+  return ExitCode::done;
+}
+
 ExitCode serve(const ServeArguments& arguments, const Common& common) {
-  // From here on a stop that is asked for is a stop, also while the book is not open yet.
-  const daemon::StopSignal no_sudden_end;
+  // From here on a stop that is asked for is a stop, also while the book is not open yet. A command
+  // that only waits for its daemon ends at a signal, as usual.
+  std::optional<daemon::StopSignal> no_sudden_end;
+  if (!arguments.is_in_background) no_sudden_end.emplace();
   daemon::Config config = arguments.config;
   if (!arguments.file.empty()) {
     auto read = daemon::read_config(arguments.file);
@@ -63,8 +86,8 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
       return refuse(common, checked.error());
   }
   if (arguments.only_checks) return check_host(config, common);
-  if (auto served = daemon::serve(config); !served) return refuse(common, served.error());
-  return ExitCode::done;
+  if (arguments.is_in_background) return serve_in_background(config, common);
+  return serve_in_foreground(config, common);
 }
 
 }  // namespace
@@ -78,6 +101,10 @@ void add_serve_command(Menu& menu) {
       command.add_option("CONFIG", arguments->file, "A configuration file")->type_name("");
   command.add_flag("--check", arguments->only_checks,
                    "Serve nothing: name what would keep this host from it");
+  command
+      .add_flag("--background", arguments->is_in_background,
+                "Leave the daemon running, and return when it serves")
+      ->excludes("--check");
   daemon::Config& config = arguments->config;
   CreateOptions& create = config.create;
   const auto add = [&](CLI::Option* option) { option->excludes(file); };

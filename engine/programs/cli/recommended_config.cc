@@ -1,0 +1,83 @@
+#include "cli/recommended_config.h"
+
+#include <sstream>
+
+#include "base/assert.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// A JSON string is a TOML string too.
+std::string toml_string(const std::string& text) { return Json(text).dump(); }
+
+void format_arena(const HostPlan& plan, std::ostream& out) {
+  out << R"(
+# The book in shared memory. The limits apply when the book is created.
+# casbook resize changes them later.
+[arena]
+directory = )"
+      << toml_string(plan.arena_directory) << R"(
+accounts = 10000
+payments_per_day = 100000  # size it for the busiest day: a full book refuses payments
+window = "24h"             # how long a payment id, the idempotency key, is remembered
+)";
+  if (!plan.is_for_service) return;
+  out << R"(owner = "casbook"
+group = "casbook"          # the members of this group can move all money in the book
+mode = "0660"
+)";
+}
+
+void format_cluster(const HostPlan& plan, std::ostream& out) {
+  CASBOOK_ASSERT(plan.node >= 1 && plan.node <= plan.nodes.size());
+  out << R"(
+# The hosts that replicate the book. Only "node" differs between their files.
+# They need each other's port for both UDP and TCP.
+[cluster]
+id = )"
+      << toml_string(plan.book) << "\nnode = " << plan.node << "\nnodes = [\n";
+  for (size_t i = 0; i < plan.nodes.size(); ++i)
+    out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
+  out << "]\nkey_file = " << toml_string(plan.files + ".key") << R"(
+mode = "unicast"           # works on every network; "multicast" sends each entry once
+)";
+}
+
+}  // namespace
+
+std::string format_config(const HostPlan& plan) {
+  std::ostringstream out;
+  out << "# Written by casbook init. man casbook.toml lists further keys.\nbook = "
+      << toml_string(plan.book) << '\n';
+  format_arena(plan, out);
+  out << R"(
+# A payment is durable when it is synced to this directory.
+[journal]
+directory = )"
+      << toml_string(plan.journal_directory) << R"(
+archive = true             # keeps all records, compressed, for statements and late refunds
+)";
+  if (!plan.nodes.empty()) format_cluster(plan, out);
+  out << R"(
+# The live page /ui, and /metrics, /healthz and /readyz. They have no password.
+[metrics]
+address = "127.0.0.1:)"
+      << plan.metrics_port << R"("
+
+# Locks and payments for Redis clients. For clients on other hosts, add an
+# address of this host to "listen", and set tls_certificate and tls_key.
+[gateway]
+listen = ["127.0.0.1:)"
+      << plan.gateway_port << "\"]\nusers = " << toml_string(plan.files + ".users") << '\n';
+  return out.str();
+}
+
+std::string format_users(const HostPlan& plan, const std::string& password_hash) {
+  return "# The users of the gateway, with their rights. casbook gateway --hash-password makes a "
+         "hash.\n# casbook init wrote the password of this user to " +
+         plan.book + ".password.\ndefault password=" + password_hash + " read lease pay operate\n";
+}
+
+}  // namespace casbook::cli

@@ -1,0 +1,26 @@
+// The configuration that `casbook init` writes. A new recommended setting goes here and not into
+// the defaults, so that existing configurations keep their behaviour.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace casbook::cli {
+
+struct HostPlan {
+  std::string book;
+  std::string arena_directory, journal_directory;
+  std::string files;            // the path of the configuration without ".toml"
+  bool is_for_service = false;  // the book belongs to the user and the group casbook
+  uint16_t metrics_port = 9464, gateway_port = 7379;
+  std::vector<std::string> nodes{};  // "10.0.0.1:7400"; empty for a single host
+  size_t node = 0;                   // this host among them, from 1
+};
+
+// Returns the TOML text, with comments.
+std::string format_config(const HostPlan& plan);
+// Returns the gateway's file of users.
+std::string format_users(const HostPlan& plan, const std::string& password_hash);
+
+}  // namespace casbook::cli

@@ -147,7 +147,11 @@ set_tests_properties(install.unit PROPERTIES LABELS install TIMEOUT 60 SKIP_RETU
 if(CASBOOK_INSTALL AND NOT CASBOOK_SANITIZE)
   add_test(NAME install.package
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/package ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})
-  set_tests_properties(install.package PROPERTIES LABELS install TIMEOUT 300 COST 60 SKIP_RETURN_CODE 77)
+  add_test(NAME install.archive COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive ${PROJECT_BINARY_DIR})
+  set_tests_properties(install.package install.archive PROPERTIES
+    LABELS install TIMEOUT 300 COST 60 SKIP_RETURN_CODE 77 RESOURCE_LOCK cpack)
+  add_test(NAME install.setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/setup)
+  set_tests_properties(install.setup PROPERTIES LABELS install TIMEOUT 60 SKIP_RETURN_CODE 77)
 endif()
 if(NOT CASBOOK_SANITIZE)
   add_subdirectory(matrix)

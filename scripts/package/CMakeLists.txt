@@ -1,5 +1,5 @@
 # What `cmake --install` puts where, and the packages that `cpack` makes of it: casbook is what a host
-# needs that keeps or uses a book, libcasbook-dev what a program is built with.
+# needs that keeps or uses a book, libcasbook-dev what a program is built with. The archive has both.
 
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
@@ -32,6 +32,9 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 if(NOT TARGET casbook_cli)
   return()
 endif()
+# The archive has libraft in lib/casbook. Elsewhere that directory is missing, and the system's is used.
+set_target_properties(casbook_cli PROPERTIES INSTALL_RPATH $ORIGIN/../lib/casbook)
+set_target_properties(casbook_gateway casbook_groups PROPERTIES INSTALL_RPATH $ORIGIN/../../lib/casbook)
 install(TARGETS casbook_cli)
 install(TARGETS casbook_gateway casbook_groups DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 if(TARGET casbook_demo)  # `casbook demo` starts it
@@ -62,14 +65,23 @@ install(SCRIPT made_files.cmake)
 
 # --- the packages -----------------------------------------------------------------------------------
 
-set(CPACK_GENERATOR DEB)
+set(CPACK_GENERATOR TGZ)
+find_program(CASBOOK_DPKG dpkg)
+if(CASBOOK_DPKG)
+  list(APPEND CPACK_GENERATOR DEB)
+endif()
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/generators.cmake)
 set(CPACK_PACKAGE_CONTACT "casbook <casbook@example.org>")
 set(CPACK_VERBATIM_VARIABLES ON)
 set(CPACK_STRIP_FILES ON)
-set(CPACK_SET_DESTDIR ON)  # so that files are made for /usr, not for where they are gathered
-set(CPACK_INSTALL_PREFIX /usr)
-set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/debian/arrange.cmake)
 set(CPACK_COMPONENTS_ALL casbook libcasbook-dev)
+
+string(TOLOWER casbook-${PROJECT_VERSION}-${CMAKE_SYSTEM_NAME}-${CMAKE_SYSTEM_PROCESSOR} CPACK_PACKAGE_FILE_NAME)
+get_target_property(CPACK_CASBOOK_LIBRAFT PkgConfig::raft INTERFACE_LINK_LIBRARIES)
+find_file(CASBOOK_LIBRAFT_LICENSE NAMES doc/libraft0/copyright licenses/raft/LICENSE doc/raft/LICENSE
+  PATHS /usr/local/share /usr/share DOC "The licence of libraft, which the archive carries")
+set(CPACK_CASBOOK_LIBRAFT_LICENSE ${CASBOOK_LIBRAFT_LICENSE})
+
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

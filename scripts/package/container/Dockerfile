@@ -1,19 +1,18 @@
 # From the root of the clone: docker build -f scripts/package/container/Dockerfile -t casbook .
-FROM debian:12-slim AS build
+FROM debian:13-slim AS build
 WORKDIR /source
 COPY scripts/setup scripts/setup
 RUN scripts/setup build package
 COPY . .
-RUN cmake -B build -G Ninja && cmake --build build && cd build && cpack
+RUN cmake -B build -G Ninja && cmake --build build && cd build && cpack -G DEB
 
-FROM debian:12-slim
-COPY --from=build /etc/apt/sources.list.d/casbook-backports.list /etc/apt/sources.list.d/
+FROM debian:13-slim
 COPY --from=build /source/build/casbook_*.deb /tmp/
 RUN groupadd --system --gid 740 casbook && \
     useradd --system --uid 740 --gid 740 --home-dir /var/lib/casbook casbook && \
     install -d -o casbook -g casbook -m 0750 /var/lib/casbook /var/lib/casbook-key && \
     apt-get update && \
-    apt-get install -y --no-install-recommends libraft0/bookworm-backports /tmp/casbook_*.deb && \
+    apt-get install -y --no-install-recommends /tmp/casbook_*.deb && \
     rm -rf /tmp/casbook_*.deb /var/lib/apt/lists/*
 COPY scripts/package/container/till.toml /etc/casbook/till.toml
 USER 740:740

@@ -1,5 +1,5 @@
 // A group is resized while payers pay on every host. In the end all books have the same cells, and
-// each acknowledged payment once. CASBOOK_FORMER_COMMAND: the command of release 0.1.
+// each acknowledged payment once. CASBOOK_RELEASE_01: the command of release 0.1.
 #include <fstream>
 
 #include <gmock/gmock.h>
@@ -238,8 +238,9 @@ TEST_F(ClusterResize, TellsOfAHostThatWasFoundedInAnotherFormat) {
 }
 
 TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
-  const char* const former = std::getenv("CASBOOK_FORMER_COMMAND");
-  if (!former || !make_group()) GTEST_SKIP() << "no hosts here, or no CASBOOK_FORMER_COMMAND";
+  const char* const former = std::getenv("CASBOOK_RELEASE_01");
+  if (!former) GTEST_SKIP() << "scripts/test-upgrade builds the earlier releases";
+  if (!make_group()) GTEST_SKIP() << "no hosts here";
   for (uint32_t host = 1; host <= 3; ++host) {
     start_on(run_->hosts(), host, "sed", {"-i", "/in_memory/d", "casbook.toml"})
         ->wait();  // unknown to it

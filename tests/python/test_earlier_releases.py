@@ -1,0 +1,90 @@
+"""Upgrades from the real programs of each earlier release, which scripts/test-upgrade builds.
+
+The cluster of release 0.1 is upgraded in tests/stress/cluster_resize.cc.
+"""
+import os
+import signal
+from pathlib import Path
+
+from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, until
+
+
+class Upgrade(Scene):
+    def find_release(self, variable):
+        if not os.environ.get(variable):
+            self.skipTest("scripts/test-upgrade builds the earlier releases")
+        return Path(os.environ[variable])
+
+    def install(self, host, program):
+        host.program = program
+        host.env["PATH"] = f"{program.parent}:{os.environ['PATH']}"
+
+    def expect_paid_once(self, place, ids):
+        """Retries each payment, and finds it in the statement."""
+        host = place.leader() if isinstance(place, Group) else place
+        for id in ids:
+            answer = until(lambda: next(iter(host.ask(payment(id), None)), {}).get("replayed"), host.daemon.said)
+            self.assertIs(answer, True)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], f"{len(ids)}.00")
+        statement = host.run("statement till alice").stdout
+        self.assertEqual([id for id in ids if id not in statement], [])
+        host.run("audit till")
+
+    def hand_over(self, group, host):
+        """Returns whether the host leads, and otherwise asks the leader to hand over to it."""
+        leader = group.leader()
+        if leader is not host:
+            leader.run(f"cluster transfer till {host.node}", None)
+        return leader is host
+
+    def upgrade_single_host(self, variable, ended_by, loses_memory):
+        host = Host(self)
+        self.install(host, self.find_release(variable))
+        if variable == "CASBOOK_RELEASE_01":  # it does not know this key
+            host.config.write_text(host.config.read_text().replace("journal.in_memory = true\n", ""))
+        open_accounts(host.start())
+        host.run(payment("before-checkpoint"))
+        host.run("checkpoint till")
+        host.run(payment("after-checkpoint"))
+        host.daemon.end(ended_by)
+        if loses_memory:
+            (host.shm / "casbook.till").unlink()
+        if "in_memory" not in host.config.read_text():
+            host.configure("journal.in_memory = true")
+        self.install(host, BUILD / "casbook")
+        host.start().run(payment("upgraded"))
+        self.expect_paid_once(host, ["before-checkpoint", "after-checkpoint", "upgraded"])
+
+    def test_a_single_host_of_each_release(self):
+        for variable in "CASBOOK_RELEASE_01", "CASBOOK_RELEASE_02":
+            self.find_release(variable)
+            for ended_by, loses_memory in (signal.SIGTERM, False), (signal.SIGKILL, False), (signal.SIGKILL, True):
+                with self.subTest(variable, ended_by=ended_by, loses_memory=loses_memory):
+                    self.upgrade_single_host(variable, ended_by, loses_memory)
+
+    def test_a_cluster_of_release_02_is_upgraded_host_by_host(self):
+        group = Group(Host(self, node) for node in (1, 2, 3))
+        for host in group:
+            self.install(host, self.find_release("CASBOOK_RELEASE_02"))
+        group.configure()
+        for host in group:
+            host.start()
+        open_accounts(group)
+        ids = []
+        for upgraded in group:
+            upgraded.daemon.stop()
+            self.install(upgraded, BUILD / "casbook")
+            upgraded.start()
+            # Each host of the mixed cluster leads in turn, and each other one applies its payment.
+            for host in group:
+                until(lambda: self.hand_over(group, host), host.daemon.said)
+                ids.append(f"after-{upgraded.node}-on-{host.node}")
+                group.run(payment(ids[-1]))
+                for reader in group:
+                    until(lambda: f'"{len(ids)}.00"' in reader.run("balance till alice --json", None).stdout,
+                          reader.daemon.said)
+        group.run("upgrade till")
+        self.expect_paid_once(group, ids)
+
+
+main()

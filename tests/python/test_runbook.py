@@ -8,13 +8,11 @@ import time
 from pathlib import Path
 from typing import Iterator
 
-from scene import (BUILD, LARGE_PAYMENT, PATIENCE, ROOT, Group, Host, Process, Scene, flip_bit, main, open_accounts,
+from manual import RUNBOOK
+from scene import (BUILD, LARGE_PAYMENT, PATIENCE, Group, Host, Process, Scene, flip_bit, main, open_accounts,
                    pay_from_flipped_balance, payment, run, until)
 
 from casbook import Book, Level, Payment, Refused
-
-SECTIONS = {text.split("\n")[0]: re.findall(r"```sh\n# on (.*?)\n(.*?)```", text, re.S)
-            for text in (ROOT / "engine/docs/runbook.md").read_text().split("\n## ")[1:]}
 
 # What needs systemd is asked of the test, over the shell's standard input.
 STAND_INS = """
@@ -49,7 +47,7 @@ class Runbook(Scene):
         return shell
 
     def follow(self, section: str, places: dict[str, list[Host]], **variables: object) -> None:
-        for place, block in SECTIONS[section]:
+        for place, block in RUNBOOK[section]:
             hosts = places[place]
             # A busy machine may have an election at any time. An operator would type it again too.
             tries = 8 if place == "the leader" or section in ("First look", "Back up") else 1
@@ -71,7 +69,7 @@ class Runbook(Scene):
             until(lambda: host.ask("balance till alice", None)[0].get("available") == f"{count}.00", host.daemon.said)
 
     def test_each_section_is_followed_here(self) -> None:
-        self.assertEqual(set(re.findall(r'follow\("(.*?)"', Path(__file__).read_text())), set(SECTIONS))
+        self.assertEqual(set(re.findall(r'follow\("(.*?)"', Path(__file__).read_text())), set(RUNBOOK))
 
     def test_a_group_is_sized_upgraded_and_restored(self) -> None:
         group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/dev/shm")

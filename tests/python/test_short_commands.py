@@ -39,6 +39,7 @@ class Commands(Scene):
 
     def test_several_accounts_are_checked_first_and_opened_in_turn(self):
         self.host.run(f"account open till first {'x' * 41} --ledger EUR", 2)
+        self.host.run("account open till first [a,b] --ledger EUR", 2)
         self.host.run("balance till first", 1)
         answers = self.host.ask("account open till [a,b] tokyo last --ledger EUR", 1)
         self.assertEqual([(answer["account"], answer.get("outcome")) for answer in answers],

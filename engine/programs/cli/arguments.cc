@@ -10,8 +10,6 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr int kIdsMax = 1000;
-
 std::optional<uint64_t> parse_whole_number(const std::string& text) {
   uint64_t number = 0;
   const char* const end = text.data() + text.size();
@@ -79,16 +77,7 @@ CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
 
 CLI::Option* add_ids(CLI::App& command, const std::string& name, std::vector<std::string>& ids,
                      const std::string& purpose) {
-  // Not as a vector, of which CLI11 takes "[a,b]" apart: that is an account's id. So each id fills
-  // one expected value, and the option takes no extra arguments.
-  const auto store = [&ids](const CLI::results_t& all) {
-    ids = all;
-    return true;
-  };
-  return command.add_option(name, CLI::callback_t(store), purpose)
-      ->type_name("ID")
-      ->expected(1, kIdsMax)
-      ->check(check_id, "", "");
+  return command.add_option(name, ids, purpose)->type_name("ID")->check(check_id, "", "");
 }
 
 CLI::Option* add_whole_number(CLI::App& command, const std::string& name, uint64_t& number,

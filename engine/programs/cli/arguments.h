@@ -34,7 +34,7 @@ void add_csv(CLI::App& command, bool& as_csv);
 // An account or payment id: 1 to 40 bytes. Positional unless `name` begins with dashes.
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose);
-// One or more positional ids.
+// Any number of positional ids. CLI11 takes "[a,b]" for two of them: see Common::bracketed_words.
 CLI::Option* add_ids(CLI::App& command, const std::string& name, std::vector<std::string>& ids,
                      const std::string& purpose);
 // A whole number in decimal digits.

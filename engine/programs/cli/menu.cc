@@ -64,6 +64,8 @@ ExitCode print_help(const CLI::App& root, const std::vector<std::string>& words)
 
 }  // namespace
 
+bool is_bracketed(std::string_view word) { return word.starts_with('[') && word.ends_with(']'); }
+
 Menu::Menu() : app_("casbook: payments in a shared-memory book, exactly once", "casbook") {
   if (const char* directory = std::getenv("CASBOOK_DIR"); directory && *directory)
     common_.directory = directory;
@@ -126,6 +128,7 @@ ExitCode Menu::run(int argc, const char* const* argv) {
   tell_of_former_format(*innermost(&app_), common_);
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
   if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
+  common_.bracketed_words = std::count_if(argv, argv + argc, is_bracketed);
   return chosen_(common_);
 }
 

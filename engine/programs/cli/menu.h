@@ -17,7 +17,10 @@ struct Common {
   std::string directory = "/dev/shm";
   bool json = false;
   std::vector<std::string> after_dashes{};  // as given: CLI11 takes "[a,b]" for two words
+  size_t bracketed_words = 0;               // how many arguments have that form
 };
+
+bool is_bracketed(std::string_view word);
 
 struct CommandText {
   const char* name;

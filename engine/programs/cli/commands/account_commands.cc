@@ -54,13 +54,17 @@ constexpr CommandText kCloseText{
     "  casbook account close demo alice"};
 
 struct OpenArguments {
-  std::string book, ledger;
-  std::vector<std::string> accounts;
+  std::string book, account, ledger;
+  std::vector<std::string> more_accounts;
   LimitsText limits;
   uint64_t code = 0;
 };
 
 ExitCode open_account(const OpenArguments& arguments, const Common& common) {
+  std::vector<std::string> ids = arguments.more_accounts;
+  if (!ids.empty() && common.bracketed_words > (is_bracketed(arguments.account) ? 1 : 0))
+    return refuse_usage(common, "MORE: an id in square brackets has to be the first account");
+  ids.insert(ids.begin(), arguments.account);
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
   auto ledger = writer->book.find_ledger(arguments.ledger);
@@ -70,9 +74,9 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
   const AccountOptions options{
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
-  for (const std::string& id : arguments.accounts) {
+  for (const std::string& id : ids) {
     auto account = writer->session.open_account(account_id(id), options);
-    if (!account && arguments.accounts.size() > 1)
+    if (!account && ids.size() > 1)
       return refuse(common, account.error(), {{"account", id}});
     if (!account) return refuse(common, account.error());
     print_object({{"account", id}, {"ledger", arguments.ledger}}, common.json);
@@ -182,7 +186,8 @@ void add_open(Menu& menu, CLI::App& group) {
     return open_account(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_ids(command, "ACCOUNT", arguments->accounts, "Id of each account")->required();
+  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_ids(command, "MORE", arguments->more_accounts, "Further accounts with the same properties");
   command.add_option("--ledger", arguments->ledger, "Its ledger, which must be open")
       ->required()
       ->type_name("LEDGER");

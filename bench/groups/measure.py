@@ -10,53 +10,58 @@ import json
 import pathlib
 import shutil
 import statistics
-import subprocess
 import sys
 import threading
 import time
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
-from local_cluster import GATEWAY_PORT, Client, LocalCluster
+from harness.client import Client
+from harness.deployment import ShardedDeployment
+from harness.host import Gateway
+from harness.process import run
+from harness.workspace import Workspace
 
 NEAR, FAR = "{b}", "{a}"  # slots 3300 and 15495: of group 1 and of group 2
 
 
-def measure_rate(gateway: str, turn: str, payee: str, clients: int, pipeline: int, count: int) -> float:
+def measure_rate(gateway: Gateway, turn: str, payee: str, clients: int, pipeline: int, count: int) -> float:
     request = f"CASBOOK.PAY {turn}__rand_int__ EUR DEBIT {NEAR}bank 1 CREDIT {payee}shop 1"
-    table = subprocess.run(["redis-benchmark", "-h", gateway.split(":")[0], *f"-p {GATEWAY_PORT} -c {clients} -P {pipeline} "
-                            f"-n {count} -r {2**31 - 1} --csv {request}".split()], check=True, stdout=subprocess.PIPE, text=True)
+    ip, port = gateway.address
+    table = run("redis-benchmark", "-h", ip, "-p", port, "-c", clients, "-P", pipeline, "-n", count, "-r", 2**31 - 1,
+                "--csv", *request.split(), timeout=None)
     return float(list(csv.reader(table.stdout.splitlines()))[-1][1])
 
 
-def found(cluster: LocalCluster) -> None:
-    cluster.start_etcd()
+def found(deployment: ShardedDeployment) -> None:
+    deployment.start_etcd()
     for group in (1, 2):
-        cluster.start_group(group)
-        cluster.groups("add", group, *cluster.gateways(group))
-    cluster.on_leader(1, "ledger", "open", "shop", "EUR", "--scale", 2)
+        deployment.start_group(group)
+        deployment.groups("add", group, *deployment.gateways(group))
+    deployment.on_leader(1, "ledger", "open", "shop", "EUR", "--scale", 2)
 
 
 def compare_payments(options: argparse.Namespace, host_count: int) -> None:
     loads = [(2, 2, 100)] if options.tiny else [(1, 1, 1000), (50, 1, 10_000), (50, 16, 50_000)]
     sent = options.rounds * sum(count for _, _, count in loads)
-    with LocalCluster(options.casbook, host_count, f"payments = {3 * sent + 10_000}, holds = 5000", options.dir) as cluster:
-        found(cluster)
-        cluster.groups("apply")
-        cluster.start_group(3, has_etcd=False)  # joins nothing
+    with Workspace(options.dir or "/var/tmp") as workspace:
+        deployment = ShardedDeployment(workspace, options.casbook, host_count, payments=3 * sent + 10_000, holds=5000)
+        found(deployment)
+        deployment.groups("apply")
+        deployment.start_group(3, has_etcd=False)  # joins nothing
         for group, accounts in {1: [NEAR + "bank", NEAR + "shop"], 2: [FAR + "shop"], 3: [NEAR + "bank", NEAR + "shop"]}.items():
-            cluster.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
+            deployment.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
             for account in accounts:
-                cluster.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
+                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
         ways = [(3, NEAR), (1, NEAR), (1, FAR)]
         for number, (clients, pipeline, count) in enumerate(loads):
-            rates = [[measure_rate(cluster.leader(group).gateway, f"{chr(97 + 3 * number + way)}{turn}-", payee, clients, pipeline, count)
+            rates = [[measure_rate(deployment.leader(group).gateway, f"{chr(97 + 3 * number + way)}{turn}-", payee, clients, pipeline, count)
                       for way, (group, payee) in enumerate(ways)] for turn in range(options.rounds)]
-            alone, within, across = map(statistics.median, zip(*rates))
+            alone, within, across = (statistics.median(turn[way] for turn in rates) for way in range(len(ways)))
             print(f"| {host_count} | {clients} x {pipeline} | {alone:,.0f} | {within:,.0f} | {across:,.0f} | {across / within:.2f} |", flush=True)
-        paid = float(Client(cluster.gateways(2)).ask("", f"CASBOOK.BALANCE {FAR}shop")["available"])
+        paid = float(Client(deployment.gateways(2)).ask("", f"CASBOOK.BALANCE {FAR}shop")["available"])
         assert paid > 0.8 * sent, f"{paid} of {sent} arrived: redis-benchmark has drawn ids again"
-        cluster.groups("audit")
+        deployment.groups("audit")
 
 
 def find_longest_wait_ms(gateways: list[str], accounts: int, stop: threading.Event) -> float:
@@ -73,23 +78,24 @@ def find_longest_wait_ms(gateways: list[str], accounts: int, stop: threading.Eve
 
 def measure_moves(options: argparse.Namespace, host_count: int, ids: int) -> None:
     accounts = ids // 10
-    with LocalCluster(options.casbook, host_count, f"accounts = {accounts + 10}, payments = {ids + 100_000}", options.dir) as cluster:
-        found(cluster)
-        with (cluster.disk / "payments.csv").open("w") as file:
+    with Workspace(options.dir or "/var/tmp") as workspace:
+        deployment = ShardedDeployment(workspace, options.casbook, host_count, accounts=accounts + 10, payments=ids + 100_000)
+        found(deployment)
+        with (workspace.folder / "payments.csv").open("w") as file:
             file.write("payment_id,debit,credit,amount,ledger\n")
             file.writelines(f"{n + 1},c{n % accounts},c{(n + 1) % accounts},{n % 97 + 1},EUR\n" for n in range(ids))
-        cluster.on_leader(1, "apply", "shop", file.name, "--open-accounts")
+        deployment.on_leader(1, "apply", "shop", file.name, "--open-accounts")
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            longest = pool.submit(find_longest_wait_ms, cluster.gateways(), accounts, stop := threading.Event())
+            longest = pool.submit(find_longest_wait_ms, deployment.gateways(), accounts, stop := threading.Event())
             try:
                 began = time.monotonic()
-                cluster.groups("apply", "--timeout", "1h")
+                deployment.groups("apply", "--timeout", "1h")
                 moved = time.monotonic()
-                assert json.loads(cluster.groups("audit", "--json"))["accounts"] == accounts
+                assert json.loads(deployment.groups("audit", "--json"))["accounts"] == accounts
                 audited = time.monotonic()
             finally:
                 stop.set()
-        pauses = cluster.read_pauses_ms()
+        pauses = deployment.read_pauses_ms()
         print(f"| {host_count} | {accounts:,} | {ids:,} | {moved - began:.1f} | {len(pauses)} | {statistics.median(pauses):.1f} | "
               f"{max(pauses):.1f} | {longest.result():.0f} | {audited - moved:.2f} |", flush=True)
 

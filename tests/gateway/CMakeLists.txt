@@ -15,6 +15,7 @@ add_test(NAME gateway.install-clients
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install-clients ${CMAKE_CURRENT_BINARY_DIR})
 set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_SETUP redis_clients TIMEOUT 300)
 
+set(modules ${PROJECT_SOURCE_DIR}/tests/support/python:${PROJECT_SOURCE_DIR}/engine/bindings/python)
 foreach(file access clients examples failover group_admission group_guards group_retries groups levels limits locks payments protocol reads scripts tokens)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
   file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")
@@ -26,8 +27,8 @@ foreach(file access clients examples failover group_admission group_guards group
     add_test(NAME gateway_${file}.${class} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
       COMMAND ${CASBOOK_SYSTEM_PYTHON} -B -m unittest -v ${file}.${class})
     set_tests_properties(gateway_${file}.${class} PROPERTIES LABELS gateway TIMEOUT 300
-      ENVIRONMENT CASBOOK_BUILD=${PROJECT_BINARY_DIR} FIXTURES_REQUIRED redis_clients
-      SKIP_REGULAR_EXPRESSION "OK \\(skipped=")
+      ENVIRONMENT "PYTHONPATH=${modules};CASBOOK_BUILD=${PROJECT_BINARY_DIR};CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>"
+      FIXTURES_REQUIRED redis_clients SKIP_REGULAR_EXPRESSION "OK \\(skipped=")
   endforeach()
 endforeach()
 

@@ -3,13 +3,13 @@ import signal
 import socket
 import ssl
 
-from group import GroupCase
-from harness import CASBOOK, BookCase, Gateway, eventually, needs, payment, run
+from cases import CASBOOK, BookCase, Gateway, GroupCase, needs, payment, run_for_text
+from scene import run, until
 from wire import Refusal, Wire
 
 
 def hashed(password: str) -> str:
-    return run(CASBOOK, "gateway", "--hash-password", input=password + "\n").strip()
+    return run_for_text(CASBOOK, "gateway", "--hash-password", input=password + "\n").strip()
 
 
 def reload(gateway: Gateway, event: str = "access_reloaded") -> None:
@@ -101,8 +101,8 @@ class UsersInTheBook(BookCase):
     is_served = True
 
     def configure(self, text: str, *options: str, status: int = 0) -> str:
-        return run(CASBOOK, "config", "set", "b", "gateway.user.ann", text, "--dir", self.host.folder, *options,
-                   status=status)
+        return run_for_text(CASBOOK, "config", "set", "b", "gateway.user.ann", text, "--dir", self.host.shm, *options,
+                            status=status)
 
     def test_durable_changes_count_without_a_restart_and_no_user_means_no_client(self) -> None:
         gateway, secret = self.another_gateway("--users", "book"), hashed("secret")
@@ -126,9 +126,9 @@ class UsersInTheBook(BookCase):
 
 class UsersOfAGroup(GroupCase):
     def test_every_host_has_them(self) -> None:
-        gateways = [Gateway(self, host.config, "--listen", "127.0.0.1:0", "--socket", "none", "--users", "book")
+        gateways = [Gateway(self, CASBOOK, host.config, "--listen", "127.0.0.1:0", "--socket", "none", "--users", "book")
                     for host in self.hosts]
-        eventually(lambda: self.leader().casbook("config set b gateway.user.ann=nopass", None))
+        until(lambda: self.leader().casbook("config set b gateway.user.ann=nopass", None))
         for gateway in gateways:
             gateway.expect("users_changed users=1")
             self.assertEqual(gateway.connect()("AUTH ann any"), "OK")

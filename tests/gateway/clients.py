@@ -3,7 +3,8 @@ import importlib.util
 import sys
 import unittest
 
-from harness import CLIENTS, HERE, WITH_CLIENTS, BookCase, needs, needs_new_redis_py, needs_node, run
+from cases import CLIENTS, HERE, WITH_CLIENTS, BookCase, needs, needs_new_redis_py, needs_node
+from scene import run
 
 
 @needs("redis-cli")
@@ -17,7 +18,7 @@ class RedisCli(BookCase):
                                   ("SET resource_name another NX PX 300000", ""),
                                   (f"--eval {script} resource_name , another", "0"),
                                   (f"--eval {script} resource_name , my_random_value", "1")):
-                self.assertEqual(run("redis-cli", protocol, "-p", self.gateway.address[1], *line.split()).strip(),
+                self.assertEqual(run("redis-cli", protocol, "-p", self.gateway.address[1], *line.split()).stdout.strip(),
                                  printed)
 
 
@@ -54,4 +55,4 @@ class Redlock(BookCase):
 @needs(CLIENTS / "hiredis_lock")
 class Hiredis(BookCase):
     def test_lock(self) -> None:
-        run(CLIENTS / "hiredis_lock", self.host.folder / "casbook-gateway.b.sock")
+        run(CLIENTS / "hiredis_lock", self.host.shm / "casbook-gateway.b.sock")

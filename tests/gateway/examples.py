@@ -5,9 +5,9 @@ import json
 import sys
 from typing import Any
 
-from group import GroupCase
-from harness import HERE, WITH_CLIENTS, Process, needs_new_redis_py, needs_node
-from wire import PATIENCE, fields
+from cases import HERE, WITH_CLIENTS, GroupCase, needs_new_redis_py, needs_node
+from scene import PATIENCE, Process
+from wire import fields
 
 
 def put(port: int, name: str, **order: Any) -> tuple[int, Any]:
@@ -22,7 +22,7 @@ def check_service(case: GroupCase, *program: Any) -> None:
     port = int(Process(case, *program, 0, *case.endpoints, env=WITH_CLIENTS).expect(r"listening on (\d+)\n"))
     status, first = put(port, "a")
     case.assertEqual(status, 200, first)
-    case.kill(case.leader())
+    case.leader().kill()
     case.assertEqual(put(port, "b")[0], 200)
     case.assertEqual(put(port, "a"), (200, first))
     case.assertEqual(put(port, "a", amount="3"), (422, {"error": "payment_conflict"}))

@@ -5,8 +5,8 @@ import signal
 import sys
 import time
 
-from group import GroupCase, ask_once
-from harness import HERE, WITH_CLIENTS, Process, eventually, needs_new_redis_py, needs_node, payment
+from cases import HERE, WITH_CLIENTS, GroupCase, ask_once, needs_new_redis_py, needs_node, payment
+from scene import Process, until
 from wire import Refusal, encode, fields
 
 
@@ -27,18 +27,18 @@ class Following(GroupCase):
 
     def test_followers_redirect_and_read_also_after_a_resize(self) -> None:
         for count in (1, 2):
-            eventually(self.all_name_the_leader)
+            until(self.all_name_the_leader)
             position = fields(self.ask_leader(payment(count) + " LEVEL quorum"))["position"]
             for host in self.hosts:
                 request = f"CASBOOK.BALANCE alice AFTER {position}"
-                balance = eventually(lambda: "retry=now" not in str(answer := ask_once(host, request)) and answer)
+                balance = until(lambda: "retry=now" not in str(answer := ask_once(host, request)) and answer)
                 self.assertEqual(fields(balance)["available"], f"{count}.00")
-                eventually(lambda: ask_once(host, f"CASBOOK.WAIT {position}") == "OK")
+                until(lambda: ask_once(host, f"CASBOOK.WAIT {position}") == "OK")
                 stale = host.gateway.connect()
                 stale("READONLY")
-                eventually(lambda: isinstance(stale("CASBOOK.HISTORY alice"), list))
+                until(lambda: isinstance(stale("CASBOOK.HISTORY alice"), list))
             if count == 1:
-                eventually(lambda: self.leader().casbook("resize b --accounts 5000", None))
+                until(lambda: self.leader().casbook("resize b --accounts 5000", None))
                 for host in self.hosts:
                     host.gateway.expect("book_attached", 2)
 
@@ -46,7 +46,7 @@ class Following(GroupCase):
         leader = self.leader()
         follower = next(host for host in self.hosts if host is not leader)
         follower.daemon.pause()  # so that it hears nothing late
-        self.kill(leader)
+        leader.kill()
         time.sleep(0.05)
         began = time.monotonic()
         was_known = str(ask_once(follower, "GET k")).endswith(leader.gateway.endpoint)
@@ -64,8 +64,8 @@ class Following(GroupCase):
         with contextlib.suppress(ConnectionError):
             self.assert_refused(locker("SET k v NX"), "^(CLUSTERDOWN|MOVED)")
         self.assert_refused(payer.read(), "^(CASBOOK outcome_unknown|CLUSTERDOWN|MOVED)")
-        eventually(lambda: str(ask_once(leader, "GET k")).startswith("CLUSTERDOWN"))
-        eventually(lambda: ask_once(leader, "CLUSTER SLOTS")[0][2][0] != leader.gateway.address[0])
+        until(lambda: str(ask_once(leader, "GET k")).startswith("CLUSTERDOWN"))
+        until(lambda: ask_once(leader, "CLUSTER SLOTS")[0][2][0] != leader.gateway.address[0])
         for host in others:
             host.daemon.send_signal(signal.SIGCONT)
         self.ask_leader(payment("p"))
@@ -89,7 +89,7 @@ class PaymentsOnce(GroupCase):
             answers = [again.read() for _ in requests]
             return not any(isinstance(answer, Refusal) for answer in answers) and answers
 
-        for before, after in zip(first, eventually(send_all_again)):
+        for before, after in zip(first, until(send_all_again)):
             if isinstance(before, Refusal):
                 self.assertRegex(before, "retry=now|^MOVED")
             else:
@@ -108,16 +108,16 @@ class ClusterClients(GroupCase):
             client.expect(outcome, 5)
         leader = self.leader()
         if kills_gateway:
-            self.kill(leader)
+            leader.kill()
         else:
             leader.daemon.end(signal.SIGKILL)
         # The slower one comes to locks that the other took before the failover.
         goal = max(client.count(outcome) for client in clients.values()) + 10
         for client in clients.values():
             client.expect(outcome, goal)
-            client.end()
+            client.stop()
         for name, client in clients.items():
-            for number in re.findall(r"won (\d+)\n", client.log.read_text()):
+            for number in re.findall(r"won (\d+)\n", client.said()):
                 self.assertEqual(self.ask_leader(f"MGET lock:{number}"), [name])
 
     def test_they_go_on_after_the_leaders_host_has_died(self) -> None:

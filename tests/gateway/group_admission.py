@@ -3,8 +3,9 @@ import json
 import signal
 from typing import Any
 
+from cases import CASBOOK, Host, payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
-from harness import CASBOOK, Host, eventually, payment, run
+from scene import run, until
 from wire import fields
 
 
@@ -21,15 +22,15 @@ class RestoreCase(ClusterCase):
         return path
 
     def restore(self, backup: Any) -> Host:
-        self.hosts.append(copy := Host(self, f"copy{len(self.hosts)}"))
-        run(CASBOOK, "restore", backup, "--dir", copy.folder / "journal")
-        copy.serve()
+        copy = Host(self)
+        run(CASBOOK, "restore", backup, "--dir", copy.journal)
+        copy.start()
         self.start_gateway(copy)
         return copy
 
     def stop(self, host: Host) -> None:
-        host.gateway.end()
-        host.daemon.end()
+        host.gateway.stop()
+        host.daemon.stop()
 
     def admit(self, line: str, status: int = 0) -> Any:
         """Returns the report."""
@@ -44,7 +45,7 @@ class RestoreCase(ClusterCase):
         for request in (payment("drill", "5", SHOP, BOB), payment("drill", "5", SHOP), payment("drill", "5", BANK, BOB),
                         "SET {shop}job drill NX", f"CASBOOK.BALANCE {BOB}", "CLUSTER SLOTS"):
             self.assert_refused(wire(request), "^CLUSTERDOWN not_admitted retry=after_change")
-        health = host.ask("health b")
+        health = host.ask_one("health b")
         self.assertFalse(health["healthy"])
         self.assertIn("not_admitted", health["problems"][0])
 
@@ -74,11 +75,11 @@ class Drill(RestoreCase):
 
 class Admission(RestoreCase):
     def test_a_copy_at_the_groups_address_takes_payments_only_once_it_is_admitted(self) -> None:
-        self.one.gateway.end()
+        self.one.gateway.stop()
         backup = self.back_up(self.one).rename(self.folder / "backup")
         self.lose_disk(self.one)
-        run(CASBOOK, "restore", backup, "--dir", self.one.folder / "journal")
-        self.one.serve()
+        run(CASBOOK, "restore", backup, "--dir", self.one.journal)
+        self.one.start()
         endpoint = self.start_gateway(self.one).endpoint
         self.assert_refused(self.two.gateway.connect()(payment("waits") + " TIMEOUT 300"), "outcome_unknown")
         self.two.gateway.expect("event=crossings_wait.*not_admitted")
@@ -92,23 +93,23 @@ class Admission(RestoreCase):
         for request in (payment("waits"), payment("back", "10", ALICE, BOB), payment("funds", "100")):
             fields(self.ask(request))
         self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("91.00/0.00", "-101.00/0.00"))
-        self.one.gateway.end()
+        self.one.gateway.stop()
         self.resize(self.one, "--accounts 5000")
         self.start_gateway(self.one)
-        self.assertTrue(self.one.ask("health b")["healthy"])
+        self.assertTrue(self.one.ask_one("health b")["healthy"])
         self.groups("apply --drain 1")
         self.assertTrue(self.rows("audit")[0]["ok"])
 
     def test_the_replaced_book_is_refused_when_it_comes_back(self) -> None:
         # The original has a payment that no other group has heard of, and that the backup lacks.
         backup, original = self.back_up(self.one), self.one
-        self.two.gateway.end()
+        self.two.gateway.stop()
         self.assert_refused(original.gateway.connect()(payment("late", "7", ALICE, BOB) + " TIMEOUT 100"), "outcome_unknown")
         self.stop(original)
         self.start_gateway(self.two)
         self.one = self.restore(backup)
         self.admit(f"1 {self.one.gateway.endpoint}")
-        original.serve()
+        original.start()
         self.start_gateway(original).expect("event=not_admitted")
         self.assert_mute(original)
         self.assertIn("not_admitted", original.casbook(f"pay b --id x --debit {ALICE} --credit {SHOP} --amount 1 --ledger EUR", 1))
@@ -120,10 +121,10 @@ class Admission(RestoreCase):
 
     def test_all_groups_are_admitted_together_at_new_addresses_and_with_a_new_etcd(self) -> None:
         for host in self.hosts:
-            host.gateway.end()
+            host.gateway.stop()
         backups = [self.back_up(host) for host in self.hosts]
-        self.etcd.end(signal.SIGKILL)
-        self.start_etcd("empty")
+        self.etcd.server.end(signal.SIGKILL)
+        self.etcd.start_empty()
         self.one, self.two = map(self.restore, backups)
         self.admit(f"1 {self.one.gateway.endpoint} 2 {self.two.gateway.endpoint}")
         self.assertEqual(fields(self.ask(payment("funds", "100")))["replayed"], 1)
@@ -135,10 +136,10 @@ class Misfits(RestoreCase):
     def test_slots_that_have_moved_since_the_backup_are_an_obstacle(self) -> None:
         backup = self.back_up(self.one)
         self.want_slots((0, 999, 2), (1000, 8191, 1), (8192, 16383, 2))
-        eventually(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(7192, "none"), (9192, "none")])
+        until(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(7192, "none"), (9192, "none")])
         self.want_slots((0, 499, 2), (500, 8191, 1), (8192, 16383, 2))
-        eventually(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(7692, "none"), (8692, "none")])
-        eventually(lambda: "500-8191" in self.two.gateway.connect()("CLUSTER NODES"))
+        until(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(7692, "none"), (8692, "none")])
+        until(lambda: "500-8191" in self.two.gateway.connect()("CLUSTER NODES"))
         self.stop(self.one)
         copy = self.restore(backup)
         self.assertEqual(self.admit(f"1 {copy.gateway.endpoint} --accept-differences", 1)["obstacles"],
@@ -146,7 +147,7 @@ class Misfits(RestoreCase):
         self.assert_mute(copy)
 
     def test_lost_payments_are_named_and_one_that_stays_held_stops_no_other(self) -> None:
-        self.two.gateway.end()
+        self.two.gateway.stop()
         self.assert_refused(self.one.gateway.connect()(payment("open", "7", ALICE, BOB) + " TIMEOUT 100"), "outcome_unknown")
         backup = self.back_up(self.one)
         self.start_gateway(self.two)
@@ -164,7 +165,7 @@ class Misfits(RestoreCase):
         self.assertIn('payment \\"open\\" stays held', self.groups("audit --json", None))
 
     def test_a_second_restore_of_one_backup_may_not_reuse_the_first_ones_attempts(self) -> None:
-        self.one.gateway.end()
+        self.one.gateway.stop()
         backup = self.back_up(self.one)
         self.one = self.restore(backup)
         self.admit(f"1 {self.one.gateway.endpoint}")
@@ -174,8 +175,8 @@ class Misfits(RestoreCase):
         self.one = self.restore(backup)
         line = f"1 {self.one.gateway.endpoint} --accept-differences"
         self.assertIn("restart the book's daemon", self.admit(line, 1)["obstacles"][0])
-        self.one.daemon.end()
-        self.one.serve()
+        self.one.daemon.stop()
+        self.one.start()
         self.admit(line)
         fields(self.ask(payment("new", "5", ALICE, BOB)))
         self.assertEqual(self.funds(BOB), "25.00/0.00")

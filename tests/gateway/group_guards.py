@@ -1,8 +1,9 @@
 """What keeps groups from contradicting each other: equal settings, and one holder for each lock."""
 import signal
 
+from cases import CASBOOK, Host, payment
 from groups import ALICE, BANK, ClusterCase
-from harness import CASBOOK, Host, Process, eventually, payment
+from scene import Process, until
 from wire import fields
 
 
@@ -15,7 +16,7 @@ class Settings(ClusterCase):
         refusal = self.groups(f"add 2 {self.start_gateway(self.two).endpoint}", 2)
         self.assertIn("the window is 24h in group 1 but 1s in group 2", refusal)
         self.assertIn("the scale of ledger EUR is 2 in group 1 but 3 in group 2", refusal)
-        self.hosts.append(bare := Host(self, "bare"))
+        bare = Host(self)
         bare.create()
         self.assertIn("the best level is durable in group 1 but memory (no journal) in group 2",
                       self.groups(f"add 2 {self.start_gateway(bare).endpoint}", 2))
@@ -25,25 +26,25 @@ class Settings(ClusterCase):
         self.found()
         self.resize(self.two, "--window 1s")
         mismatch = "the window is 24h in group 1 but 1s in group 2"
-        eventually(lambda: mismatch in self.groups("show", None))
+        until(lambda: mismatch in self.groups("show", None))
         self.assertIn(mismatch, self.groups("apply --drain 1", 2))
         self.assertIn(mismatch, self.groups("audit", None))
         self.want_slots((0, 16383, 2))  # as if the resize had come after the plan
         self.one.gateway.expect(f"event=move_failed.*{mismatch}")
         self.assertEqual(self.rows("show")[0]["slots"], 8192)
         self.resize(self.two, "--window 24h")
-        eventually(lambda: '"slots":16384' in self.groups("show --json", None))
+        until(lambda: '"slots":16384' in self.groups("show --json", None))
 
     def test_a_ledger_that_is_opened_later_gets_one_scale(self) -> None:
         self.found()
         self.one.casbook("ledger open b JPY --scale 0")
-        eventually(lambda: "JPY" in self.two.casbook("ledger list b"))
+        until(lambda: "JPY" in self.two.casbook("ledger list b"))
         self.assertIn("has scale 0", self.two.casbook("ledger open b JPY --scale 2", 1))
 
     def test_a_ledger_that_got_two_scales_during_an_outage_is_named(self) -> None:
         self.found()
         for host in self.hosts:
-            host.gateway.end()
+            host.gateway.stop()
         for scale, host in enumerate(self.hosts):
             host.casbook(f"ledger open b JPY --scale {scale}")
         for host in self.hosts:
@@ -59,11 +60,11 @@ class Settings(ClusterCase):
             self.lose_disk(host)
             host.create()
         self.found()
-        self.two.serve()
+        self.two.start()
         self.assert_refused(self.ask(payment("p") + " TIMEOUT 300"), "outcome_unknown")
         self.two.gateway.expect("event=crossings_wait.*it has no journal")
         self.assertEqual(self.funds(ALICE), "0.00/0.00")
-        self.one.serve()
+        self.one.start()
         self.assertEqual(fields(self.ask(payment("p")))["level"], "durable")
         self.assertEqual(self.funds(BANK), "-1.00/0.00")
 
@@ -73,8 +74,8 @@ class Settings(ClusterCase):
         self.groups(f"add 2 {self.start_gateway(self.two).endpoint}")
         self.groups("apply")
         self.write_layout(older)
-        self.hosts.append(third := Host(self, "third"))
-        third.serve()
+        third = Host(self)
+        third.start()
         self.assertIn("group 2 is another book", self.groups(f"add 2 {self.start_gateway(third).endpoint}", 2))
 
 
@@ -90,15 +91,15 @@ class Unjoined(ClusterCase):
     def test_the_gateway_of_a_group_that_lost_its_disk_serves_nothing(self) -> None:
         self.found()
         self.assertEqual(self.ask("SET {shop}job first NX EX 600"), "OK")
-        self.two.gateway.end()
+        self.two.gateway.stop()
         self.lose_disk(self.two)
-        self.two.serve()
+        self.two.start()
         self.start_gateway(self.two)
         self.assert_down()
-        self.etcd.end(signal.SIGKILL)
+        self.etcd.server.end(signal.SIGKILL)
         self.assert_down()
-        self.two.gateway.end()
-        self.two.start_gateway("--etcd", self.etcd_url, listen="127.0.0.1:0")
+        self.two.gateway.stop()
+        self.two.start_gateway("--etcd", self.etcd.url, listen="127.0.0.1:0")
         wire = self.two.gateway.connect()
         self.assertEqual(wire("CASBOOK.LEVEL durable TIMEOUT 50"), "OK")
         self.assert_refused(wire("SET {shop}job second NX"), "^CLUSTERDOWN not_joined.*etcd has not said")
@@ -106,7 +107,7 @@ class Unjoined(ClusterCase):
     def test_a_book_in_use_is_served_until_it_founds_the_deployment_and_after(self) -> None:
         wire = self.start_gateway(self.one).connect()
         self.assertEqual(wire("SET job me NX"), "OK")
-        adding = Process(self, CASBOOK, "groups", "add", "1", self.one.gateway.endpoint, "--etcd", self.etcd_url)
+        adding = Process(self, CASBOOK, "groups", "add", "1", self.one.gateway.endpoint, "--etcd", self.etcd.url)
         while adding.poll() is None:
             self.assertEqual(wire("GET job"), "me")
         self.assertEqual((adding.returncode, wire("GET job")), (0, "me"))
@@ -116,9 +117,9 @@ class MovedLocks(ClusterCase):
     def test_a_job_that_waits_for_a_lock_does_not_start_when_the_lock_moves(self) -> None:
         self.found()
         self.assertEqual(self.ask("SET {shop}job client NX EX 600"), "OK")
-        job = Process(self, CASBOOK, "lease", "run", "b", "{shop}job", "--wait", "10m", "--dir", self.one.folder,
+        job = Process(self, CASBOOK, "lease", "run", "b", "{shop}job", "--wait", "10m", "--dir", self.one.shm,
                       "--", "touch", self.folder / "ran")
-        eventually(lambda: self.one.ask("lease list b").get("waiters"))
+        until(lambda: self.one.ask_one("lease list b").get("waiters"))
         self.groups("apply --drain 1")
         job.expect("slot_moved")
         self.assertNotEqual(job.wait(), 0)
@@ -128,8 +129,8 @@ class MovedLocks(ClusterCase):
     def test_a_revocation_moves_with_its_lock(self) -> None:
         self.found()
         self.assertEqual(self.ask("SET {shop}job client NX EX 3600"), "OK")
-        revoking = Process(self, CASBOOK, "lease", "revoke", "b", "{shop}job", "--grace", "10m", "--dir", self.one.folder)
-        eventually(lambda: self.ask("TTL {shop}job") <= 600)
+        revoking = Process(self, CASBOOK, "lease", "revoke", "b", "{shop}job", "--grace", "10m", "--dir", self.one.shm)
+        until(lambda: self.ask("TTL {shop}job") <= 600)
         self.groups("apply --drain 1")
         revoking.expect("slot_moved")
         self.assert_refused(self.ask("EXPIRE {shop}job 3600"), "lease_expired")

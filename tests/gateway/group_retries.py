@@ -3,8 +3,9 @@ import ctypes
 import json
 from typing import Any
 
+from cases import payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase, casbook
-from harness import eventually, payment
+from scene import until
 from wire import fields
 
 from casbook import _c
@@ -26,7 +27,7 @@ class PartedCase(ClusterCase):
 
     def part(self) -> None:
         self.want_slots((0, 8191, 1), (8192, 16383, 2))
-        eventually(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(8192, "none")] * 2)
+        until(lambda: [(row["slots"], row["move"]) for row in self.rows("show")] == [(8192, "none")] * 2)
         self.assertIn("account_missing", self.two.casbook(f"balance b {ALICE}", 1))
 
 
@@ -40,7 +41,7 @@ class AfterMove(PartedCase):
                  f"refund b back --id r1 --debit {BOB}=1 --credit {ALICE}=1",
                  "refund b back --id r2 --amount 2",
                  f"payment link b --pay l1,{BANK},{ALICE},1,EUR --pay l2,{BOB},{SHOP},1,EUR"]
-        token = self.one.ask("lease acquire b job --ttl 1h")["token"]
+        token = self.one.ask_one("lease acquire b job --ttl 1h")["token"]
         lines.append(f"pay b --id guarded --debit {BANK} --credit {SHOP} --amount 1 --ledger EUR --lease job --token {token}")
 
         def send(host: Any, line: str) -> list[Any]:
@@ -75,11 +76,11 @@ class AfterMove(PartedCase):
     def test_a_file_is_replayed(self) -> None:
         file = self.folder / "wages.csv"
         file.write_text(f"payment_id,debit,credit,amount,ledger\nw1,{BANK},{ALICE},30,EUR\nw2,{BOB},{SHOP},5,EUR\n")
-        self.assertEqual(self.one.ask(f"apply b {file}")["executed"], 2)
+        self.assertEqual(self.one.ask_one(f"apply b {file}")["executed"], 2)
         self.part()
-        self.assertEqual(self.two.ask(f"apply b {file} --check")["would_replay"], 2)
+        self.assertEqual(self.two.ask_one(f"apply b {file} --check")["would_replay"], 2)
         for options in ("", "--open-accounts"):
-            summary = self.two.ask(f"apply b {file} {options}")
+            summary = self.two.ask_one(f"apply b {file} {options}")
             self.assertEqual((summary["executed"], summary["replayed"]), (0, 2), summary)
 
     def test_a_reordered_pain_001_is_replayed(self) -> None:
@@ -89,7 +90,7 @@ class AfterMove(PartedCase):
             file = self.folder / "wages.xml"
             file.write_text("<CstmrCdtTrfInitn><GrpHdr><MsgId>M</MsgId></GrpHdr><PmtInf><PmtInfId>B</PmtInfId><DbtrAcct>"
                             f"<Id><Othr><Id>{BANK}</Id></Othr></Id></DbtrAcct>{transfers}</PmtInf></CstmrCdtTrfInitn>")
-            summary = host.ask(f"apply b {file}")
+            summary = host.ask_one(f"apply b {file}")
             return summary["executed"], summary["replayed"]
 
         self.assertEqual(apply(self.one, 30, 5), (2, 0))
@@ -106,7 +107,7 @@ class AfterMove(PartedCase):
                     book.refund(original, transfer("r3", 100, BOB)),
                     *book.pay_linked([transfer("l1"), transfer("l2", 1, BOB, SHOP)])]
 
-        with casbook.Book.attach("b", self.one.folder) as book:
+        with casbook.Book.attach("b", self.one.shm) as book:
             book.pay(transfer("funds", 600))
             book.pay(transfer("back", 600, ALICE, BOB))
             original = book.lookup("back")
@@ -115,7 +116,7 @@ class AfterMove(PartedCase):
             book.pay_linked(split_list)
         self.part()
         across = fields(self.ask(payment("across")))
-        with casbook.Book.attach("b", self.two.folder) as book:
+        with casbook.Book.attach("b", self.two.shm) as book:
             self.assertEqual([(each.replayed, each.time_ms) for each in send_all(book)],
                              [(True, each.time_ms) for each in first])
             self.assertEqual(book.pay(transfer("across")).time_ms, across["time_ms"])
@@ -128,14 +129,14 @@ class AfterMove(PartedCase):
                 with self.assertRaises(casbook.Refused) as caught:
                     send()
                 self.assertEqual(caught.exception.code, code)
-        with casbook.Book.attach("b", self.one.folder) as book:
+        with casbook.Book.attach("b", self.one.shm) as book:
             self.assertTrue(all(each.replayed for each in book.pay_linked(split_list)))
         self.assertTrue(self.rows("audit")[0]["ok"])
 
     def test_c_needs_a_remote_handle_and_gets_no_final_refusal_without_one(self) -> None:
         first = fields(self.ask(payment("p")))
         self.part()
-        with casbook.Book.attach("b", self.two.folder) as book:
+        with casbook.Book.attach("b", self.two.shm) as book:
             sent = book._encode(transfer("p", 100, BANK, BOB), casbook.Level.MEMORY, 5)
             _c.remote_account(ALICE.encode(), ctypes.byref(payee := _c.Account()))
             sent.postings[1].account = payee

@@ -1,7 +1,6 @@
 """Two groups of one host each with etcd: `casbook groups`, redirects, and payments across."""
 import base64
 import json
-import os
 import shutil
 import signal
 import ssl
@@ -11,12 +10,11 @@ import uuid
 from typing import Any, Optional
 
 from access import hashed
-from harness import (BUILD, CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, Process, eventually, needs, needs_new_redis_py,
-                     needs_node, payment, run)
+from cases import (CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, needs, needs_new_redis_py, needs_node, payment,
+                   run_for_text)
+from scene import Etcd, Process, run, until
 from wire import Refusal, encode, fields
 
-os.environ["CASBOOK_LIBRARY"] = str(BUILD / "engine/libcasbook.so")
-sys.path.append(str(HERE / "../../engine/bindings/python"))
 import casbook
 
 # With the upper half of the slots in group 2: 749, 3808; 8955, 11529.
@@ -29,27 +27,17 @@ class ClusterCase(Case):
 
     def setUp(self) -> None:
         super().setUp()
-        pid = os.getpid()
-        self.net = f"127.{pid % 250 + 1}.{pid // 250 % 256}"
-        self.etcd_url = f"http://{self.net}.9:17481"
-        self.start_etcd()
-        self.one, self.two = self.hosts = [Host(self, f"host{group}") for group in (1, 2)]
+        self.etcd = Etcd(self)
+        self.one, self.two = self.hosts = [Host(self), Host(self)]
         for host in self.hosts:
-            host.serve()
-
-    def start_etcd(self, data: str = "etcd") -> None:
-        peer = f"http://{self.net}.9:17482"
-        self.etcd = Process(self, *f"etcd --data-dir {self.folder / data} --listen-client-urls {self.etcd_url} "
-                            f"--advertise-client-urls {self.etcd_url} --listen-peer-urls {peer} --initial-advertise-peer-urls "
-                            f"{peer} --initial-cluster default={peer}".split(), env={**os.environ, "ETCD_ENABLE_V2": "false"})
-        self.etcd.expect("serving (?:insecure )?client")
+            host.start()
 
     def start_gateway(self, host: Host, *more: Any) -> Gateway:
-        return host.start_gateway("--etcd", self.etcd_url, "--move-pause", "5s", *self.options, *more,
-                                  listen=f"{self.net}.{self.hosts.index(host) + 1}:17479")
+        return host.start_gateway("--etcd", self.etcd.url, "--move-pause", "5s", *self.options, *more,
+                                  listen=host.gateway_endpoint)
 
     def groups(self, line: str, status: Optional[int] = 0) -> str:
-        return run(CASBOOK, "groups", *line.split(), "--etcd", self.etcd_url, *self.options, status=status)
+        return run_for_text(CASBOOK, "groups", *line.split(), "--etcd", self.etcd.url, *self.options, status=status)
 
     def rows(self, line: str) -> list[Any]:
         return [json.loads(row) for row in self.groups(line + " --json").splitlines()]
@@ -57,7 +45,7 @@ class ClusterCase(Case):
     def call_etcd(self, verb: str, **texts: str) -> Any:
         body = {name: base64.b64encode(text.encode()).decode() for name, text in {"key": "/casbook/layout", **texts}.items()}
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"{self.etcd_url}/v3/kv/{verb}", json.dumps(body).encode()) as answer:
+        with direct.open(f"{self.etcd.url}/v3/kv/{verb}", json.dumps(body).encode()) as answer:
             return json.load(answer)
 
     def read_layout(self) -> Any:
@@ -72,16 +60,15 @@ class ClusterCase(Case):
         self.write_layout({**layout, "revision": layout["revision"] + 1, "slots": runs})
 
     def resize(self, host: Host, options: str) -> None:
-        host.daemon.end()
+        host.daemon.stop()
         host.casbook(f"resize b {options}")
-        host.serve()
+        host.start()
 
     def lose_disk(self, host: Host) -> None:
         host.daemon.end(signal.SIGKILL)
-        config = host.config.read_text()
-        shutil.rmtree(host.folder)
-        host.folder.mkdir()
-        host.config.write_text(config)
+        shutil.rmtree(host.journal)
+        for file in host.shm.iterdir():
+            file.unlink()
 
     def found(self, *more: Any) -> None:
         for group, host in enumerate(self.hosts, 1):
@@ -116,7 +103,7 @@ class Routing(ClusterCase):
         self.assertEqual(wire(f"MGET {ALICE} {SHOP}"), [None, None])
         self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT: expected in a cluster")
         self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR", 1))
-        with casbook.Book.observe("b", self.one.folder) as book:  # by the C interface
+        with casbook.Book.observe("b", self.one.shm) as book:  # by the C interface
             self.assertEqual([book.route(ALICE), book.route(BOB)], [(749, 1, True), (8955, 2, False)])
         for host in self.hosts:
             asked = host.gateway.connect()
@@ -210,10 +197,10 @@ class Across(ClusterCase):
         self.two.gateway.expect("event=crossings_wait group=1")
         for process in (self.two.gateway, self.two.daemon):
             process.end(signal.SIGKILL)
-        self.two.serve()
+        self.two.start()
         for host in self.hosts:
             self.start_gateway(host)
-        eventually(lambda: self.funds(BANK) == "-6.00/0.00")
+        until(lambda: self.funds(BANK) == "-6.00/0.00")
         self.assertEqual(self.funds(ALICE), "5.00/0.00")
 
     def test_nothing_is_credited_or_answered_before_the_other_side_is_durable(self) -> None:
@@ -222,8 +209,8 @@ class Across(ClusterCase):
         for stopped, credited in ((self.two, "0.00"), (self.one, "2.00")):
             stopped.daemon.pause()
             self.assert_refused(wire(payment(credited) + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
-            eventually(lambda: self.one.ask(f"balance b {ALICE}")["available"] == credited)
-            self.assertEqual(self.two.ask(f"balance b {BANK}")["held"], "1.00")
+            until(lambda: self.one.ask_one(f"balance b {ALICE}")["available"] == credited)
+            self.assertEqual(self.two.ask_one(f"balance b {BANK}")["held"], "1.00")
             stopped.daemon.send_signal(signal.SIGCONT)
             fields(wire(payment(credited)))
 
@@ -231,14 +218,14 @@ class Across(ClusterCase):
 class Placement(ClusterCase):
     def test_payments_and_restarts_need_no_etcd_and_a_lost_one_is_filled_again(self) -> None:
         self.found()
-        self.etcd.end(signal.SIGKILL)
+        self.etcd.server.end(signal.SIGKILL)
         for host in self.hosts:
             host.gateway.end(signal.SIGKILL)
             self.start_gateway(host)
         fields(self.ask(payment("p")))
         self.one.gateway.expect("event=etcd_unreachable")
-        self.assertIn(f"etcd at {self.etcd_url}", self.groups("apply", 3))
-        self.start_etcd("empty")
+        self.assertIn(f"etcd at {self.etcd.url}", self.groups("apply", 3))
+        self.etcd.start_empty()
         self.assertIn("casbook groups add", self.groups("show", 1))
         self.groups(f"add 2 {self.two.gateway.endpoint}")
         self.assertEqual([row["ranges"] for row in self.rows("show")], [["0-8191"], ["8192-16383"]])
@@ -272,10 +259,10 @@ class Placement(ClusterCase):
         self.found()
         for account in (SHOP, BOB):
             fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {account} 1 TTL forever"))
-        eventually(lambda: 'both groups have an open hold "h"' in self.groups("apply --drain 2 --timeout 2s", 4))
+        until(lambda: 'both groups have an open hold "h"' in self.groups("apply --drain 2 --timeout 2s", 4))
         fields(self.ask(payment("p", payer=BOB)))
         fields(self.ask(f"CASBOOK.VOID h ACCOUNT {SHOP}"))
-        eventually(lambda: self.rows("show")[1]["slots"] == 0)
+        until(lambda: self.rows("show")[1]["slots"] == 0)
         self.assertTrue(self.rows("audit")[0]["ok"])
         self.assertEqual(self.funds(BOB), "-2.00/1.00")
 
@@ -284,7 +271,7 @@ class Placement(ClusterCase):
 class Guarded(ClusterCase):
     def test_groups_log_in_over_tls_and_nobody_else_speaks_for_one(self) -> None:
         for name, more in (("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost,"
-                                                f"IP:{self.net}.1,IP:{self.net}.2")):
+                                                f"IP:{self.one.address},IP:{self.two.address}")):
             run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem {more}".split(),
                 cwd=self.folder)
         (self.folder / "password").write_text("secret\r\n")
@@ -316,11 +303,11 @@ class ClusterClients(ClusterCase):
             for client in everyone:
                 client.expect(progress, client.count(progress) + 5)
         for client in everyone:
-            client.end()
+            client.stop()
         for name, client in clients.items():
-            for line in client.log.read_text().splitlines():
+            for line in client.said().splitlines():
                 if line.startswith("won "):
                     self.assertEqual(self.ask(f"GET lock:{line[4:]}"), name)
-        eventually(lambda: self.funds(BANK).endswith("/0.00"))
+        until(lambda: self.funds(BANK).endswith("/0.00"))
         unanswered = float(self.funds(ALICE).split("/")[0]) - sum(payer.count(progress) for payer in payers)
         self.assertIn(unanswered, (0, 1, 2))

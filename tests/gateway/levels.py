@@ -2,7 +2,8 @@
 import signal
 import time
 
-from harness import CASBOOK, BookCase, Process, eventually, payment
+from cases import CASBOOK, BookCase, payment
+from scene import Process, until
 from wire import Refusal, Wire, fields
 
 
@@ -23,14 +24,14 @@ class Levels(BookCase):
         expected = self.redis.info("total_commands_processed") + len(requests)
         wires = [self.gateway.connect().send(request) for request in requests]
         own = iter(range(1, 10**6))  # each INFO counts too
-        eventually(lambda: self.redis.info("total_commands_processed") == expected + next(own))
+        until(lambda: self.redis.info("total_commands_processed") == expected + next(own))
         self.assertEqual([request for request, wire in zip(requests, wires) if not wire.is_silent()], [])
         return wires
 
     def lose_memory(self) -> None:
         self.host.daemon.end(signal.SIGKILL)
-        (self.host.folder / "casbook.b").unlink()
-        self.host.serve()
+        (self.host.shm / "casbook.b").unlink()
+        self.host.start()
         self.gateway.expect("book_attached", 2)
 
     def test_every_answer_waits_for_the_disk_also_at_a_stop(self) -> None:
@@ -68,11 +69,11 @@ class Levels(BookCase):
 
     def test_without_a_daemon_nothing_is_done_at_a_lower_level(self) -> None:
         self.host.daemon.end(signal.SIGKILL)
-        eventually(lambda: isinstance(self.redis("GET k"), Refusal))
+        until(lambda: isinstance(self.redis("GET k"), Refusal))
         for request in (payment("p"), "SET k v"):
             self.assert_refused(self.redis(request), "^CASBOOK level_unavailable retry=now")
-        self.host.serve()
-        eventually(lambda: self.redis("GET k") is None)
+        self.host.start()
+        until(lambda: self.redis("GET k") is None)
         self.assertEqual(self.available("alice"), "0.00")
 
     def test_a_read_waits_for_its_position(self) -> None:
@@ -90,7 +91,7 @@ class Moving(BookCase):
     def test_a_resize_refuses_no_request_and_keeps_tokens(self) -> None:
         self.redis("SET job me")
         guard = " GUARD job " + self.redis("CASBOOK.TOKEN job")
-        resize = Process(self, CASBOOK, *"resize b --leases 5000 --dir".split(), self.host.folder)
+        resize = Process(self, CASBOOK, *"resize b --leases 5000 --dir".split(), self.host.shm)
         count = 0
         while resize.poll() is None and count < 5000:
             self.assertNotIsInstance(self.redis(payment(count := count + 1) + guard), Refusal)
@@ -103,7 +104,7 @@ class Moving(BookCase):
         self.host.casbook("destroy b")
         self.gateway.expect("book_left")
         self.assert_refused(self.redis(payment("p") + " TIMEOUT 20"), "retry=now.*book_missing")
-        self.host.serve()
+        self.host.start()
         self.host.casbook("ledger open b JPY --scale 0")
         self.host.casbook("account open b first --ledger JPY")
         self.host.open_accounts()

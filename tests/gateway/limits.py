@@ -1,5 +1,6 @@
 """Past a limit a client is refused, and the others go on."""
-from harness import BookCase, eventually
+from cases import BookCase
+from scene import until
 from wire import encode
 
 
@@ -22,7 +23,7 @@ class Limits(BookCase):
         self.assertEqual((first("PING"), second("PING")), ("PONG", "PONG"))
         self.assert_refused(gateway.connect().read(), "max number of clients")
         first.close()
-        eventually(lambda: second.info("connected_clients") == 1)
+        until(lambda: second.info("connected_clients") == 1)
         self.assertEqual(gateway.connect()("PING"), "PONG")
 
     def test_an_idle_client_is_closed(self) -> None:
@@ -42,7 +43,7 @@ class Limits(BookCase):
         gateway = self.another_gateway("--max-memory", "1MiB")
         wires = [gateway.connect().send_bytes(encode("ECHO", "x" * 60000)[:-1]) for _ in range(18)]
         gateway.expect("client_evicted")
-        self.assert_refused(eventually(lambda: next((w for w in wires if not w.is_silent()), None)).read(), "^OOM")
+        self.assert_refused(until(lambda: next((w for w in wires if not w.is_silent()), None)).read(), "^OOM")
 
     def test_a_pipeline_of_slow_scripts_lets_others_in(self) -> None:
         slow = b"EVAL 'repeat string.rep(1, 99999) until false' 0\n"

@@ -2,7 +2,8 @@
 import random
 import time
 
-from harness import CASBOOK, BookCase, Process, eventually, needs
+from cases import CASBOOK, BookCase, needs
+from scene import Process, until
 from wire import Refusal
 
 
@@ -38,8 +39,8 @@ class Locks(BookCase):
     def test_a_lock_expires_and_is_never_entered_again(self) -> None:
         self.assertEqual([self.redis("SET k v NX") for _ in range(2)], ["OK", None])
         self.assertEqual([self.redis(f"PEXPIRE k 20 {option}") for option in ("GT", "LT")], [0, 1])
-        eventually(lambda: self.redis("SET k w NX EX 100000") == "OK")
-        self.assertEqual(self.host.ask("lease list b")["value"], "w")
+        until(lambda: self.redis("SET k w NX EX 100000") == "OK")
+        self.assertEqual(self.host.ask_one("lease list b")["value"], "w")
         self.assertEqual([self.redis(f"DELEX k IFEQ {value}") for value in "vw"], [0, 1])
         self.assertAlmostEqual(int(self.redis("TIME")[0]), time.time(), delta=100)
 
@@ -63,7 +64,7 @@ class Locks(BookCase):
         self.assertEqual(self.redis("MSETNX", *range(32)), 1)
 
     def test_the_lease_of_a_process_is_seen_and_not_changed(self) -> None:
-        token = self.host.ask("lease acquire b own --ttl 1h")["token"]
+        token = self.host.ask_one("lease acquire b own --ttl 1h")["token"]
         self.host.casbook("lease acquire b shared --ttl 1h --shared")
         self.assertEqual(self.redis("GET own"), f"casbook:{token}")
         for key in ("own", "shared"):
@@ -73,8 +74,8 @@ class Locks(BookCase):
 
     def test_a_lock_that_is_being_revoked_is_not_said_to_be_extended(self) -> None:
         self.redis("SET k v")
-        revoker = Process(self, CASBOOK, *"lease revoke b k --grace 10m --dir".split(), self.host.folder)
-        eventually(lambda: self.redis("TTL k") > 0)
+        revoker = Process(self, CASBOOK, *"lease revoke b k --grace 10m --dir".split(), self.host.shm)
+        until(lambda: self.redis("TTL k") > 0)
         for request in ("EXPIRE k 3600", "SET k v XX EX 3600", "PERSIST k"):
             self.assert_refused(self.redis(request), "being revoked")
         self.assertEqual(self.redis("DEL k"), 1)

@@ -1,7 +1,8 @@
 """CASBOOK.PAY and the other commands on money."""
 import itertools
 
-from harness import BookCase, Case, Host, eventually, payment
+from cases import BookCase, Case, Host, payment
+from scene import until
 from wire import fields
 
 
@@ -12,7 +13,7 @@ class Payments(BookCase):
         first = fields(self.redis(payment("p", "12.5")))
         self.assertEqual((first["replayed"], first["level"]), (0, "durable"))
         self.assertEqual(fields(self.redis(payment("p", "12.50"))), {**first, "replayed": 1})
-        by_command = self.host.ask("pay b --id p --debit bank --credit alice --amount 12.50 --ledger EUR")
+        by_command = self.host.ask_one("pay b --id p --debit bank --credit alice --amount 12.50 --ledger EUR")
         self.assertEqual(by_command["position"], first["position"])
         self.assert_refused(self.redis(payment("p", "13")), "^CASBOOK payment_conflict retry=never")
         self.assertEqual(self.available("alice"), "12.50")
@@ -95,8 +96,9 @@ class Payments(BookCase):
 class LateDuplicates(Case):
     def test_a_refused_copy_leaves_the_sale_refundable(self) -> None:
         host = Host(self)
-        host.config.write_text(host.config.read_text().replace("payments = 20000", 'payments = 200, window = "1s", holds = 99'))
-        host.serve()
+        host.config.write_text(host.config.read_text().replace("payments = 20000", "payments = 200"))
+        host.configure_table("arena", window="1s", holds=99)
+        host.start()
         host.open_accounts()
         redis, numbers = host.start_gateway().connect(), itertools.count()
         sale = payment("sale", "1", "alice", "shop")
@@ -108,6 +110,6 @@ class LateDuplicates(Case):
                 redis(payment(next(numbers), payee="shop"))
             return "insufficient_available" in str(redis(sale))
 
-        eventually(is_judged_anew)
-        eventually(lambda: "payment_window_full" not in str(redis("CASBOOK.REFUND r EUR OF sale")))
+        until(is_judged_anew)
+        until(lambda: "payment_window_full" not in str(redis("CASBOOK.REFUND r EUR OF sale")))
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "1.00")

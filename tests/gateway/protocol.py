@@ -3,7 +3,7 @@ import random
 import signal
 import socket
 
-from harness import BookCase, Gateway
+from cases import CASBOOK, BookCase, Gateway
 from wire import encode
 
 
@@ -58,16 +58,16 @@ class Protocol(BookCase):
 
 class Starting(BookCase):
     def test_the_socket_has_the_rights_of_the_book_and_outlives_no_gateway(self) -> None:
-        path = self.host.folder / "casbook-gateway.b.sock"
+        path = self.host.shm / "casbook-gateway.b.sock"
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.redis("SET k v"), "OK")
         self.assertIn("--socket", self.host.casbook("gateway b --listen none", 3))
         self.gateway.end(signal.SIGKILL)
-        again = Gateway(self, "b", "--dir", self.host.folder, "--listen", "127.0.0.1:0")
+        again = Gateway(self, CASBOOK, "b", "--dir", self.host.shm, "--listen", "127.0.0.1:0")
         wire = self.connect(str(path))
         self.assertEqual(wire("GET k"), "v")
         wire.close()
-        self.assertEqual(again.end(), 0)
+        self.assertEqual(again.stop(), 0)
         self.assertFalse(path.exists())
 
     def test_options_win_over_the_file(self) -> None:

@@ -2,8 +2,8 @@
 import contextlib
 import signal
 
-from group import GroupCase
-from harness import BookCase, eventually, payment
+from cases import BookCase, GroupCase, payment
+from scene import until
 from wire import Refusal, Wire, encode, fields
 
 READS = ["CASBOOK.BALANCE alice", "CASBOOK.HISTORY alice", "CASBOOK.PAYMENT paid", "CASBOOK.PAYMENT unknown",
@@ -59,10 +59,10 @@ class Confirmed(GroupCase):
             is_answered = not any([isinstance(wire.read(), Refusal) for _ in requests])
             return is_answered and [wire.info("casbook_confirmation_rounds") - before]
 
-        self.assertIn(eventually(lambda: count_rounds(["GET k", "CASBOOK.BALANCE alice"] * 1000))[0], range(1, 500))
+        self.assertIn(until(lambda: count_rounds(["GET k", "CASBOOK.BALANCE alice"] * 1000))[0], range(1, 500))
         ids = iter(range(10**6))
         commits = lambda n: [payment(n), f"SET lock{n} v NX", f"EXPIRE lock{n} 600", f"DEL lock{n}"]
-        self.assertEqual(eventually(lambda: count_rounds(commits(next(ids)))), [0])
+        self.assertEqual(until(lambda: count_rounds(commits(next(ids)))), [0])
 
 
 class Alone(BookCase):

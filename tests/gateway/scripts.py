@@ -2,7 +2,7 @@
 import hashlib
 from typing import Any
 
-from harness import BookCase
+from cases import BookCase
 
 
 class Scripts(BookCase):

@@ -1,5 +1,6 @@
 """Grant and fencing token in one step, and no token for a grant that was lost."""
-from harness import BookCase, eventually, payment
+from cases import BookCase, payment
+from scene import until
 from wire import Wire, encode, fields
 
 
@@ -21,7 +22,7 @@ class Tokens(BookCase):
         self.assertEqual([self.redis(each) for each in ("CASBOOK.ACQUIRE k 1 TTL 5", "GET k", "TTL k")], [None, "1", -1])
         self.redis("PEXPIRE k 1")
         successor = self.gateway.connect()
-        second = eventually(lambda: successor("CASBOOK.ACQUIRE k 1 TTL 600000"))
+        second = until(lambda: successor("CASBOOK.ACQUIRE k 1 TTL 600000"))
         self.assertGreater(int(second), int(first))
         self.assertIn(self.redis("TTL k"), range(400, 601))
         self.assert_refused(self.redis(f"{payment('late')} GUARD k {first}"), "lease_superseded")
@@ -53,7 +54,7 @@ class Tokens(BookCase):
         """Lets the lock of self.redis expire, and returns the next holder, which has the same value."""
         successor = self.gateway.connect()
         self.redis("PEXPIRE", key, 1)
-        eventually(lambda: successor("SET", key, value, "NX"))
+        until(lambda: successor("SET", key, value, "NX"))
         return successor
 
     def test_a_connection_gets_no_token_for_a_lost_grant(self) -> None:

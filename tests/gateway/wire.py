@@ -4,7 +4,8 @@ import socket
 import ssl
 from typing import Any, Optional, Union
 
-PATIENCE = 60.0  # seconds; only a failing test waits so long
+from scene import PATIENCE
+
 Address = Union[str, tuple[str, int]]
 Word = Union[str, int]
 

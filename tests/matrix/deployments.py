@@ -1,32 +1,25 @@
 """The ways in which a book is served: by one host, by a cluster, or by two groups."""
-import signal
 from pathlib import Path
 from typing import Any
 
-from scene import Group, Host, Process, Scene, until
-from stores import Etcd
+from scene import Etcd, Gateway, Group, Host, Scene, need, until
 
 
 class Server(Host):
     """A host with a daemon and a gateway."""
 
-    gateway: Process | None = None
+    gateway: Gateway | None = None
 
     def __init__(self, scene: Scene, node: int = 0, *, has_archive: bool, book: str = "till") -> None:
-        super().__init__(scene, node)
-        self.book = book
-        self.gateway_address = (self.address, 17479)
-        self.gateway_endpoint = f"{self.address}:17479"
-        self.gateway_options = ""
-        self.config.write_text(self.config.read_text().replace('book = "till"', f'book = "{book}"'))
-        self.configure(f"journal.archive = {str(has_archive).lower()}")
+        super().__init__(scene, node, book)
+        self.gateway_options: list[str] = []
+        self.configure_table("journal", archive=has_archive)
 
-    def start_gateway(self) -> None:
+    def ensure_gateway(self) -> None:
         """Does nothing if the gateway runs, so that it has to follow the book through an operation."""
         if self.gateway is None:
-            self.gateway = self.spawn(f"gateway {self.config} --listen {self.gateway_endpoint} --socket none "
-                                      f"--timeout 50s {self.gateway_options}")
-            self.gateway.await_words("event=gateway_ready")
+            self.start_gateway("--listen", self.gateway_endpoint, "--socket", "none", "--timeout", "50s",
+                               *self.gateway_options)
 
     def stop_gateway(self) -> None:
         if self.gateway:
@@ -34,8 +27,7 @@ class Server(Host):
             self.gateway = None
 
     def stop(self) -> None:
-        self.daemon.end(signal.SIGTERM)
-        assert self.daemon.returncode == 0, self.daemon.said()
+        assert self.daemon.stop() == 0, self.daemon.said()
 
     def lose_memory(self) -> None:
         """Has the effect of a reboot: all processes are gone, and so is everything in shared memory."""
@@ -78,7 +70,7 @@ class Deployment:
             host.start()
         for host in hosts:
             host.daemon.await_words("event=serving")
-            host.start_gateway()
+            host.ensure_gateway()
         self.has_new_leader()
 
     def has_new_leader(self) -> bool:
@@ -102,11 +94,12 @@ class Deployment:
 
     def join_groups(self) -> None:
         """Makes each host a group of a sharded deployment."""
+        need("etcd")
         self.etcd = Etcd(self.scene)
         for group, host in self.leaders().items():
             host.stop_gateway()
-            host.gateway_options = f"--etcd {self.etcd.url} --move-pause 10s"
-            host.start_gateway()
+            host.gateway_options = ["--etcd", self.etcd.url, "--move-pause", "10s"]
+            host.ensure_gateway()
             self.groups(f"add {group} {host.gateway_endpoint}")
         self.is_sharded = True
 
@@ -126,9 +119,7 @@ class Cluster(Deployment):
 
     def make_hosts(self) -> list[Server]:
         hosts = [Server(self.scene, node, has_archive=self.has_archive) for node in (1, 2, 3)]
-        hosts[0].run(f"cluster keygen {self.scene.folder}/key")
-        for host in hosts:
-            host.configure_group(hosts)
+        Group(hosts).configure()
         self.lost_hosts: list[Server] = []
         self.leader = hosts[0]
         self._term = ""

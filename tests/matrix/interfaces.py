@@ -277,7 +277,7 @@ class Gateway(Interface):
         replies: list[Any] = []
 
         def is_answered() -> bool:
-            with contextlib.closing(Wire(self.deployment.host_of(key).gateway_address)) as wire:
+            with contextlib.closing(Wire(self.deployment.host_of(key).gateway.address)) as wire:
                 replies.append(wire(*words))
             if not str(replies[-1]).startswith(("CLUSTERDOWN", "MOVED")):
                 return True

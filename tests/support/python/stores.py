@@ -1,12 +1,11 @@
-"""A PostgreSQL, a Redis and an etcd of the test's own."""
+"""A PostgreSQL and a Redis of the test's own."""
 import glob
 import json
 import os
-import re
 import signal
 from typing import Any
 
-from scene import Process, Scene, need, own_address, run, until
+from scene import REDIS_PORT, Process, Scene, need, own_address, run, until
 
 
 class Postgres:
@@ -44,30 +43,19 @@ class Redis:
 
     def __init__(self, scene: Scene) -> None:
         self._scene, self.address = scene, own_address()
-        self.url = f"redis://:p%40ss%2Fword@{self.address}:16379/3"
+        self.url = f"redis://:p%40ss%2Fword@{self.address}:{REDIS_PORT}/3"
         self.start()
 
     def start(self) -> None:
-        self.server = Process(self._scene, need("redis-server"), "--bind", self.address, "--port", 16379,
+        self.server = Process(self._scene, need("redis-server"), "--bind", self.address, "--port", REDIS_PORT,
                               "--save", "", "--dir", self._scene.folder, "--requirepass", self.PASSWORD)
         self.server.await_words("Ready to accept")
 
     def call(self, *words: object) -> Any:
-        return json.loads(run("redis-cli", "-h", self.address, "-p", 16379, "-n", 3, "--json", *words,
+        return json.loads(run("redis-cli", "-h", self.address, "-p", REDIS_PORT, "-n", 3, "--json", *words,
                               env={**os.environ, "REDISCLI_AUTH": self.PASSWORD}).stdout)
 
     def await_balance(self, account: str, available: str, held: str = "0.00") -> None:
         key = f"casbook:till:balance:{account}"
         until(lambda: self.call("HMGET", key, "available", "held") == [available, held],
               lambda: self.call("HGETALL", key))
-
-
-class Etcd:
-    def __init__(self, scene: Scene) -> None:
-        address = own_address()
-        self.url, peer = f"http://{address}:17481", f"http://{address}:17482"
-        self.server = Process(scene, need("etcd"), "--data-dir", scene.make_folder("/dev/shm"),
-                              "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
-                              "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                              "--initial-cluster", f"default={peer}")
-        until(lambda: re.search("serving (insecure )?client", self.server.said()), self.server.said)

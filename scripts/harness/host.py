@@ -1,0 +1,110 @@
+"""A host: an address, folders and a configuration for one book, with a daemon and a gateway."""
+import json
+import os
+import shlex
+import subprocess
+from pathlib import Path
+from typing import Any, Sequence, TypeVar
+
+from .addresses import DAEMON_PORT, GATEWAY_PORT, own_address
+from .process import Process, run
+from .workspace import Owner, make_folder
+
+H = TypeVar("H", bound="Host")
+
+
+class Gateway(Process):
+    """Runs `casbook gateway`, and is ready for clients when the constructor returns."""
+
+    def __init__(self, owner: Owner, program: Path, *arguments: object) -> None:
+        super().__init__(owner, program, "gateway", *arguments)
+        self.await_words("event=gateway_ready")
+        ip, port = self.expect(r'event=listening address="?([\d.]+):(\d+)')
+        self.address: tuple[str, int] = (ip, int(port))
+        self.endpoint = f"{ip}:{port}"
+
+
+class Host:
+    """`shm` holds the arena. `folder` holds the configuration and the journal, on the owner's file system."""
+
+    daemon: Process
+    gateway: Gateway
+    gateway_class = Gateway
+
+    def __init__(self, owner: Owner, program: Path, book: str, node: int = 0) -> None:
+        """`node` is the host's id in its cluster, or 0 if it has no cluster."""
+        self.owner = owner
+        self.program = program  # of the daemon and the gateway; commands are looked up in env["PATH"]
+        self.book = book
+        self.node = node
+        self.address = own_address()
+        self.gateway_endpoint = f"{self.address}:{GATEWAY_PORT}"
+        self.folder = make_folder(owner, owner.folder.parent)
+        self.shm = make_folder(owner, "/dev/shm")
+        self.config = self.folder / f"{book}.toml"
+        self.journal = self.folder / "journal"
+        self.env = {**os.environ, "CASBOOK_DIR": str(self.shm), "PATH": f"{program.parent}:{os.environ['PATH']}"}
+        self._command = program.name
+        self.configure(f'book = "{book}"')
+        self.configure_table("arena", directory=str(self.shm))
+        self.configure_table("journal", directory=str(self.journal))
+
+    def configure(self, lines: str) -> None:
+        """Appends TOML. After configure_group(), the lines belong to the table [cluster]."""
+        with self.config.open("a") as file:
+            file.writelines(line.strip() + "\n" for line in lines.splitlines())
+
+    def configure_table(self, table: str, **values: str | int) -> None:
+        """Appends one dotted key for each value. Call it before configure_group()."""
+        for key, value in values.items():
+            self.configure(f"{table}.{key} = {json.dumps(value, ensure_ascii=False)}")
+
+    def configure_group(self, hosts: Sequence["Host"], name: str = "", election_timeout: str = "600ms") -> None:
+        """Makes it a member of the cluster of these hosts. All clusters of one owner share a key."""
+        key = self.owner.folder / "key"
+        if not key.exists():
+            self.run(f"cluster keygen {shlex.quote(str(key))}")
+        nodes = ", ".join(f'{{id = {host.node}, address = "{host.address}:{DAEMON_PORT}"}}' for host in hosts)
+        self.configure(f"""[cluster]
+            id = "{name or self.book}"
+            node = {self.node}
+            nodes = [{nodes}]
+            key_file = "{key}"
+            mode = "unicast"
+            election_timeout = "{election_timeout}" """)
+
+    def start(self: H) -> H:
+        """Starts the daemon. Waits until it serves only if it has no cluster, because a member needs the others."""
+        self.daemon = Process(self.owner, self.program, "serve", self.config, env=self.env)
+        if not self.node:
+            self.daemon.await_words("event=serving")
+        return self
+
+    def start_gateway(self, *options: object) -> Gateway:
+        """Starts a gateway with the host's configuration. A member of a cluster must have been started before."""
+        if self.node:
+            self.daemon.expect("event=(serving|started)")  # the book exists from then on
+        self.gateway = self.gateway_class(self.owner, self.program, self.config, *options)
+        return self.gateway
+
+    def kill(self) -> None:
+        """Kills the daemon and the gateway."""
+        self.daemon.end()
+        self.gateway.end()
+
+    def spawn(self, line: str, **options: Any) -> Process:
+        """Starts the command `casbook LINE` on this host."""
+        return Process(self.owner, self._command, *shlex.split(line), env=self.env, **options)
+
+    def run(self, line: str, code: int | None = 0, **options: Any) -> "subprocess.CompletedProcess[str]":
+        """Runs the command `casbook LINE` on this host."""
+        return run(self._command, *shlex.split(line), code=code, env=self.env, **options)
+
+    def ask(self, line: str, code: int | None = 0) -> list[Any]:
+        """Runs a command with --json, and returns one value for each line that it prints."""
+        return [json.loads(each) for each in self.run(line + " --json", code).stdout.splitlines()]
+
+    def leads(self) -> bool:
+        answers = self.ask(f"cluster status {self.book}", None)
+        status = answers[0].get("cluster") if answers else None
+        return bool(status and status["leads"] and self.daemon.poll() is None)

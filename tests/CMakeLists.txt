@@ -112,6 +112,8 @@ foreach(check check-layers check-order-tags check-style)
   add_test(NAME style.${check}.self-test COMMAND ${PROJECT_SOURCE_DIR}/scripts/${check} --self-test)
   set_tests_properties(style.${check}.self-test PROPERTIES LABELS style TIMEOUT 120 SKIP_RETURN_CODE 77)
 endforeach()
+add_test(NAME style.check-python COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-python)
+set_tests_properties(style.check-python PROPERTIES LABELS style TIMEOUT 300 SKIP_RETURN_CODE 77)
 
 # The protocol as a model: every interleaving of two executors. The rest of it takes minutes.
 add_test(NAME model.commit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run --quick)

@@ -55,7 +55,8 @@ def compare_payments(options: argparse.Namespace, host_count: int) -> None:
                 deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
         ways = [(3, NEAR), (1, NEAR), (1, FAR)]
         for number, (clients, pipeline, count) in enumerate(loads):
-            rates = [[measure_rate(deployment.leader(group).gateway, f"{chr(97 + 3 * number + way)}{turn}-", payee, clients, pipeline, count)
+            rates = [[measure_rate(deployment.leader(group).gateway, f"{chr(97 + 3 * number + way)}{turn}-",
+                                   payee, clients, pipeline, count)
                       for way, (group, payee) in enumerate(ways)] for turn in range(options.rounds)]
             alone, within, across = (statistics.median(turn[way] for turn in rates) for way in range(len(ways)))
             print(f"| {host_count} | {clients} x {pipeline} | {alone:,.0f} | {within:,.0f} | {across:,.0f} | {across / within:.2f} |", flush=True)

@@ -16,7 +16,7 @@ from decimal import Decimal
 from typing import Any, Iterator
 from unittest import mock
 
-from scene import PATIENCE, ROOT, Host, Process, Scene, main, need, run, until
+from scene import PATIENCE, ROOT, Host, Process, Scene, main, run, until
 
 import casbook
 from casbook import Book, LeaseState, Level, Payment, Posting, Retry
@@ -358,9 +358,6 @@ class Distribution(Scene):
             env = {"PYTHONPATH": target, "CASBOOK_DIR": target,
                    "LD_LIBRARY_PATH": os.path.dirname(os.environ["CASBOOK_LIBRARY"])}
             self.assertIn("insufficient_available", run(sys.executable, "-c", example, env=env).stdout)
-
-    def test_it_is_typed(self) -> None:
-        run(need("mypy"), "--strict", "--cache-dir=/dev/null", PACKAGE / "casbook", env={"PATH": os.environ["PATH"]})
 
 
 main()

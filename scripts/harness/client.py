@@ -1,9 +1,9 @@
 """A client of the gateways of a sharded deployment."""
-import socket
 import time
-from typing import IO, Any
+from typing import Any
 
 from .polling import PATIENCE, Failure
+from .wire import Wire, fields
 
 
 class Client:
@@ -11,7 +11,7 @@ class Client:
 
     def __init__(self, gateways: list[str]) -> None:
         self.gateways, self.turn = gateways, 0
-        self.links: dict[str, IO[bytes]] = {}
+        self.wires: dict[str, Wire] = {}
         self.homes: dict[str, str] = {}
 
     def ask(self, key: str, request: str) -> Any:
@@ -33,23 +33,13 @@ class Client:
 
     def try_once(self, gateway: str, request: str, asking: bool) -> Any:
         try:
-            if gateway not in self.links:
-                host, port = gateway.split(":")
-                with socket.create_connection((host, int(port)), timeout=10) as connection:
-                    self.links[gateway] = connection.makefile("rwb")  # type: ignore[assignment]
-            link = self.links[gateway]
-            link.write(b"ASKING\r\n" * asking + request.encode() + b"\r\n")
-            link.flush()
-            return [read_answer(link) for _ in range(1 + asking)][-1]
+            if gateway not in self.wires:
+                ip, port = gateway.split(":")
+                self.wires[gateway] = Wire((ip, int(port)), timeout=10)
+            if asking:
+                self.wires[gateway]("ASKING")
+            answer = self.wires[gateway](request)
         except OSError as error:
-            self.links.pop(gateway, None)
+            self.wires.pop(gateway, None)
             return str(error)
-
-
-def read_answer(link: IO[bytes]) -> Any:
-    line = link.readline().decode().rstrip()
-    if not line:
-        raise ConnectionError("closed")
-    if line[0] == "*":
-        return {read_answer(link): read_answer(link) for _ in range(int(line[1:]) // 2)}
-    return link.readline().decode().rstrip() if line[0] == "$" else line[1:]
+        return fields(answer) if isinstance(answer, list) else answer

@@ -92,6 +92,11 @@ class Host:
         self.daemon.end()
         self.gateway.end()
 
+    def clear_shm(self) -> None:
+        """Deletes everything in shared memory, as a reboot does."""
+        for file in self.shm.iterdir():
+            file.unlink()
+
     def spawn(self, line: str, **options: Any) -> Process:
         """Starts the command `casbook LINE` on this host."""
         return Process(self.owner, self._command, *shlex.split(line), env=self.env, **options)

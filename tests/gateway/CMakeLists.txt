@@ -15,7 +15,9 @@ add_test(NAME gateway.install-clients
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install-clients ${CMAKE_CURRENT_BINARY_DIR})
 set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_SETUP redis_clients TIMEOUT 300)
 
-set(modules ${PROJECT_SOURCE_DIR}/tests/support/python:${PROJECT_SOURCE_DIR}/engine/bindings/python)
+set(modules scripts tests/support/python engine/bindings/python)
+list(TRANSFORM modules PREPEND ${PROJECT_SOURCE_DIR}/)
+list(JOIN modules : modules)
 foreach(file access clients examples failover group_admission group_guards group_retries groups levels limits locks payments protocol reads scripts tokens)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
   file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")

@@ -4,8 +4,8 @@ import socket
 import ssl
 
 from cases import CASBOOK, BookCase, Gateway, GroupCase, needs, payment, run_for_text
+from harness.wire import Refusal, Wire
 from scene import run, until
-from wire import Refusal, Wire
 
 
 def hashed(password: str) -> str:

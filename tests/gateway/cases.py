@@ -9,8 +9,8 @@ import unittest
 from typing import Any, Optional
 
 import scene
+from harness.wire import Address, Refusal, Wire, Word, fields
 from scene import BUILD, Group, Scene, run, until
-from wire import Address, Refusal, Wire, Word, fields
 
 HERE = pathlib.Path(__file__).resolve().parent
 CASBOOK = BUILD / "casbook"

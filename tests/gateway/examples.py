@@ -6,8 +6,8 @@ import sys
 from typing import Any
 
 from cases import HERE, WITH_CLIENTS, GroupCase, needs_new_redis_py, needs_node
+from harness.wire import fields
 from scene import PATIENCE, Process
-from wire import fields
 
 
 def put(port: int, name: str, **order: Any) -> tuple[int, Any]:

@@ -6,8 +6,8 @@ import sys
 import time
 
 from cases import HERE, WITH_CLIENTS, GroupCase, ask_once, needs_new_redis_py, needs_node, payment
+from harness.wire import Refusal, encode, fields
 from scene import Process, until
-from wire import Refusal, encode, fields
 
 
 class Following(GroupCase):

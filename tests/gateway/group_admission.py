@@ -5,8 +5,8 @@ from typing import Any
 
 from cases import CASBOOK, Host, payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
+from harness.wire import fields
 from scene import run, until
-from wire import fields
 
 
 class RestoreCase(ClusterCase):

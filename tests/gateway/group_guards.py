@@ -3,8 +3,8 @@ import signal
 
 from cases import CASBOOK, Host, payment
 from groups import ALICE, BANK, ClusterCase
+from harness.wire import fields
 from scene import Process, until
-from wire import fields
 
 
 class Settings(ClusterCase):

@@ -5,8 +5,8 @@ from typing import Any
 
 from cases import payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase, casbook
+from harness.wire import fields
 from scene import until
-from wire import fields
 
 from casbook import _c
 

@@ -12,8 +12,8 @@ from typing import Any, Optional
 from access import hashed
 from cases import (CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, needs, needs_new_redis_py, needs_node, payment,
                    run_for_text)
+from harness.wire import Refusal, encode, fields
 from scene import Etcd, Process, run, until
-from wire import Refusal, encode, fields
 
 import casbook
 
@@ -67,8 +67,7 @@ class ClusterCase(Case):
     def lose_disk(self, host: Host) -> None:
         host.daemon.end(signal.SIGKILL)
         shutil.rmtree(host.journal)
-        for file in host.shm.iterdir():
-            file.unlink()
+        host.clear_shm()
 
     def found(self, *more: Any) -> None:
         for group, host in enumerate(self.hosts, 1):

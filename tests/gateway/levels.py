@@ -3,8 +3,8 @@ import signal
 import time
 
 from cases import CASBOOK, BookCase, payment
+from harness.wire import Refusal, Wire, fields
 from scene import Process, until
-from wire import Refusal, Wire, fields
 
 
 class Levels(BookCase):

@@ -1,7 +1,7 @@
 """Past a limit a client is refused, and the others go on."""
 from cases import BookCase
+from harness.wire import encode
 from scene import until
-from wire import encode
 
 
 class Limits(BookCase):

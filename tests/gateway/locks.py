@@ -3,8 +3,8 @@ import random
 import time
 
 from cases import CASBOOK, BookCase, needs
+from harness.wire import Refusal
 from scene import Process, until
-from wire import Refusal
 
 
 @needs("redis-server")

@@ -2,8 +2,8 @@
 import itertools
 
 from cases import BookCase, Case, Host, payment
+from harness.wire import fields
 from scene import until
-from wire import fields
 
 
 class Payments(BookCase):

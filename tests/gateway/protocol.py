@@ -4,7 +4,7 @@ import signal
 import socket
 
 from cases import CASBOOK, BookCase, Gateway
-from wire import encode
+from harness.wire import encode
 
 
 class Protocol(BookCase):

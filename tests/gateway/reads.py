@@ -3,8 +3,8 @@ import contextlib
 import signal
 
 from cases import BookCase, GroupCase, payment
+from harness.wire import Refusal, Wire, encode, fields
 from scene import until
-from wire import Refusal, Wire, encode, fields
 
 READS = ["CASBOOK.BALANCE alice", "CASBOOK.HISTORY alice", "CASBOOK.PAYMENT paid", "CASBOOK.PAYMENT unknown",
          "CASBOOK.BALANCE nobody", "GET k", "GET free", "EXISTS k", "PTTL k", "CASBOOK.TOKEN k", "WATCH k", "DEL free",

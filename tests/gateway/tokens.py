@@ -1,7 +1,7 @@
 """Grant and fencing token in one step, and no token for a grant that was lost."""
 from cases import BookCase, payment
+from harness.wire import Wire, encode, fields
 from scene import until
-from wire import Wire, encode, fields
 
 
 class Tokens(BookCase):

@@ -4,7 +4,7 @@ if(NOT CASBOOK_PYTHON)
   return()
 endif()
 
-set(modules tests/support/python tests/gateway engine/bindings/python)
+set(modules scripts tests/support/python engine/bindings/python)
 list(TRANSFORM modules PREPEND ${PROJECT_SOURCE_DIR}/)
 list(JOIN modules : modules)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS scenarios.txt)

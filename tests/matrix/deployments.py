@@ -33,8 +33,7 @@ class Server(Host):
         """Has the effect of a reboot: all processes are gone, and so is everything in shared memory."""
         self.daemon.end()
         self.stop_gateway()
-        for file in self.shm.iterdir():
-            file.unlink()
+        self.clear_shm()
 
     def lose_disk(self) -> Path:
         """Returns the directory to which the journal was moved."""

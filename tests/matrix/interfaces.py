@@ -12,8 +12,8 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any, Iterator, NamedTuple
 
+from harness.wire import Refusal, Wire, fields
 from scene import PATIENCE, until
-from wire import Refusal, Wire, fields
 
 import casbook
 from deployments import Deployment, Server

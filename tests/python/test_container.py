@@ -29,8 +29,7 @@ class Container(Host):
         scene.addCleanup(run, "umount", "--lazy", self.shm)
 
     def start(self) -> "Container":
-        for file in self.shm.iterdir():
-            file.unlink()
+        self.clear_shm()
         uid, gid = IMAGE["USER"].split(":")
         words: list[object] = [need("bwrap"), "--unshare-user", "--uid", uid, "--gid", gid, "--cap-drop", "ALL",
                                "--unshare-pid", "--as-pid-1", "--die-with-parent", "--seccomp", 0,

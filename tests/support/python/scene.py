@@ -21,7 +21,7 @@ from harness.polling import PATIENCE, until
 from harness.process import Process, run
 from harness.workspace import make_folder
 
-# Tests import the harness through this module, which puts it on the path.
+# The tests import these names from here.
 __all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until"]
 
 

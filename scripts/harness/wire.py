@@ -4,7 +4,7 @@ import socket
 import ssl
 from typing import Any, Optional, Union
 
-from scene import PATIENCE
+from .polling import PATIENCE
 
 Address = Union[str, tuple[str, int]]
 Word = Union[str, int]
@@ -26,13 +26,13 @@ def fields(answer: Any) -> dict[str, Any]:
 
 
 class Wire:
-    def __init__(self, address: Address, tls: Optional[ssl.SSLContext] = None) -> None:
+    def __init__(self, address: Address, tls: Optional[ssl.SSLContext] = None, timeout: float = PATIENCE) -> None:
         if isinstance(address, str):
             self.socket = socket.socket(socket.AF_UNIX)
             self.socket.connect(address)
         else:
             self.socket = socket.create_connection(address)
-        self.socket.settimeout(PATIENCE)
+        self.socket.settimeout(timeout)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
         self.input = self.socket.makefile("rb")

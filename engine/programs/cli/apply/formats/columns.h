@@ -12,7 +12,7 @@ constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "
 
 // Ends the heading of a column that the caller chose not to read.
 constexpr std::string_view kNotRead = " (not read)";
-// The column in which a pain.001 and its rejects have the user data: files/pain.h.
+// The column in which a pain.001 and its rejects have the user data: pain.h.
 constexpr std::string_view kTransferKeyColumn = "transfer_key";
 
 struct FileColumn {

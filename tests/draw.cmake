@@ -1,0 +1,10 @@
+# Read by CTest. A long test runs if its number modulo `share` is `turn`; tests/discover explains the variables.
+set(share 1)
+set(turn 0)
+if(NOT "$ENV{CASBOOK_DRAW}" STREQUAL "")
+  set(share 8)
+  if(NOT "$ENV{CASBOOK_DRAW_OF}" STREQUAL "")
+    set(share "$ENV{CASBOOK_DRAW_OF}")
+  endif()
+  math(EXPR turn "$ENV{CASBOOK_DRAW} % ${share}")
+endif()

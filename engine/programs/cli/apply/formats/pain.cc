@@ -124,9 +124,16 @@ class PainReader {
     if (result_) result_ = error;
     XML_StopParser(parser_.get(), XML_FALSE);
   }
+  uint64_t current_line() const {
+#if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209
+    return XML_GetCurrentLineNumber64(parser_.get());
+#else
+    return XML_GetCurrentLineNumber(parser_.get());
+#endif
+  }
   void fail(const std::string& why) {
-    stop(base::bad_argument("line " + std::to_string(XML_GetCurrentLineNumber(parser_.get())) +
-                            ": " + why + ". Nothing is paid"));
+    stop(base::bad_argument("line " + std::to_string(current_line()) + ": " + why +
+                            ". Nothing is paid"));
   }
 
   void begin(std::string_view name, const char** attributes) {
@@ -147,7 +154,7 @@ class PainReader {
     if (path_ == "/M/PmtInf") batch_ = {};
     if (name == "CdtTrfTxInf") {
       if (path_ != kTransfer) fail("expected CdtTrfTxInf in PmtInf");
-      transfer_ = {.line = XML_GetCurrentLineNumber(parser_.get())};
+      transfer_ = {.line = current_line()};
     }
     for (; *attributes && find_field() == &transfer_.amount; attributes += 2)
       if (std::string_view(attributes[0]) == "Ccy") transfer_.currency = attributes[1];

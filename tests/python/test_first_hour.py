@@ -1,4 +1,6 @@
 """From an installed casbook to a durable payment, a cluster and a restore, as root and as an ordinary user."""
+import json
+
 from machine import Machine
 from manual import RUNBOOK, read_sections
 from scene import Scene, main, until
@@ -22,7 +24,7 @@ class FirstHour(Scene):
 
     def start_as_root(self):
         machine = Machine(self)
-        said = machine.ask("init shop")
+        said = json.loads(machine.type("umask 077; casbook init shop --json").stdout)
         self.assertEqual(said["next"], "systemctl enable --now casbook@shop")
         paid = machine.type("\n".join([said["next"], *FIRST_PAYMENT[2:]]))
         self.assertRegex(paid.stdout, r"level +durable")
@@ -79,7 +81,7 @@ class FirstHour(Scene):
         self.follow("Restore", places, BACKUP="/srv/backups/shop/first")
         self.assertEqual(machine.ask("balance shop alice")["available"], "25.00")
         self.assertEqual(machine.ask(pay("after-the-backup"))["level"], "durable")
-        self.assertEqual(machine.type("find /var/lib/casbook/shop ! -user casbook").stdout, "")
+        self.expect_all_owned_by_the_service(machine)
 
     def test_a_restore_from_a_wrong_backup_stops_nothing(self):
         machine = self.start_as_root()

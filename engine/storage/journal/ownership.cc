@@ -12,6 +12,8 @@ namespace casbook::journal {
 
 namespace {
 
+constexpr std::string_view kServiceDirectory = "/var/lib/casbook";  // as tmpfiles.d makes it
+
 std::filesystem::path parent_of(const std::string& path) {
   std::error_code ignored;
   auto absolute = std::filesystem::absolute(path, ignored).lexically_normal();
@@ -24,12 +26,17 @@ arena::OsFile open_directory(const std::string& path, int flags = 0) {
 }
 
 Result<void> make_synced_directory(const std::string& path, mode_t mode) {
+  const auto service = path == kServiceDirectory ? find_service_user_as_root() : std::nullopt;
+  if (service) mode = 0750;
   if (mkdir(path.c_str(), mode) != 0) return disk_error(errno, "create directory", path);
+  // The service has to enter it, whatever the umask of the user who ran sudo.
+  if (geteuid() == 0 && fchmod(open_directory(path, O_NOFOLLOW).fd(), mode) != 0)
+    return disk_error(errno, "change the mode of", path);
   const arena::OsFile parent = open_directory(parent_of(path));
   if (!parent.is_open() || fsync(parent.fd()) != 0)
     return disk_error(errno, "sync directory", parent_of(path));
-  if (const auto owner = find_inherited_owner(path)) return give_directory(path, *owner);
-  return {};
+  const auto owner = service ? service : find_inherited_owner(path);
+  return owner ? give_directory(path, *owner) : Result<void>();
 }
 
 }  // namespace

@@ -61,6 +61,8 @@ class FirstHour(Scene):
                                   ("init shop --dir /etc/casbook", 3, "/etc/casbook"),
                                   ("init shop --nodes 10.0.0.1,10.0.0.2", 2, "--nodes: expected three or five"),
                                   ("init shop --nodes 10.0.0.1,10.0.0.2,10.0.0.1:7400", 2, "twice"),
+                                  ("init shop --nodes 10.0.0.1,10.0.0.2,0.0.0.0", 2, "address of one host"),
+                                  ("init shop --dir /proc/new", 3, "io_error"),
                                   ("init shop --nodes 10.0.0.1,10.0.0.2,host3", 2, "host3")]:
             with self.subTest(line):
                 self.assertIn(words, machine.type(f"casbook {line}", user="ann", code=code).stderr)
@@ -83,6 +85,26 @@ class FirstHour(Scene):
         self.assertEqual(machine.ask(pay("after-the-backup"))["level"], "durable")
         self.expect_all_owned_by_the_service(machine)
 
+    def test_root_grows_a_host_and_copies_its_history(self):
+        old = Machine(self)
+        joiners = [Machine(self, old), Machine(self, old)]
+        old.type("\n".join(["casbook init shop; systemctl start casbook@shop", *FIRST_PAYMENT[2:]]))
+        grow = read_sections("engine/docs/operating.md")["From one host to a group"]
+        prepare, join, found = (block.replace("till", "shop").replace("10.0.0.", "127.0.0.") for block in grow)
+        old.type(prepare.replace("127.0.0.3\n", "127.0.0.3\nsed -i '/^mode = .unicast/a election_timeout = \"1s\"' */*/shop.toml\n"))
+        for node, machine in enumerate(joiners, 2):
+            machine.type(f"cd shop-hosts/{node}\n{join}")
+        until(lambda: old.type(found, code=None).returncode == 0, old.log)
+        self.assertEqual(len({machine.type("cat /etc/casbook/shop.users").stdout for machine in [old, *joiners]}), 1)
+
+        new = joiners[0]
+        self.assertIn("history has gaps", until(lambda: new.type("casbook backup shop /srv/short", code=None).stderr))
+        self.follow("Complete a host's history", {"a host that has it": [old], "the new host": [new]},
+                    BACKUP="/run/shared/history")
+        self.assertEqual(new.type("casbook backup shop /srv/whole").stderr, "")
+        self.assertIn("order-1", new.type("casbook statement shop alice").stdout)
+        self.expect_all_owned_by_the_service(new)
+
     def test_a_restore_from_a_wrong_backup_stops_nothing(self):
         machine = self.start_as_root()
         machine.type(RUNBOOK["Restore"][0][1], **VARIABLES, BACKUP="/srv/none", code=2)
@@ -99,7 +121,7 @@ class FirstHour(Scene):
 
     def test_a_missing_parent_is_named_and_not_created_by_the_daemon(self):
         machine = Machine(self)
-        for check in "", "--check":
+        for check in "", "--check", "--background":
             said = machine.type(f"casbook serve --book shop --dir /srv/disk/casbook/shop {check}", code=2).stderr
             self.assertIn("/srv/disk does not exist", said)
         self.assertEqual(machine.type("ls /srv").stdout, "")

@@ -69,7 +69,8 @@ class Runbook(Scene):
             until(lambda: host.ask("balance till alice", None)[0].get("available") == f"{count}.00", host.daemon.said)
 
     def test_each_section_is_followed_here(self) -> None:
-        self.assertEqual(set(re.findall(r'follow\("(.*?)"', Path(__file__).read_text())), set(RUNBOOK))
+        tests = Path(__file__).read_text() + Path(__file__).with_name("test_first_hour.py").read_text()
+        self.assertEqual(set(re.findall(r'follow\("(.*?)"', tests)), set(RUNBOOK))
 
     def test_a_group_is_sized_upgraded_and_restored(self) -> None:
         group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/dev/shm")

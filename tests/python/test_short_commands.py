@@ -35,15 +35,18 @@ class Commands(Scene):
                               ("payment link till --pay 1,eve,tom,1", "account_missing")]:
             with self.subTest(line):
                 self.assertEqual(self.host.ask(line, 1)[0]["outcome"], outcome)
+        self.assertIn("the amount is in EUR", self.host.run("pay till --id 1 --debit bank --credit tokyo --amount 1", 1).stderr)
         self.assertEqual([self.available("bank"), self.available("tokyo")], ["0.00", "0"])
 
-    def test_several_accounts_are_checked_first_and_opened_in_turn(self):
+    def test_several_accounts_are_checked_before_any_is_opened(self):
         self.host.run(f"account open till first {'x' * 41} --ledger EUR", 2)
         self.host.run("account open till first [a,b] --ledger EUR", 2)
         self.host.run("balance till first", 1)
-        answers = self.host.ask("account open till [a,b] tokyo last --ledger EUR", 1)
-        self.assertEqual([(answer["account"], answer.get("outcome")) for answer in answers],
-                         [("[a,b]", None), ("tokyo", "account_exists")])
+        refusal, = self.host.ask("account open till first tokyo last --ledger EUR", 1)
+        self.assertEqual((refusal["account"], refusal["outcome"]), ("tokyo", "account_exists"))
+        self.host.run("balance till first", 1)
+        answers = self.host.ask("account open till [a,b] alice last --ledger EUR --min-available 0")
+        self.assertEqual({answer["account"] for answer in answers}, {"[a,b]", "alice", "last"})
 
     def destroy_on_terminal(self, typed, *options):
         ours, theirs = pty.openpty()

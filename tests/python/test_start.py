@@ -19,6 +19,11 @@ class Start(Scene):
         self.assertEqual(late.daemon.stop(), 0)
         self.assertFalse((late.journal / "state").exists(), "the directory is not bound to a node yet")
 
+        said, = late.ask(f"serve {late.config} --background")
+        self.assertEqual([trouble["name"] for trouble in said["troubles"]], ["address_missing"])
+        os.kill(said["pid"], signal.SIGKILL)
+        until(lambda: "already_served" not in late.run(f"journal cut-tail {late.journal}", None).stderr)
+
         late.start().daemon.await_words("event=address_missing")
         run("ip", "address", "add", "192.0.2.1/32", "dev", "lo")
         late.daemon.await_words("event=started")

@@ -10,7 +10,6 @@
 #include <sys/wait.h>
 
 #include "base/error.h"
-#include "journal/directory_storage.h"
 #include "journal/ownership.h"
 #include "shared/exit_code.h"
 #include "shared/service_manager.h"
@@ -27,7 +26,7 @@ Error read_failure(const std::string& log, int status) {
   for (std::string line; std::getline(lines, line);) last = line;
   const bool is_usage =
       WIFEXITED(status) && WEXITSTATUS(status) == static_cast<int>(ExitCode::usage);
-  return base::error_of(is_usage ? Code::bad_argument : Code::not_served,
+  return base::error_of(is_usage ? Code::bad_argument : Code::io_error,
                         "the daemon has ended; " + log + " says: " + last);
 }
 
@@ -42,9 +41,11 @@ Error read_failure(const std::string& log, int status) {
 }  // namespace
 
 Result<pid_t> start_in_background(const std::string& log, const std::function<int()>& serve) {
+  if (const std::string missing = journal::find_missing_parent(log); !missing.empty())
+    return base::bad_argument(missing + " does not exist: create or mount it");
   const arena::OsFile file(
       open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0640));
-  if (!file.is_open()) return journal::disk_error(errno, "open", log);
+  if (!file.is_open()) return journal::creation_error(errno, log);
   if (const auto owner = journal::find_inherited_owner(log))
     if (auto given = journal::give_file(file, log, *owner); !given) return given.error();
   std::array<int, 2> ends{};

@@ -30,7 +30,7 @@ Result<void> NewFiles::add(const std::string& path, std::string_view text, mode_
   if (auto made = make_parents(path); !made) return made;
   const arena::OsFile file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!file.is_open() && errno == EEXIST) return base::error_of(Code::file_exists, path);
-  if (!file.is_open()) return journal::disk_error(errno, "create", path);
+  if (!file.is_open()) return journal::creation_error(errno, path);
   adopt(path);
   if (owner)
     if (auto given = journal::give_file(file, path, *owner); !given) return given;

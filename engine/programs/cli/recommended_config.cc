@@ -68,7 +68,10 @@ address = "127.0.0.1:)"
 
 # Locks and payments for Redis clients. For clients on other hosts, add an
 # address of this host to "listen", and set tls_certificate and tls_key.
-[gateway]
+)";
+  if (!plan.nodes.empty())
+    out << "# In a cluster every host needs that: followers redirect to the leader's address.\n";
+  out << R"([gateway]
 listen = ["127.0.0.1:)"
       << plan.gateway_port << "\"]\nusers = " << toml_string(plan.files + ".users") << '\n';
   return out.str();

@@ -28,7 +28,7 @@ arena::OsFile open_directory(const std::string& path, int flags = 0) {
 Result<void> make_synced_directory(const std::string& path, mode_t mode) {
   const auto service = path == kServiceDirectory ? find_service_user_as_root() : std::nullopt;
   if (service) mode = 0750;
-  if (mkdir(path.c_str(), mode) != 0) return disk_error(errno, "create directory", path);
+  if (mkdir(path.c_str(), mode) != 0) return creation_error(errno, path);
   // The service has to enter it, whatever the umask of the user who ran sudo.
   if (geteuid() == 0 && fchmod(open_directory(path, O_NOFOLLOW).fd(), mode) != 0)
     return disk_error(errno, "change the mode of", path);
@@ -40,6 +40,11 @@ Result<void> make_synced_directory(const std::string& path, mode_t mode) {
 }
 
 }  // namespace
+
+Error creation_error(int error_number, const std::string& path) {
+  if (error_number == ENOENT) return arena::os_error(error_number, "create", path);
+  return disk_error(error_number, "create", path);
+}
 
 std::optional<Owner> find_user(const std::string& name) {
   const passwd* const found = getpwnam(name.c_str());

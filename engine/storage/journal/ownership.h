@@ -34,6 +34,8 @@ Result<void> give_directory(const std::string& path, Owner owner);
 // is not. What root creates at `path` has to be given to that user.
 std::optional<Owner> find_inherited_owner(const std::string& path);
 
+// As disk_error(), but it never says that a book is missing.
+Error creation_error(int error_number, const std::string& path);
 // Returns the outermost directory above `path` that does not exist, or an empty text.
 std::string find_missing_parent(const std::string& path);
 // Creates and syncs the missing directories above `path`. Every user may enter them.

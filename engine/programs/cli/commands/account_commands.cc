@@ -14,7 +14,7 @@ constexpr CommandText kOpenText{
     "open", "Open an account",
     "An id of 1 to 38 digits without a leading zero is a number, a UUID is a UUID, anything\n"
     "else up to 40 bytes is text. Opening an account again with the same properties changes\n"
-    "nothing. Several accounts are opened in turn, up to the first that is refused.\n"
+    "nothing. Of several accounts none is opened if one exists with other properties.\n"
     "\n"
     "Examples:\n"
     "  casbook account open demo bank fees --ledger CZK\n"
@@ -63,7 +63,7 @@ struct OpenArguments {
 ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   std::vector<std::string> ids = arguments.more_accounts;
   if (!ids.empty() && common.bracketed_words > (is_bracketed(arguments.account) ? 1 : 0))
-    return refuse_usage(common, "MORE: an id in square brackets has to be the first account");
+    return refuse_usage(common, "MORE_ACCOUNTS: an id in square brackets has to be the first account");
   ids.insert(ids.begin(), arguments.account);
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
@@ -74,8 +74,13 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
   const AccountOptions options{
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
+  // Those that exist come first, so that a conflict with one of them changes nothing.
+  std::stable_partition(ids.begin(), ids.end(), [&](const std::string& id) {
+    return static_cast<bool>(writer->book.find_account(account_id(id)));
+  });
   for (const std::string& id : ids) {
     auto account = writer->session.open_account(account_id(id), options);
+    if (!account && &id != &ids.back()) print_error("only the accounts that are listed were opened");
     if (!account && ids.size() > 1)
       return refuse(common, account.error(), {{"account", id}});
     if (!account) return refuse(common, account.error());
@@ -187,7 +192,7 @@ void add_open(Menu& menu, CLI::App& group) {
   });
   add_book(command, arguments->book);
   add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
-  add_ids(command, "MORE", arguments->more_accounts, "Further accounts with the same properties");
+  add_ids(command, "MORE_ACCOUNTS", arguments->more_accounts, "Further accounts with the same properties");
   command.add_option("--ledger", arguments->ledger, "Its ledger, which must be open")
       ->required()
       ->type_name("LEDGER");

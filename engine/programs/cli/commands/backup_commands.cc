@@ -103,6 +103,16 @@ Result<journal::CheckpointInfo> back_up(const Book& book, Position at, const std
   return journal::back_up(**from, journal::checkpoint_name(at), **to);
 }
 
+// A host that has joined a cluster lacks the records from before that, and so does its backup.
+void warn_of_gaps(const std::string& backup, Position last) {
+  const auto archive = past::verify_archive(backup, last);
+  if (!archive)
+    print_error("warning: the archive of the backup cannot be read: " + archive.error().message());
+  else if (!archive->gaps.empty())
+    print_error("warning: the book is whole, but its history has gaps, so old payments may be missing "
+                "from statements and refunds; in a cluster, another host may have them");
+}
+
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
   auto book = Book::attach(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
@@ -113,9 +123,11 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
     if (!copied) return refuse(common, copied.error());
     const std::string directory = book->status().journal.directory;
-    if (!arguments.without_archive && past::has_archive(directory))
+    if (!arguments.without_archive && past::has_archive(directory)) {
       if (auto kept = bring_archive(directory, arguments.target, *position); !kept)
         return refuse(common, kept.error());
+      warn_of_gaps(arguments.target, *position);
+    }
     print_object(checkpoint_json(*copied), common.json);
     return ExitCode::done;
   }

@@ -168,6 +168,9 @@ Json describe_single_host(const HostPlan& plan) {
 Result<Json> init_single_host(const InitArguments& arguments, const Common& common) {
   const HostPlan plan = plan_single_host(arguments, common);
   if (auto written = write_single_host(plan); !written) return written.error();
+  if (std::error_code ignored; !std::filesystem::is_empty(plan.journal_directory, ignored))
+    print_error("warning: " + plan.journal_directory +
+                " has files already; if they are a journal, the daemon continues its book");
   return describe_single_host(plan);
 }
 
@@ -180,8 +183,11 @@ Result<std::vector<std::string>> parse_nodes(const std::vector<std::string>& tex
   std::vector<std::string> nodes;
   for (const std::string& text : texts) {
     const std::string address = text.find(':') == std::string::npos ? text + kClusterPort : text;
-    if (const auto parsed = transport::parse_udp_address("--nodes", address); !parsed)
-      return parsed.error();
+    const auto parsed = transport::parse_udp_address("--nodes", address);
+    if (!parsed) return parsed.error();
+    if (const uint32_t ip = ntohl(parsed->sin_addr.s_addr);
+        ip == INADDR_ANY || ip >= INADDR_UNSPEC_GROUP)
+      return base::bad_argument("--nodes: expected the address of one host, got " + text);
     if (std::ranges::count(nodes, address) != 0)
       return base::bad_argument("--nodes: expected different addresses, got " + address + " twice");
     nodes.push_back(address);

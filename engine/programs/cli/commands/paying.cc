@@ -36,6 +36,13 @@ Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
   return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
 }
 
+// Names the ledger that the command has taken from an account.
+Error name_assumed_ledger(const Draft& draft, Error error) {
+  if (error.code == Code::ledger_mismatch && draft.ledger != draft.arguments.ledger)
+    error.detail = "the amount is in " + draft.ledger + ", the ledger of the other account";
+  return error;
+}
+
 // A conflict is not certain if the scale of an amount was assumed, and could have been another.
 Error soften_conflict(const Draft& draft, Error error) {
   const std::vector<AbsentAccount>& absent = draft.request.absent;
@@ -179,9 +186,10 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
   const auto receipt =
       Sender(book, writer->session, finder, arguments.level.required()).send(draft.request);
   if (!receipt)
-    return refuse_at_level(common, book, wait,
-                           asked_to_write(book, soften_conflict(draft, receipt.error())),
-                           subject_of(draft, receipt.error()));
+    return refuse_at_level(
+        common, book, wait,
+        asked_to_write(book, name_assumed_ledger(draft, soften_conflict(draft, receipt.error()))),
+        subject_of(draft, receipt.error()));
   const auto level = wait.finish(book, receipt->position);
   if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));
   if (payment.posting_count() == 0)  // the book has made them

@@ -2,6 +2,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/background.h"
+#include "cli/trouble_json.h"
 #include "daemon/daemon.h"
 #include "daemon/host_check.h"
 #include "daemon/runtime/stop_signal.h"
@@ -62,7 +63,9 @@ ExitCode serve_in_background(const daemon::Config& config, const Common& common)
   const auto pid = start_in_background(
       log, [&] { return static_cast<int>(serve_in_foreground(config, {.directory = common.directory})); });
   if (!pid) return refuse(common, pid.error());
-  print_object({{"serving", config.book}, {"pid", *pid}, {"log", log}}, common.json);
+  Json said{{"started", config.book}, {"pid", *pid}, {"log", log}};
+  add_troubles(config.book, {.directory = config.create.directory, .json = common.json}, said);
+  print_object(said, common.json);
   return ExitCode::done;
 }
 

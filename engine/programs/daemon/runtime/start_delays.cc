@@ -22,10 +22,12 @@ constexpr std::chrono::seconds kRestartDelay = std::chrono::minutes(2);  // 45 d
 
 // Keeps the trouble raised while `must_wait` holds.
 template <class Condition>
-bool wait_with_trouble(const Trouble& trouble, const StopSignal& stop, const Condition& must_wait) {
+bool wait_with_trouble(const Trouble& trouble, bool reports_ready, const StopSignal& stop,
+                       const Condition& must_wait) {
   if (!must_wait()) return true;
   raise_trouble(trouble);
   notify_status(trouble.text);
+  if (reports_ready) notify_ready();
   while (must_wait())
     if (stop.has_come_within(kStartPollNs)) return false;
   clear_trouble(trouble.name);
@@ -54,7 +56,9 @@ bool await_own_address(const ClusterConfig& cluster, const StopSignal& stop) {
                           .text = "waiting for " + server.address +
                                   ", which is no address of this host yet; if it never will be, "
                                   "correct cluster.node or cluster.nodes and restart"};
-    return wait_with_trouble(missing, stop, [&] { return is_missing_address(server.address); });
+    // A node is ready without a leader too. Otherwise the boot would wait as long as the daemon.
+    return wait_with_trouble(missing, true, stop,
+                             [&] { return is_missing_address(server.address); });
   }
   return true;
 }
@@ -67,7 +71,7 @@ bool pace_restarts(const StopSignal& stop) {
                             "the daemon keeps failing, so each start now waits two minutes; "
                             "remove the cause that its log names, and restart the service"};
   const auto until = steady_clock::now() + kRestartDelay;
-  return wait_with_trouble(looping, stop, [until] { return steady_clock::now() < until; });
+  return wait_with_trouble(looping, false, stop, [until] { return steady_clock::now() < until; });
 }
 
 void forget_restarts() {

@@ -7,6 +7,7 @@
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/opening.h"
 #include "journal/entry_reader.h"
+#include "shared/service_manager.h"
 
 namespace casbook::daemon {
 
@@ -129,6 +130,8 @@ Result<std::optional<Left>> join_if_new(const Config& config, journal::Storage& 
   auto segments = journal::list_segments(storage, 0);
   if (!segments) return segments.error();
   if (!segments->empty()) return std::optional<Left>();
+  notify_ready();  // it waits for an operator now, and must not hold up the boot
+  notify_status("waiting for a copy of the book");
   {
     // An empty book, for readers to find meanwhile.
     HostedArena arena(config, storage, *state);

@@ -9,6 +9,12 @@ from pathlib import Path
 from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, until
 
 
+class SingleHost(Host):
+    def run(self, line, code=0):
+        """Release 0.1 does not read CASBOOK_DIR."""
+        return super().run(f"{line} --dir {self.shm}", code)
+
+
 class Upgrade(Scene):
     def find_release(self, variable):
         if not os.environ.get(variable):
@@ -38,7 +44,7 @@ class Upgrade(Scene):
         return leader is host
 
     def upgrade_single_host(self, variable, ended_by, loses_memory):
-        host = Host(self)
+        host = SingleHost(self)
         self.install(host, self.find_release(variable))
         if variable == "CASBOOK_RELEASE_01":  # it does not know this key
             host.config.write_text(host.config.read_text().replace("journal.in_memory = true\n", ""))

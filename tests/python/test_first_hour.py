@@ -98,7 +98,8 @@ class FirstHour(Scene):
         self.assertEqual(len({machine.type("cat /etc/casbook/shop.users").stdout for machine in [old, *joiners]}), 1)
 
         new = joiners[0]
-        self.assertIn("history has gaps", until(lambda: new.type("casbook backup shop /srv/short", code=None).stderr))
+        until(lambda: new.type("casbook backup shop /srv/first", code=None).returncode == 0, new.log)
+        self.assertIn("history has gaps", new.type("casbook backup shop /srv/short").stderr)
         self.follow("Complete a host's history", {"a host that has it": [old], "the new host": [new]},
                     BACKUP="/run/shared/history")
         self.assertEqual(new.type("casbook backup shop /srv/whole").stderr, "")

@@ -13,6 +13,6 @@ file(GLOB tests CONFIGURE_DEPENDS test_*.py)
 foreach(file IN LISTS tests)
   string(REGEX REPLACE ".*/test_(.*)\\.py" "python.\\1" name ${file})
   add_test(NAME ${name} COMMAND ${CASBOOK_PYTHON} ${file})
-  set_tests_properties(${name} PROPERTIES LABELS python TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT
+  set_tests_properties(${name} PROPERTIES LABELS python TIMEOUT 600 COST 50 SKIP_RETURN_CODE 77 ENVIRONMENT
     "PYTHONPATH=${modules};PYTHONDONTWRITEBYTECODE=1;CASBOOK_BUILD=${PROJECT_BINARY_DIR};CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>")
 endforeach()

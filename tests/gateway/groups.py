@@ -271,8 +271,8 @@ class Guarded(ClusterCase):
     def test_groups_log_in_over_tls_and_nobody_else_speaks_for_one(self) -> None:
         for name, more in (("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost,"
                                                 f"IP:{self.one.address},IP:{self.two.address}")):
-            run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem {more}".split(),
-                cwd=self.folder)
+            run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem "
+                f"-addext keyUsage=keyCertSign,digitalSignature {more}".split(), cwd=self.folder)
         (self.folder / "password").write_text("secret\r\n")
         (self.folder / "users").write_text(f"peer {hashed('secret')} cluster\ndefault nopass pay read operate\n")
         tls = ("--tls-certificate", self.folder / "host.pem", "--tls-key", self.folder / "host.key")

@@ -8,7 +8,7 @@ option(CASBOOK_INSTALL "Have rules to install and to package" ${PROJECT_IS_TOP_L
 option(CASBOOK_TESTS "Build the tests" OFF)
 option(CASBOOK_BENCHMARKS "Build the benchmarks" OFF)
 option(CASBOOK_WERROR "Treat warnings as errors" OFF)
-option(CASBOOK_UNITY "Compile the sources of a folder together, except those of the library" ON)
+option(CASBOOK_UNITY "Compile several sources at a time, for a shorter build" ON)
 option(CASBOOK_EXPENSIVE_ASSERTS "Compile the costly asserts in" OFF)
 option(CASBOOK_LIBRAFT_ASSERTS "Link the libraft of scripts/libraft-asserts, where it is built" OFF)
 set(CASBOOK_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")

@@ -7,14 +7,21 @@ mark_as_advanced(CASBOOK_XXHASH_INCLUDE)
 
 set(core ${CMAKE_CURRENT_SOURCE_DIR}/core)
 set(bindings ${CMAKE_CURRENT_SOURCE_DIR}/bindings)
-file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS core/*.cc)
+casbook_list_files(core_sources ${core} cc *)
 file(GLOB_RECURSE binding_sources CONFIGURE_DEPENDS bindings/*.cc)
 file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/casbook/*.h)
 
 # --- the library: compiled once, archived twice ---------------------------------------------------
 
-# One source at a time, always: the code that is measured is compiled as it is written.
-add_library(casbook_objects OBJECT ${core_sources} ${binding_sources})
+# The payment's own path is compiled one source at a time, so that no neighbour changes what is inlined there.
+set(payment_path "^(commit/|log/|book/(pay|ids)/|book/accounts/payment_record|api/session\\.cc)")
+set(alone ${core_sources})
+set(together ${core_sources})
+list(FILTER alone INCLUDE REGEX ${payment_path})
+list(FILTER together EXCLUDE REGEX ${payment_path})
+list(TRANSFORM alone PREPEND ${core}/)
+add_library(casbook_objects OBJECT ${alone} ${binding_sources})
+casbook_add_sources(casbook_objects ${core} 32 ${together})
 set_target_properties(casbook_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   UNITY_BUILD OFF
@@ -68,8 +75,7 @@ target_link_libraries(casbook_core INTERFACE casbook_static Boost::headers)
 
 if(CASBOOK_TESTS)
   add_library(casbook_core_instrumented STATIC)
-  casbook_list_files(sources ${core} cc *)
-  casbook_add_sources(casbook_core_instrumented ${core} 32 ${sources})
+  casbook_add_sources(casbook_core_instrumented ${core} 32 ${core_sources})
   target_compile_definitions(casbook_core_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
   target_compile_features(casbook_core_instrumented PUBLIC cxx_std_20)
   target_include_directories(casbook_core_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)

@@ -1,4 +1,4 @@
-// Disks that go back in time (engine/replication/node/PROTOCOL.md, section 17), and other returns of a
+// Disks that go back in time (replication/node/PROTOCOL.md, section 17), and other returns of a
 // follower; a group of one.
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The record by which a group's log goes on in cells of another layout: records before it name the
-// cells of the old one, records behind it those of the new (replication/node/PROTOCOL.md, section 22).
+// cells of the old one, records behind it those of the new (node/PROTOCOL.md, section 22).
 //
 // It stands alone in its entry, and in no arena. Its one change names a cell that no book has, so a
 // release that does not know it can neither apply nor replay it. FORMAT.md has the bytes.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
 #include "shared/event_log.h"

@@ -1,8 +1,9 @@
 """A machine on which casbook is installed: namespaces with their own /etc, /var/lib, /dev/shm and users."""
 import json
 
-from scene import BUILD, Process, need, run
+from scene import BUILD, ROOT, Process, need, run
 
+PATH = "/run/bin:/usr/local/bin:/usr/sbin:/usr/bin"
 SET_UP = r"""
 cp -a /etc "$1/etc"
 mount --bind "$1/etc" /etc
@@ -40,6 +41,16 @@ said=$(setpriv --reuid=casbook --regid=casbook --init-groups casbook serve /etc/
 awk '$1 == "pid" { print $2 }' <<<"$said" >/run/$book.pid
 """
 
+INSTALL = r"""
+mount -t tmpfs -o mode=755 tmpfs /usr/local
+"$CMAKE" --install "$BUILD" --prefix /usr/local
+ldconfig
+rm /run/bin/casbook*
+modules=$(python3 -c 'import site; print(site.getsitepackages()[0])')
+mkdir -p "$modules"
+cp -r "$PACKAGE" "$modules"
+"""
+
 
 class Machine:
     """The machines of one test share a network, and the directory /run/shared."""
@@ -57,13 +68,17 @@ class Machine:
         self.holder = Process(scene, *network, *unshare, "bash", "-ec", SET_UP, "set-up", folder, BUILD, self.shared)
         self.holder.await_words("ready")
 
+    def install(self):
+        """Installs the whole product in /usr/local, with the headers and the Python package."""
+        self.type(INSTALL, BUILD=str(BUILD), CMAKE=need("cmake"), PACKAGE=str(ROOT / "engine/bindings/python/casbook"))
+
     def type(self, script, user="root", code=0, **variables):
         """Runs a shell script in the user's home directory, or as root in /run/shared."""
         spaces = f"/proc/{self.holder.pid}/ns"
         start = "cd /run/shared" if user == "root" else "cd /home/ann" if user == "ann" else "cd /"
         return run("nsenter", f"--mount={spaces}/mnt", f"--pid={spaces}/pid_for_children", f"--net={spaces}/net",
                    "setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups", "bash", "-euc",
-                   f"{start}\n{script}", code=code, env={"PATH": "/run/bin:/usr/sbin:/usr/bin", **variables})
+                   f"{start}\n{script}", code=code, env={"PATH": PATH, **variables})
 
     def ask(self, line, **options):
         """Runs `casbook LINE --json`, and returns its first object."""

@@ -48,22 +48,10 @@ class Table {
   std::vector<Row> rows_;
 };
 
-// What is aimed at: a ratio, at most or at least that.
-struct Aim {
-  double ratio;
-  bool is_limit;  // at most
-
-  std::string text() const { return (is_limit ? "at most " : "at least ") + figure(ratio); }
-  std::string verdict(double measured) const {
-    return (is_limit ? measured <= ratio : measured >= ratio) ? "met" : "missed";
-  }
-};
-
-// {what, floor, casbook, ratio, aim, verdict}
+// {what, floor, casbook, ratio}
 inline void add_compared(Table& table, const std::string& what, const std::string& floor,
-                         const std::string& subject, double ratio, const Aim* aim = nullptr) {
-  table.add({what, floor, subject, figure(ratio), aim ? aim->text() : "",
-             aim ? aim->verdict(ratio) : ""});
+                         const std::string& subject, double ratio) {
+  table.add({what, floor, subject, figure(ratio)});
 }
 
 inline std::string per_second(double rate) { return figure(rate / 1e3) + " k/s"; }

@@ -159,7 +159,7 @@ void add_checkpoint_rows(const Effort& effort, ServedBook& book, double pace, Ta
   const double bytes = static_cast<double>(book.journal().checkpoint_bytes.load_relaxed());
   const double ms = static_cast<double>(book.journal().checkpoint_took_ms.load_relaxed());
   table.add({"that checkpoint", "", figure(bytes / 1e6) + " MB in " + figure(ms) + " ms",
-             figure(bytes / 1e6 / ms) + " GB/s", "at least 1 GB/s or the disk's limit", ""});
+             figure(bytes / 1e6 / ms) + " GB/s"});
 }
 
 }  // namespace
@@ -184,7 +184,6 @@ void add_floor_rows(const Place& place, const Effort& effort, Table& table) {
 }
 
 void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
-  constexpr Aim kP50{1.1, true}, kP99{1.5, true};
   RoundTripFloor floor(place.path());
   pin_process(floor.daemon(), kDaemonCore);
   pin_daemon(book, kDaemonCore);
@@ -201,9 +200,9 @@ void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& b
   });
   pin_daemon(book, -1);
   add_compared(table, "one caller, one durable payment, p50", microseconds(times.floor.p50()),
-               microseconds(times.subject.p50()), times.p50_ratio(), &kP50);
+               microseconds(times.subject.p50()), times.p50_ratio());
   add_compared(table, "the same, p99", microseconds(times.floor.p99()),
-               microseconds(times.subject.p99()), times.p99_ratio(), &kP99);
+               microseconds(times.subject.p99()), times.p99_ratio());
 }
 
 void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter) {
@@ -235,7 +234,6 @@ void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter)
 }
 
 void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
-  constexpr Aim kAim{0.6, false};
   uint64_t refused = 0;
   Random random(8);
   Session session = must(book.book().open_session());
@@ -254,13 +252,12 @@ void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, 
     ratios.push_back(rates.back() / memory.back());
   }
   add_compared(table, "4 callers with 1,024 payments in flight each, beside the same in memory",
-               per_second(median(memory)), per_second(median(rates)), median(ratios), &kAim);
+               per_second(median(memory)), per_second(median(rates)), median(ratios));
   add_compared(table, "the same beside raw group commit", per_second(median(floors)),
                per_second(median(rates)), median(rates) / median(floors));
 }
 
 void add_follower_rows(const Effort& effort, ServedBook& book, Table& table) {
-  constexpr Aim kAim{0.85, false};
   const Pinned pinned(kCallerCore);
   pin_daemon(book, kDaemonCore);
   const double pace = find_pace(effort, book);
@@ -274,7 +271,7 @@ void add_follower_rows(const Effort& effort, ServedBook& book, Table& table) {
   add_compared(table, "memory payments on one core beside a daemon that follows" + rate,
                per_second(1e9 / alone.ns_per_payment()),
                per_second(1e9 / followed.ns_per_payment()),
-               alone.ns_per_payment() / followed.ns_per_payment(), &kAim);
+               alone.ns_per_payment() / followed.ns_per_payment());
   add_checkpoint_rows(effort, book, pace, table);
   pin_daemon(book, -1);
 }

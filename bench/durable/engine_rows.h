@@ -13,7 +13,7 @@ namespace casbook::bench {
 // The floors alone, where there is no daemon to compare with.
 void add_floor_rows(const Place& place, const Effort& effort, Table& table);
 
-// {what, floor, casbook, ratio, aim, verdict}; the book is served and filled.
+// {what, floor, casbook, ratio}; the book is served and filled.
 void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_follower_rows(const Effort& effort, ServedBook& book, Table& table);

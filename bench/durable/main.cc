@@ -24,7 +24,7 @@ Choice read_choice(int argc, char** argv) {
 }
 
 void print_engine(const Place& place, const Effort& effort) {
-  Table table({"casbook", "floor", "casbook", "ratio", "aim", ""});
+  Table table({"casbook", "floor", "casbook", "ratio"});
   static ServedBook book(place.folder("book"),
                          {.accounts = effort.accounts, .payments = effort.payments});
   if (const std::string why = book.serve(); !why.empty()) {

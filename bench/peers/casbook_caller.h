@@ -11,6 +11,7 @@
 
 #include "first_touch.h"
 #include "peers/design.h"
+#include "random_id.h"
 
 namespace casbook::peers {
 
@@ -40,8 +41,7 @@ constexpr uint64_t kIdSeries = 1000;  // of the payments; funding has another
 // Returns the number itself, or a UUID of version 4 that stands for it.
 inline PaymentId casbook_id(const CasbookPlace& place, uint64_t id) {
   if (!place.has_random_ids) return {ExternalId::of_number(kIdSeries, id)};
-  const uint64_t bits = id * 0x9e3779b97f4a7c15;
-  return {ExternalId::of_uuid((bits & ~uint64_t{0xf000}) | 0x4000, bits ^ bits >> 29)};
+  return bench::make_random_id(id);
 }
 
 class CasbookCaller : public Caller {

@@ -12,10 +12,6 @@ namespace {
 using test_support::Hosts;
 using test_support::Wire;
 
-constexpr Aim kQuorumP50{1.2, true}, kDurableP50{1.2, true};
-constexpr Aim kLossP50{2, true}, kLossRate{0.6, false};
-constexpr double kRateMin = 300'000, kFailoverMsMax = 400;
-
 ServedShape shape_of(const Effort& effort) {
   return {.accounts = effort.accounts, .payments = effort.payments};
 }
@@ -41,14 +37,15 @@ bool add_one_caller(const Hosts& hosts, ServedCluster& cluster, const Effort& ef
   unpin_cluster(cluster);
   if (times.subject.count() == 0) return table.add({what, "", "skipped: a payment failed"}), false;
   add_compared(table, what + ", p50", microseconds(times.floor.p50()),
-               microseconds(times.subject.p50()), times.p50_ratio(),
-               is_durable ? &kDurableP50 : &kQuorumP50);
+               microseconds(times.subject.p50()), times.p50_ratio());
   add_compared(table, "the same, p99", microseconds(times.floor.p99()),
                microseconds(times.subject.p99()), times.p99_ratio());
   return true;
 }
 
-void add_group(const Hosts& hosts, ServedCluster& cluster, const Effort& effort, Table& table) {
+void add_group(const Hosts& hosts, ServedCluster& cluster, const Effort& effort, Level level,
+               Table& table) {
+  const bool is_durable = level == Level::durable;
   NetworkFloor floor(
       hosts,
       {.callers = kCallers, .records_per_batch = kInFlight, .record_bytes = kRecordBytesAbout});
@@ -57,12 +54,12 @@ void add_group(const Hosts& hosts, ServedCluster& cluster, const Effort& effort,
   std::vector<double> floors, rates;
   for (uint32_t block = 0; block < std::max(2u, effort.blocks / 4); ++block) {
     floors.push_back(floor.run(effort.seconds));
-    rates.push_back(pay_together(cluster, leader, effort.seconds));
+    rates.push_back(pay_together(cluster, leader, effort.seconds, nullptr, level));
   }
-  const double rate = median(rates), ratio = rate / median(floors);
-  table.add({"4 callers with 1,024 payments in flight each, quorum", per_second(median(floors)),
-             per_second(rate), figure(ratio), "at least " + per_second(kRateMin),
-             rate >= kRateMin ? "met" : "missed"});
+  const std::string what = is_durable ? "durable (the floor does not sync)" : "quorum";
+  add_compared(table, "4 callers with 1,024 payments in flight each, " + what,
+               per_second(median(floors)), per_second(median(rates)),
+               median(rates) / median(floors));
 }
 
 // On the switch of the tests: loses nothing, then one frame in a hundred.
@@ -84,9 +81,9 @@ void add_loss(const Place& place, const Effort& effort, Table& table) {
   }
   const double p50 = latencies[1].p50() / latencies[0].p50();
   add_compared(table, std::string("one caller, quorum, p50, ") + what,
-               microseconds(latencies[0].p50()), microseconds(latencies[1].p50()), p50, &kLossP50);
+               microseconds(latencies[0].p50()), microseconds(latencies[1].p50()), p50);
   add_compared(table, "4 callers with 1,024 in flight each, the same", per_second(rates[0]),
-               per_second(rates[1]), rates[1] / rates[0], &kLossRate);
+               per_second(rates[1]), rates[1] / rates[0]);
 }
 
 void add_failover(ServedCluster& cluster, const Effort& effort, Table& table) {
@@ -97,8 +94,7 @@ void add_failover(ServedCluster& cluster, const Effort& effort, Table& table) {
     return table.add({"leader killed under load", "", "skipped: nobody paid after it"});
   const double worst = *std::max_element(took_ms.begin(), took_ms.end());
   table.add({"leader killed under load to the first new durable payment, median", "",
-             figure(median(took_ms)) + " ms", "", "at most " + figure(kFailoverMsMax) + " ms",
-             median(took_ms) <= kFailoverMsMax ? "met" : "missed"});
+             figure(median(took_ms)) + " ms"});
   table.add({"the same, worst of " + std::to_string(took_ms.size()), "", figure(worst) + " ms"});
 }
 
@@ -144,7 +140,8 @@ bool add_cluster_rows(const Place& place, const Effort& effort, const Rows& rows
     if (rows.have(level == Level::durable ? "durable" : "quorum") &&
         !add_one_caller(hosts, cluster, effort, level, table))
       return false;
-  if (rows.have("together")) add_group(hosts, cluster, effort, table);
+  for (const Level level : {Level::quorum, Level::durable})
+    if (rows.have("together")) add_group(hosts, cluster, effort, level, table);
   if (rows.have("failover")) add_failover(cluster, effort, table);
   return true;
 }

@@ -26,7 +26,7 @@ struct Options : Choice {
 };
 
 void print_own(const Place& place, const Options& options) {
-  Table own({"casbook on three hosts", "floor", "casbook", "ratio", "aim", ""});
+  Table own({"casbook on three hosts", "floor", "casbook", "ratio"});
   if (options.with_engine)
     add_casbook_rows(place, options.effort, options.rows, own);
   else
@@ -53,7 +53,7 @@ void print_absence(const Place& place, const Options& options) {
 }
 
 void print_joining(const Place& place, const Options& options) {
-  Table joining({"payments while a host is added", "before", "meanwhile", "ratio", "aim", ""});
+  Table joining({"payments while a host is added", "before", "meanwhile", "ratio"});
   add_joining_rows(place, options.effort, joining);
   joining.print();
 }

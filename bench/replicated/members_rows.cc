@@ -13,7 +13,6 @@ namespace {
 using test_support::Hosts;
 using test_support::Wire;
 
-constexpr Aim kP99WhileAdded{2, true};
 constexpr uint32_t kFounders = 3, kNew = 4;
 constexpr int64_t kPaceNs = 2'000'000;
 constexpr double kMega = 1e6, kSecondsMax = 300;
@@ -74,11 +73,9 @@ std::string rate_of(double bytes, double seconds) {
   return seconds > 0 ? figure(bytes / kMega / seconds) + " MB/s" : "";
 }
 
-void add_compared(Table& table, const std::string& what, double before, double meanwhile,
-                  const Aim* aim = nullptr) {
+void add_compared(Table& table, const std::string& what, double before, double meanwhile) {
   const double ratio = before > 0 ? meanwhile / before : 0;
-  table.add({what, microseconds(before), microseconds(meanwhile), figure(ratio),
-             aim ? aim->text() : "", aim ? aim->verdict(ratio) : ""});
+  table.add({what, microseconds(before), microseconds(meanwhile), figure(ratio)});
 }
 
 // A host that was killed, and is started again when so many more records were made.
@@ -150,7 +147,7 @@ void add_joining_rows(const Place& place, const Effort& effort, Table& table) {
                            " ms while a fourth host becomes a voter (" + figure(seconds) +
                            " s, a copy of " + megabytes(bytes) + ")";
   add_compared(table, what + ", p50", before.p50(), meanwhile.p50());
-  add_compared(table, "the same, p99", before.p99(), meanwhile.p99(), &kP99WhileAdded);
+  add_compared(table, "the same, p99", before.p99(), meanwhile.p99());
   add_compared(table, "the same, the longest", before.us_at(1), meanwhile.us_at(1));
 }
 

@@ -31,7 +31,7 @@ class Rows {
   std::vector<std::string> named_;  // none: all
 };
 
-// {what, floor, casbook, ratio, aim, verdict}
+// {what, floor, casbook, ratio}
 void add_casbook_rows(const Place& place, const Effort& effort, const Rows& rows, Table& table);
 // The floors alone, where there is no casbook to compare with.
 void add_floor_rows(const Place& place, const Effort& effort, const std::string& why, Table& table);
@@ -44,7 +44,7 @@ void add_peer_rows(const Place& place, const Effort& effort, Table& table);
 void add_growth_rows(const Place& place, const Effort& effort, Table& table);
 // {what, records, seconds, rate}: a host that was away.
 void add_absence_rows(const Place& place, const Effort& effort, Table& table);
-// {what, before, meanwhile, ratio, aim, verdict}: what payments feel of a host that is added.
+// {what, before, meanwhile, ratio}: what payments feel of a host that is added.
 void add_joining_rows(const Place& place, const Effort& effort, Table& table);
 // {what, records, bytes, seconds, bytes per second, records per second}: a host that was gone, or
 // has nothing; its copy beside the raw link.

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "own_book.h"
+#include "random_id.h"
 #include "served/process.h"
 
 #include "arena/layout.h"
@@ -72,11 +73,12 @@ class ServedBook {
   std::vector<Account> accounts_;
 };
 
-// A payment of 1 between two of the accounts, under an id of this series.
+// A payment of 1 between two of the accounts, under a random UUID. Series and number identify it.
 inline Payment transfer(const std::vector<Account>& accounts, Random& random, uint64_t series,
                         uint64_t number) {
   const auto [from, to] = random.two_below(accounts.size());
-  return Payment({ExternalId::of_number(series, number)})
+  constexpr int kNumberBits = 40;
+  return Payment(make_random_id(series << kNumberBits | number))
       .debit(accounts[from], 1)
       .credit(accounts[to], 1);
 }

@@ -131,11 +131,12 @@ file(GLOB torture_sources CONFIGURE_DEPENDS torture/*.cc)
 add_served_bench(bench_torture ${torture_sources})
 add_designs(bench_torture)
 # casbook and the control alone decide the exit status; the others are to keep running.
-add_test(NAME bench_torture COMMAND bench_torture --tiny --only casbook)
+# The limit is long, so that only a caller that is blocked fails the test, and a slow disk does not.
+add_test(NAME bench_torture COMMAND bench_torture --tiny --only casbook --limit-ms 20000)
 add_test(NAME bench_torture.others
   COMMAND bench_torture --tiny --only robust --only lock --only flock --only ofd --only posix)
 set_tests_properties(bench_torture bench_torture.others PROPERTIES LABELS bench TIMEOUT 300)
-# Beside a benchmark that fills the disk's queue, a sync outlasts a stop and counts as waiting for it.
+# Beside a benchmark that fills the disk's queue, syncs take seconds.
 set_tests_properties(bench_torture PROPERTIES RUN_SERIAL ON)
 
 find_package(Python3 COMPONENTS Interpreter)

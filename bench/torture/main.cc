@@ -3,11 +3,12 @@
 // goes to the standard error.
 //
 //   bench_torture [--tiny | --long] [--only NAME]... [--json FILE] [--seed N]
-//                 [--ttl-ms N] [--locks]
+//                 [--ttl-ms N] [--limit-ms N] [--locks]
 //
 //   --locks   only the table of lines whose holder is killed
 //   --only    designs whose name begins so
 //   --ttl-ms  of those that take one so short
+//   --limit-ms  how long a caller may take before it counts as stuck
 //
 // Exit status 1: a row of casbook's has something wrong or stuck; the control, casbook's leases
 // with the guard taken out, has nothing wrong, so that this would not see; or a row is not whole.
@@ -56,6 +57,8 @@ Options read_options(int argc, char** argv) {
       options.json = argv[i];
     } else if (option == "--ttl-ms") {
       options.effort.ttl_ms = std::atoll(argv[i]);
+    } else if (option == "--limit-ms") {
+      options.effort.limit_ms = std::atoll(argv[i]);
     } else if (option == "--seed") {
       options.seed = std::strtoull(argv[i], nullptr, 10);
     } else {
@@ -84,7 +87,7 @@ bool is_as_it_must_be(const Row& row) {
   if (row.about.form == peers::Form::control)
     return row.all.has_wrong_money() || fails("nothing is wrong: this would see nothing");
   if (!is_casbook) return true;
-  return row.is_clean() || fails(row.example.empty() ? "somebody was stuck" : row.example.c_str());
+  return row.is_clean() || fails(row.example.empty() ? "a caller was stuck" : row.example.c_str());
 }
 
 int run(const Options& options) {

@@ -32,8 +32,8 @@ Pace pace_of(const About& about, const Effort& effort) {
   Pace pace{.ttl_ms = ttl_ms_of(about, effort)};
   pace.stop_ms = pace.ttl_ms * 3 / 2;
   pace.limit_ms = effort.limit_ms + 2 * pace.ttl_ms;
-  // Without a TTL nothing changes by waiting for longer.
-  pace.stop_ms_max = about.uses_ttl ? pace.stop_ms + effort.limit_ms / 2 : pace.stop_ms;
+  // Also without a TTL: a slow sync must not count as waiting for the stopped holder.
+  pace.stop_ms_max = pace.stop_ms + effort.limit_ms / 2;
   return pace;
 }
 

@@ -142,7 +142,8 @@ class CASBOOK_EXPORT Book {
   // Errors, each leaving the file as it was: book_missing, foreign_file, format_older,
   // format_newer, truncated, damaged, no_permission, attachments_full, io_error.
   static Result<Book> attach(std::string_view name, const std::string& directory = "/dev/shm");
-  // Read-only (PROT_READ really): everything below but open_session() and follow().
+  // Maps the book read-only. Calls that would write, such as open_session(), follow() and
+  // confirm_leading(), fail with read_only.
   static Result<Book> observe(std::string_view name, const std::string& directory = "/dev/shm");
   // Shuts the book and removes its name: no payment is executed any more once this returns.
   // Attached processes keep their memory until they detach. Errors: book_missing, no_permission;
@@ -157,16 +158,16 @@ class CASBOOK_EXPORT Book {
   // Errors: sessions_full (after taking the dead over), read_only, forked.
   Result<Session> open_session();
 
-  // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster also
-  // outcome_unknown: a majority does not have the opening yet (after 5 s), so it may be undone, and
-  // its handle come to be another account's. No handle is given out before.
+  // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster, find_ledger() and
+  // find_account() block for up to 5 s until a majority has the commit that opened it, and then
+  // fail with outcome_unknown. If that commit were undone, its handle could go to another account.
   Result<LedgerInfo> find_ledger(std::string_view name) const;
   std::vector<LedgerInfo> ledgers() const;
   Result<Account> find_account(const AccountId& id) const;
   Result<AccountInfo> account_info(Account account) const;
 
-  // Returns the group of a cluster that has the account, or in which it is to be opened. Where that
-  // is another, opening it, its balance and whatever would change it answer slot_moved.
+  // Returns the group of a sharded deployment that owns the account, or would own it. If that is
+  // another group, calls that open, read or change the account fail with slot_moved.
   Result<Route> route(const AccountId& id) const;
 
   // One balance: a few nanoseconds, no write to the arena.
@@ -220,7 +221,8 @@ class CASBOOK_EXPORT Book {
 
   // Returns all settings; a book of format 7 has none. Errors: damaged.
   Result<Settings> settings() const;
-  // Returns Settings::position in nanoseconds: keep the settings, and read anew when it differs.
+  // Returns the position of the last change to the settings. The call is cheap. Cache the result of
+  // settings(), and reload it when this value changes.
   Position settings_position() const;
 
   // Returns `durable` where a journal keeps the book, also while its daemon is away; else `memory`.
@@ -247,14 +249,14 @@ class CASBOOK_EXPORT Book {
   // backup), outcome_unknown (this host of a cluster does not have it yet), bad_argument
   // (`incarnation` is 0).
   Result<void> check_position(uint64_t incarnation, Position position) const;
-  // That this host leads the cluster at some moment during the call, and a position: everything that
-  // was acknowledged before the call, on any host, is at or before it, and a majority has it. So a
-  // balance as of that position is linearizable, and never undone. Asks a majority; without a
-  // cluster answers at once. Errors: read_only, not_leader, wait_timeout.
+  // Confirms with a majority that this host is the leader, and blocks for up to `timeout` to do so.
+  // Returns a position that a majority has, and that includes every payment acknowledged before the
+  // call. Read balances at that position for a linearizable result. Without a cluster it returns at
+  // once. Errors: read_only, not_leader, wait_timeout.
   Result<Position> confirm_leading(std::chrono::milliseconds timeout);
-  // Has the daemon take a checkpoint now, and waits until it is synced; its position. Errors:
-  // read_only, not_served, wait_timeout (it may be taken yet), io_error (it failed: the daemon's log
-  // says why). Blocking.
+  // Asks the daemon for a checkpoint, blocks for up to `timeout` until it is synced, and returns
+  // its position. Errors: read_only, not_served, wait_timeout (it may still be taken), io_error (it
+  // failed, and the daemon's log has the reason).
   Result<Position> request_checkpoint(std::chrono::milliseconds timeout);
   BookStatus status() const;
   // As status(), but cheap enough for every second: it does not scan the table of payment ids.

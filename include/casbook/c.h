@@ -125,8 +125,8 @@ int casbook_history_array(casbook_book*, casbook_account, uint64_t from, uint32_
 int casbook_setting(casbook_book*, const char* key, char* value, uint32_t bytes);  // 232 suffice
 int casbook_audit(casbook_book*);  // CASBOOK_DAMAGED: the message lists the problems
 int casbook_position(casbook_book*, uint64_t* position);
-int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: look
-// These four answer at level MEMORY. A change takes what the flags CASBOOK_SET_* name.
+int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: poll
+// These four return at level MEMORY (opening in a cluster: QUORUM). CASBOOK_SET_* select a change.
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,
                          casbook_account*);

@@ -4,10 +4,11 @@
 //   auto session = book->open_session();
 //   auto paid = session->pay(casbook::Payment(id).debit(payer, 250).credit(payee, 250));
 //
-// The guarantee: a payment answered with a receipt moved its money once and whole; no crash, kill or
-// pause of an attached process undoes that or blocks the others, and within the window its id gets
-// the first answer. What is answered at level `memory` dies with the host; at level `durable`, which
-// a book has that a daemon keeps a journal of, it does not.
+// The guarantee: a payment answered with a receipt moved its money once and whole; no crash, kill
+// or pause of an attached process undoes that or blocks the others, and within the window its id
+// gets the first answer. A payment acknowledged at level `memory`, the default, is lost if the host
+// fails, and in a cluster can be lost if the leader's daemon ends. One acknowledged at `durable`
+// is not. That level needs a daemon (casbook serve).
 #pragma once
 
 #include <casbook/account.h>

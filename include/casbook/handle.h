@@ -5,8 +5,8 @@
 
 namespace casbook {
 
-// A resolved account. Valid for every process attached to the book, for its whole life. Obtained
-// from Book::find_account or Session::open_account.
+// A resolved account, from Book::find_account or Session::open_account. Valid in every process that
+// is attached to the book. After book_moved, look it up again: it may identify another account.
 struct Account {
   uint32_t index = UINT32_MAX;
   uint32_t ledger = UINT32_MAX;

@@ -2,7 +2,7 @@
 //
 //   auto lease = casbook::LeaseHandle::acquire(session, "payout", {.ttl = 5s}, {.thread = true});
 //   while (lease && !lease->stop_token().stop_requested())
-//   session.pay(next().guard(lease->lease()));
+//     session.pay(next().guard(lease->lease()));
 #pragma once
 
 #include <functional>
@@ -22,22 +22,23 @@ struct RenewalOptions {
 };
 
 // Renews each quarter of the TTL, and retries a failed renewal until the lease has expired. In a
-// group the grant and each renewal count only once a majority has them.
+// cluster a renewal counts only once a majority has it.
 //
 // With a thread all calls are thread-safe. Without one, tend(), release() and the destructor use
 // the session given to acquire(), which must stay where it is. In a forked child the handle may
 // only be destroyed, which releases nothing.
 class CASBOOK_EXPORT LeaseHandle {
  public:
-  // As Session::wait_acquire(). Without an owner_id each handle is an owner of its own. Also:
-  // sessions_full, no_memory (no thread); outcome_unknown, undone (no majority has the grant).
+  // As Session::wait_acquire(), then blocks for up to 5 s until the grant has reached the book's
+  // best level. Without an owner_id each handle is an owner of its own. Also: sessions_full,
+  // no_memory (no thread); outcome_unknown, undone (the grant did not reach that level).
   static Result<LeaseHandle> acquire(Session& session, std::string_view name,
                                      const AcquireOptions& options, RenewalOptions renewal = {});
   LeaseHandle(LeaseHandle&&) noexcept;
   LeaseHandle& operator=(LeaseHandle&&) noexcept;
   ~LeaseHandle();
 
-  // Returns what guards a payment. Ask anew each time: a resize of a group moves the lease.
+  // Returns what guards a payment. Ask anew each time: a resize of a cluster moves the lease.
   Lease lease() const;
   // Reads the book and the clock, never a cached flag. A state that has_ended() is final.
   LeaseState state() const;

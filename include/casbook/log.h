@@ -36,7 +36,7 @@ enum class RecordKind : uint8_t {
   linked_refusal = 25,
   forget_refunds = 26,
   configure = 32,
-  place_slots = 33,  // in a cluster: the map of slots, or what a move brings beside money
+  place_slots = 33,  // sharding: the slot map, or what a move brings besides money
   // The first commit after a restore, or after the recovery of a majority.
   begin_incarnation = 34,
   seal = 64,
@@ -52,7 +52,7 @@ struct WordChange {
   uint64_t old_value = 0, new_value = 0;
 };
 
-// What a payment relied on without changing it: a lease and its token.
+// One commit, as the log shows it.
 struct LogRecord {
   Position position;
   RecordKind kind = RecordKind::other;

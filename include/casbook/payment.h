@@ -82,7 +82,7 @@ class Payment {
   // NOLINTEND(readability-identifier-naming)
 };
 
-// The answer to an executed payment. `memory` is the level reached: it dies with the host.
+// The result of an executed payment. It is as safe as the level that the call waited for.
 struct Receipt {
   Position position;
   int64_t time_ms = 0;         // wall clock of who paid first

@@ -21,80 +21,99 @@ namespace casbook {
 // several that apply, the first is answered.
 // CASBOOK_CODE(name, number, final, text). `final`: the same request will get the same answer.
 #define CASBOOK_CODES(CASBOOK_CODE)                                                                \
-  CASBOOK_CODE(bad_argument, 10, true, "bad argument")                                             \
+  CASBOOK_CODE(bad_argument, 10, true, "invalid argument")                                         \
   CASBOOK_CODE(quarantined, 20, false, "the book is quarantined")                                  \
-  CASBOOK_CODE(book_closed, 21, false, "the book is closed")                                       \
-  CASBOOK_CODE(not_leader, 22, false, "another host leads this book")                              \
-  CASBOOK_CODE(slot_moved, 23, false, "another group of the cluster has the account or key")       \
+  CASBOOK_CODE(book_closed, 21, false,                                                             \
+               "the book is not accepting writes. If its daemon is stopped, start it with "        \
+               "casbook serve")                                                                    \
+  CASBOOK_CODE(not_leader, 22, false, "this host is not the leader of the cluster")                \
+  CASBOOK_CODE(slot_moved, 23, false, "the account or key belongs to another group")               \
   CASBOOK_CODE(slot_moving, 24, false, "the account or key is moving to another group")            \
-  CASBOOK_CODE(not_admitted, 25, false, "the book was restored and is not admitted to its group")  \
-  CASBOOK_CODE(payment_conflict, 31, true, "the payment id was used for another payment")          \
+  CASBOOK_CODE(not_admitted, 25, false,                                                            \
+               "the book was restored or replaced and is not admitted to its group")               \
+  CASBOOK_CODE(payment_conflict, 31, true,                                                         \
+               "the payment ID was already used for a different payment")                          \
   CASBOOK_CODE(payment_too_old, 40, true,                                                          \
-               "the payment id is as old as ids that have left the window")                        \
-  CASBOOK_CODE(payment_from_future, 41, false, "the payment id is dated in the future")            \
-  CASBOOK_CODE(lease_missing, 50, false, "no such lease is held")                                  \
-  CASBOOK_CODE(lease_superseded, 51, false, "the lease has another token now")                     \
-  CASBOOK_CODE(account_missing, 60, false, "no such account")                                      \
-  CASBOOK_CODE(ledger_mismatch, 61, false, "an account is of another ledger than its handle says") \
-  CASBOOK_CODE(account_closed, 62, true, "an account is closed")                                   \
-  CASBOOK_CODE(account_frozen, 63, true, "an account is frozen")                                   \
-  CASBOOK_CODE(hold_missing, 64, false, "no such hold")                                            \
-  CASBOOK_CODE(hold_ended, 65, true, "the hold was captured or voided, or has expired")            \
-  CASBOOK_CODE(hold_exceeded, 66, true, "more would be captured than is held")                     \
-  CASBOOK_CODE(refund_exceeded, 67, true, "more would be refunded than was paid")                  \
+               "the payment is too old for the book to know whether this request is a duplicate")  \
+  CASBOOK_CODE(payment_from_future, 41, false, "the timestamp in the payment ID is in the future") \
+  CASBOOK_CODE(lease_missing, 50, false, "the lease is not held")                                  \
+  CASBOOK_CODE(lease_superseded, 51, false, "the fencing token is not the lease's current token")  \
+  CASBOOK_CODE(account_missing, 60, false, "the account does not exist in this book")              \
+  CASBOOK_CODE(ledger_mismatch, 61, false, "an account and its amount are in different ledgers")   \
+  CASBOOK_CODE(account_closed, 62, true, "the account is closed")                                  \
+  CASBOOK_CODE(account_frozen, 63, true, "the account is frozen")                                  \
+  CASBOOK_CODE(hold_missing, 64, false, "the book has no hold with this ID")                       \
+  CASBOOK_CODE(hold_ended, 65, true, "the hold was already captured or voided, or has expired")    \
+  CASBOOK_CODE(hold_exceeded, 66, true, "the capture exceeds the held amount")                     \
+  CASBOOK_CODE(refund_exceeded, 67, true, "the refund exceeds what is left of the payment")        \
   CASBOOK_CODE(payee_missing, 68, true, "the payee's group has no such account in that ledger")    \
-  CASBOOK_CODE(amount_overflow, 70, false, "a sum exceeds 63 bits")                                \
-  CASBOOK_CODE(insufficient_available, 80, true, "too little is available")                        \
-  CASBOOK_CODE(ceiling_exceeded, 81, true, "the ceiling of an account would be exceeded")          \
-  CASBOOK_CODE(linked_refused, 82, true, "another payment of its list was refused")                \
+  CASBOOK_CODE(amount_overflow, 70, false,                                                         \
+               "a balance or a sum would not fit in a signed 64-bit integer")                      \
+  CASBOOK_CODE(insufficient_available, 80, true, "the account has insufficient available funds")   \
+  CASBOOK_CODE(ceiling_exceeded, 81, true,                                                         \
+               "the payment would take the account above its maximum balance")                     \
+  CASBOOK_CODE(linked_refused, 82, true, "a payment that is linked with this one was refused")     \
   CASBOOK_CODE(payment_window_full, 100, false,                                                    \
-               "no room for another payment id in the window: send it again later, or give the "   \
-               "book more payments (casbook resize)")                                              \
+               "the book cannot store another payment ID. Retry when older IDs have expired, or "  \
+               "enlarge the book with casbook resize")                                             \
   CASBOOK_CODE(backpressure, 101, false,                                                           \
-               "a follower holds the record ring: let it go on, or take its registration back")    \
-  CASBOOK_CODE(book_full, 102, false, "a table of the book is full")                               \
+               "the request cannot be accepted yet. Usually the daemon or another log "            \
+               "subscriber is too far behind, which casbook status shows")                         \
+  CASBOOK_CODE(book_full, 102, false, "the book has reached one of its limits")                    \
   CASBOOK_CODE(lease_held, 120, false, "the lease is held by another owner")                       \
   CASBOOK_CODE(lease_expired, 121, false, "the lease has expired")                                 \
-  CASBOOK_CODE(wait_timeout, 122, false, "the time to wait is over")                               \
+  CASBOOK_CODE(wait_timeout, 122, false, "the wait timed out")                                     \
   CASBOOK_CODE(wait_cancelled, 123, false, "the wait was cancelled")                               \
-  CASBOOK_CODE(lease_deadlock, 124, false, "the owner would wait for a lease that it holds")       \
-  CASBOOK_CODE(account_exists, 130, true, "the account exists with other properties")              \
-  CASBOOK_CODE(ledger_exists, 131, true, "the ledger exists with another scale")                   \
-  CASBOOK_CODE(ledger_missing, 132, false, "no such ledger")                                       \
-  CASBOOK_CODE(account_not_empty, 133, false, "the account is not empty")                          \
-  CASBOOK_CODE(setting_missing, 137, false, "no such setting")                                     \
+  CASBOOK_CODE(lease_deadlock, 124, false,                                                         \
+               "the owner would wait for a lease that it already holds")                           \
+  CASBOOK_CODE(account_exists, 130, true, "the account already exists with different properties")  \
+  CASBOOK_CODE(ledger_exists, 131, true, "the ledger already exists with a different scale")       \
+  CASBOOK_CODE(ledger_missing, 132, false, "the ledger does not exist")                            \
+  CASBOOK_CODE(account_not_empty, 133, false,                                                      \
+               "the account cannot be closed until its available and held amounts are zero")       \
+  CASBOOK_CODE(setting_missing, 137, false, "the setting does not exist")                          \
   CASBOOK_CODE(settings_changed, 138, false, "the settings have changed since they were read")     \
-  CASBOOK_CODE(payment_missing, 140, false, "no payment with this id in the window")               \
-  CASBOOK_CODE(overrun, 150, false, "the record has left the ring")                                \
-  CASBOOK_CODE(undone, 151, true, "that position was undone")                                      \
-  CASBOOK_CODE(outcome_unknown, 152, false, "the outcome is unknown: send the same id again")      \
-  CASBOOK_CODE(level_unavailable, 153, false, "this book cannot give that level")                  \
-  CASBOOK_CODE(past_missing, 154, false, "this host lacks records of that time")                   \
-  CASBOOK_CODE(book_missing, 200, false, "no such book")                                           \
-  CASBOOK_CODE(book_exists, 201, false, "the book exists")                                         \
-  CASBOOK_CODE(foreign_file, 202, false, "the file is no book")                                    \
-  CASBOOK_CODE(format_older, 203, false, "the format is older than this program knows")            \
-  CASBOOK_CODE(format_newer, 204, false, "the format is newer than this program knows")            \
-  CASBOOK_CODE(truncated, 205, false, "the file of the book is truncated")                         \
-  CASBOOK_CODE(damaged, 206, false, "what was read is damaged")                                    \
+  CASBOOK_CODE(payment_missing, 140, false, "the book has no payment with this ID in its window")  \
+  CASBOOK_CODE(overrun, 150, false, "a required record is no longer in the record ring")           \
+  CASBOOK_CODE(undone, 151, true,                                                                  \
+               "the commit was rolled back and is not part of this book's history")                \
+  CASBOOK_CODE(outcome_unknown, 152, false,                                                        \
+               "the request may or may not have taken effect. Retry it, with the same ID if it "   \
+               "has one")                                                                          \
+  CASBOOK_CODE(level_unavailable, 153, false,                                                      \
+               "the book cannot acknowledge at the requested level")                               \
+  CASBOOK_CODE(past_missing, 154, false, "this host does not have the history for that time")      \
+  CASBOOK_CODE(book_missing, 200, false, "the book does not exist")                                \
+  CASBOOK_CODE(book_exists, 201, false, "the book already exists")                                 \
+  CASBOOK_CODE(foreign_file, 202, false, "the file is not of the expected type")                   \
+  CASBOOK_CODE(format_older, 203, false, "the stored format is too old for this operation")        \
+  CASBOOK_CODE(format_newer, 204, false, "the format is newer than this release supports")         \
+  CASBOOK_CODE(truncated, 205, false, "the file is truncated")                                     \
+  CASBOOK_CODE(damaged, 206, false, "the data is damaged or inconsistent")                         \
   CASBOOK_CODE(no_memory, 207, false, "not enough memory is available")                            \
   CASBOOK_CODE(no_permission, 208, false, "permission denied")                                     \
-  CASBOOK_CODE(io_error, 209, false, "the system call failed")                                     \
+  CASBOOK_CODE(io_error, 209, false, "a file, network or system operation failed")                 \
   CASBOOK_CODE(attachments_full, 210, false,                                                       \
-               "every attachment slot is taken by a live process: end one; observing needs none")  \
+               "too many processes have the book attached. Stop one, or give the book more "       \
+               "sessions with casbook resize")                                                     \
   CASBOOK_CODE(sessions_full, 211, false,                                                          \
-               "every session slot is taken by a live process: close one, or give the book more "  \
-               "sessions (casbook resize)")                                                        \
-  CASBOOK_CODE(forked, 212, false, "this process was forked from the one that attached")           \
+               "all sessions of the book are in use. Close one, or give the book more with "       \
+               "casbook resize")                                                                   \
+  CASBOOK_CODE(forked, 212, false,                                                                 \
+               "the book was attached before a fork. Attach it again in this process")             \
   CASBOOK_CODE(read_only, 213, false, "the book is attached read-only")                            \
   CASBOOK_CODE(followers_full, 214, false,                                                         \
-               "every follower slot is taken: take the registration of one back")                  \
+               "the book has the maximum number of log subscribers. Remove one with casbook "      \
+               "unfollow")                                                                         \
   CASBOOK_CODE(no_space, 215, false, "no space is left on the disk")                               \
-  CASBOOK_CODE(already_served, 216, false, "another daemon serves this book")                      \
-  CASBOOK_CODE(foreign_journal, 217, false, "the journal is of another book")                      \
-  CASBOOK_CODE(not_served, 218, false, "no daemon serves this book (casbook serve)")               \
-  CASBOOK_CODE(book_moved, 219, false, "the book goes on in another file: open it again")          \
-  CASBOOK_CODE(file_exists, 220, false, "the file exists")
+  CASBOOK_CODE(already_served, 216, false, "a daemon is already serving this book")                \
+  CASBOOK_CODE(foreign_journal, 217, false,                                                        \
+               "the journal or other stored data does not match this book")                        \
+  CASBOOK_CODE(not_served, 218, false,                                                             \
+               "no daemon is serving this book. Start one with casbook serve")                     \
+  CASBOOK_CODE(book_moved, 219, false,                                                             \
+               "the book's file was removed or replaced. Attach the book again")                   \
+  CASBOOK_CODE(file_exists, 220, false, "the file already exists")
 
 enum class Code : uint16_t {
 #define CASBOOK_CODE(name, number, final, text) name = number,
@@ -120,9 +139,9 @@ CASBOOK_EXPORT const char* code_text(Code code);
 CASBOOK_EXPORT bool code_is_final(Code code);
 CASBOOK_EXPORT Retry code_retry(Code code);
 
-// A refusal or failure. An answer may leave the system only when what it saw is as safe as it is told
-// to be, a refusal too, so a refusal says up to where it looked: wait(position, level) before telling
-// it on. 0: it was judged without the book's content (bad_argument, book_closed, backpressure, ...).
+// A refusal or failure. A refusal can depend on payments that are not durable yet. Before you
+// report it to another system, call Book::wait() with `position`. The position is 0 if the error
+// does not depend on the book's content (bad_argument, book_closed, backpressure, ...).
 struct CASBOOK_EXPORT Error {
   Code code;
   bool replayed = false;
@@ -142,12 +161,12 @@ struct CASBOOK_EXPORT Error {
   bool is_final() const { return code_is_final(code); }
   Retry retry() const { return code_retry(code); }
   bool is_recorded() const { return recorded; }
-  // "insufficient_available: too little is available (postings[0])"; "unknown code 999" for a
-  // number outside the table. Allocates.
+  // Returns "name: text (detail)", such as "account_frozen: the account is frozen (postings[0])",
+  // or "unknown code 999" for a number outside the table. The wording can change. Allocates.
   std::string message() const;
 };
 
-// Thrown by who reads the value of a Result that holds an Error. what() is the error's message().
+// Thrown on dereferencing a Result that holds an Error. what() is the error's message().
 class CASBOOK_EXPORT BadResultAccess : public std::bad_variant_access {
  public:
   explicit BadResultAccess(const Error& error);

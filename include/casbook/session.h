@@ -30,12 +30,14 @@ struct Until {
 // destructor gives the slot back; a session that is lost with its thread is given back when its
 // process ends.
 //
-// Every call is lock-free unless its name says wait; a killed or stopped process delays nobody. All
-// can answer book_closed, book_moved, backpressure and forked beside what is listed; in a cluster
-// also not_leader with the leader's address, in place of book_closed, and where a daemon had to
-// move the book, what Book::attach() answers. Where several groups share the accounts
-// (<casbook/slots.h>), slot_moved or slot_moving for an account, or a name in change_leases(), that
-// this one does not serve; nothing was done, and a payment id that has an answer here gets that.
+// Commits are lock-free: a killed or stopped process delays no other process. These calls block:
+// wait_acquire(), wait_acquire_all(), revoke(), any call with a level above `memory`, and in a
+// cluster open_ledger() and open_account(). All calls can answer book_closed, book_moved,
+// backpressure and forked beside what is listed; in a cluster also not_leader with the leader's
+// address, in place of book_closed, and where a daemon had to move the book, what Book::attach()
+// answers. Where several groups share the accounts (<casbook/slots.h>), slot_moved or slot_moving
+// for an account, or a name in change_leases(), that this one does not serve; nothing was done, and
+// a payment id that has an answer here gets that.
 //
 // book_moved: the book's file was removed or replaced, which a session sees within 100 ms. Open the
 // book again. Where no daemon served it then, a receipt of level `memory` from those 100 ms may be
@@ -67,17 +69,18 @@ class CASBOOK_EXPORT Session {
   // account_closed*, account_frozen*; amount_overflow; insufficient_available*, ceiling_exceeded*;
   // payment_window_full, backpressure. Those with * are recorded: the id keeps this answer.
   // Crash: the payment happened or not; sending the same id again gives the answer.
-  // Cost: two accounts about 0.15 us while cached; no allocation, one system call in 100 ms.
+  // Cost: no allocation, and one system call in 100 ms.
   Result<Receipt> pay(const Payment& payment);
   // As pay(), and then waits until the answer is as safe as `level`: the payment, or what a refusal
   // saw. Also: level_unavailable (nothing was done; at once when no daemon serves the book, 10 ms
   // after its death), outcome_unknown (the time is over; it may get there yet), undone.
   Result<Receipt> pay(const Payment& payment, Level level, std::chrono::milliseconds timeout);
-  // As pay() of each in turn, with what the next ones touch brought near meanwhile: on many accounts
-  // several times as fast. Each stands for itself; answers[i] is that of payments[i]. Precondition:
-  // as many answers as payments; asserted.
+  // Calls pay() for each payment in turn, and prefetches the memory that the next ones need. That
+  // only hides some cache misses, so the gain is modest. The payments succeed or fail separately,
+  // at level `memory`; answers[i] is the result of payments[i]. Precondition: at least as many
+  // answers as payments; asserted.
   void pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
-  // Brings what `payment` will touch near; call it some payments ahead.
+  // Prefetches the memory that `payment` will need. Call it a few payments ahead.
   void prefetch(const Payment& payment) const;
 
   // The next four take a payment id, guards and limits as pay() does, with its errors and its
@@ -90,7 +93,8 @@ class CASBOOK_EXPORT Session {
   // Moves the one debit of `payment` from available to held, until it is captured or voided, or
   // `ttl` of the book's age has passed. The payment id names the hold. Also: book_full.
   Result<Receipt> hold(const Payment& payment, std::chrono::milliseconds ttl, Until until = {});
-  // Ends a hold by a payment that debits its account; what that leaves is available again.
+  // Captures a hold. `payment` must debit the held account by at most the held amount. The rest of
+  // the hold becomes available again.
   // Also, not recorded: hold_missing, hold_ended, hold_exceeded.
   Result<Receipt> capture(const PaymentId& hold, const Payment& payment, Until until = {});
   // Gives a payment or a capture back: all refunds together move no account by more than it did.
@@ -142,7 +146,7 @@ class CASBOOK_EXPORT Session {
   // Asks the holders to release it: their state is `revoking`, and no renewal goes beyond the grace
   // time. Errors: bad_argument, lease_missing, lease_superseded (options.token).
   Result<Revoked> request_release(std::string_view lease, const RevokeOptions& options);
-  // The same; then waits until each has released it or its time is over, and takes it from those
+  // The same; then blocks until each has released it or its time is over, and takes it from those
   // that are left: their tokens pay nothing once this returns. Also: wait_cancelled. After that or
   // a crash the lease expires with the grace time, and its token pays until the next grant.
   Result<Revoked> revoke(std::string_view lease, const RevokeOptions& options = {});

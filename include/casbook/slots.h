@@ -1,4 +1,4 @@
-// Slots: how the accounts of a cluster are spread over its groups, each of which keeps one book.
+// Slots: how a sharded deployment spreads accounts over its groups, each of which keeps one book.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ CASBOOK_EXPORT uint32_t slot_of(const AccountId& account);
 // it may name a former owner, who knows more.
 struct Route {
   uint32_t slot = 0;
-  uint32_t group = 0;      // 0: the book belongs to no cluster
+  uint32_t group = 0;      // 0: the book is not part of a sharded deployment
   bool is_here = true;     // `group` is this book's
   bool is_moving = false;  // it is being copied to another group
 };

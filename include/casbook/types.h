@@ -13,8 +13,8 @@
 
 namespace casbook {
 
-// Where a commit stands: 16 bits of term, 48 bits of LSN. Positions grow along the log; an LSN
-// alone is no identity, since after an undone tail the same LSN comes back with other content.
+// Identifies a commit: the term (at most 32,767) above 48 bits of LSN. Positions grow along the
+// log. An LSN alone does not identify a commit, because a rollback lets the book use it again.
 // 0 is no position. As text: a decimal number.
 struct Position {
   uint64_t value = 0;
@@ -32,7 +32,7 @@ class OlderIds;
 // An id given by the caller, of one of three kinds:
 //
 //  number  1 to 38 digits without a leading zero; "0" is one
-//  uuid    8-4-4-4-12 hexadecimal digits of either case, also behind "urn:uuid:"; shown in lower
+//  uuid    8-4-4-4-12 hexadecimal digits of either case, also after "urn:uuid:"; shown in lower
 //          case without that
 //  text    any other 1 to 40 bytes without control characters (0x00 to 0x1f, 0x7f): kept byte for
 //          byte and shown whole, so "007" is not 7. Bytes above 0x7f are not checked to be UTF-8
@@ -40,7 +40,7 @@ class OlderIds;
 // Programs write one UUID and one ULID in several forms, and a book takes each of them for the same
 // account or payment, shown as it was first stored. They compare equal, too:
 //
-//  a UUID  with and without hyphens, in braces, behind "urn:uuid:", in either case. 32 decimal
+//  a UUID  with and without hyphens, in braces, after "urn:uuid:", in either case. 32 decimal
 //          digits are no UUID
 //  a ULID  in either case. 26 characters that say a year before 2015 or after 2100 are no ULID, nor
 //          are 26 decimal digits
@@ -92,9 +92,9 @@ class CASBOOK_EXPORT ExternalId {
 
 // How far an answer is safe. A level that the book cannot give is refused, never downgraded.
 enum class Level : uint8_t {
-  memory,   // in this arena: survives every process, dies with the host
+  memory,   // in this arena: lost with the host, and in a cluster also with the leader's daemon
   quorum,   // in a majority's memory
-  durable,  // synced on disk
+  durable,  // synced on disk; in a cluster, on the disks of a majority
 };
 
 // parse() takes and refuses what ExternalId::parse does.

@@ -259,7 +259,7 @@ class Leases(Till):
         with self.book.lease("nightly", ttl=math.inf) as second, self.refused("lease_superseded"):
             self.assertTrue(second.token > first.token and second.remaining == math.inf)
             self.book.pay(transfer("2").guard(first))
-        with self.refused("bad_argument", "new one"), first:
+        with self.refused("bad_argument", "already used"), first:
             pass
         with self.book.lease("pool", permits=2), self.book.lease("pool", permits=2):
             with self.refused("wait_timeout"), self.book.lease("pool", permits=2, wait=0.01):

@@ -37,13 +37,14 @@ CreateOptions options_of(const casbook_limits& limits, const char* directory) {
 }
 
 AccountLimits limits_in(const casbook_terms& terms) {
-  expect(terms.flags < 2 * CASBOOK_SET_FROZEN, "terms.flags", "CASBOOK_HAS_* and CASBOOK_SET_*");
+  expect(terms.flags < 2 * CASBOOK_SET_FROZEN, "terms.flags",
+         "only CASBOOK_HAS_* and CASBOOK_SET_* flags");
   AccountLimits limits;
   if (terms.flags & CASBOOK_HAS_MIN) limits.min_available = terms.min_available;
   if (terms.flags & CASBOOK_HAS_MAX) limits.max_available = terms.max_available;
   expect(terms.min_available == limits.min_available.value_or(0) &&
              terms.max_available == limits.max_available.value_or(0),
-         "terms.flags", "CASBOOK_HAS_MIN or _MAX with a limit");
+         "terms.flags", "CASBOOK_HAS_MIN or CASBOOK_HAS_MAX for each limit that is not zero");
   return limits;
 }
 
@@ -131,7 +132,7 @@ CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account 
 CASBOOK_EXPORT int casbook_balances(casbook_book* book, const casbook_account* accounts,
                                     uint32_t count, casbook_funds* funds) {
   return answer([&] {
-    expect(accounts && count > 0, "accounts", "at least one");
+    expect(accounts && count > 0, "accounts", "at least one account");
     const Out out(funds, "funds");
     const auto put = [&](const Balance& one, size_t index) {
       out.put({.available = one.available, .held = one.held, .position = one.position.value},
@@ -151,7 +152,8 @@ CASBOOK_EXPORT int casbook_setting(casbook_book* book, const char* key, char* va
     const Settings settings = *book_of(book).settings();
     const auto found = settings.find(given(key, "key"));
     if (!found) return base::error_of(Code::setting_missing, base::quoted(key));
-    expect(value && found->size() < bytes, "value", "room for the text and a zero");
+    expect(value && found->size() < bytes, "value",
+           "a buffer large enough for the value and its terminating zero");
     value[found->copy(value, bytes)] = 0;
     return {};
   });
@@ -196,7 +198,8 @@ CASBOOK_EXPORT int casbook_open_account(casbook_session* session, const char* id
                                         casbook_account* account) {
   return answer([&] {
     const casbook_terms asked = terms ? take(terms, "terms") : casbook_terms{};
-    expect(asked.frozen == 0, "terms.frozen", "0: casbook_change_account() freezes");
+    expect(asked.frozen == 0, "terms.frozen",
+           "0. Use casbook_change_account() to freeze an account");
     const Account opened = *session_of(session).open_account(
         {id_of(id, "id")}, {given(ledger, "ledger"), limits_in(asked), asked.code});
     if (account) *account = for_c(opened);
@@ -212,7 +215,8 @@ CASBOOK_EXPORT int casbook_change_account(casbook_session* session, casbook_acco
     AccountChange change;
     if (asked.flags & CASBOOK_SET_LIMITS) change.limits = limits;
     if (asked.flags & CASBOOK_SET_FROZEN) change.frozen = static_cast<Frozen>(asked.frozen);
-    expect(change.limits || change.frozen, "terms.flags", "CASBOOK_SET_LIMITS or _FROZEN");
+    expect(change.limits || change.frozen, "terms.flags",
+           "CASBOOK_SET_LIMITS or CASBOOK_SET_FROZEN");
     return session_of(session).change_account(account_of(account), change);
   });
 }

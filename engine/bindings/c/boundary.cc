@@ -1,5 +1,7 @@
 #include "c/boundary.h"
 
+#include <cstdio>
+
 #include "base/error.h"
 
 namespace casbook::bindings {
@@ -41,6 +43,13 @@ int keep_current_exception() noexcept {
     return keep_error(refused.error());
   } catch (const std::bad_alloc&) {
     return keep_error({.code = Code::no_memory});
+  } catch (const std::exception& failure) {
+    keep_error({.code = Code::io_error});
+    // Appends the cause without allocating, because this function must not throw.
+    const size_t used = std::strlen(last_failure.message);
+    std::snprintf(last_failure.message + used, sizeof last_failure.message - used, " (%s)",
+                  failure.what());
+    return CASBOOK_IO_ERROR;
   } catch (...) {
     return keep_error({.code = Code::io_error});
   }
@@ -52,7 +61,8 @@ void expect(bool holds, const char* argument, const char* expectation) {
 }
 
 Level level_of(const Book& book, uint32_t level) {
-  expect(level <= CASBOOK_DURABLE, "level", "CASBOOK_BEST, _MEMORY, _QUORUM or _DURABLE");
+  expect(level <= CASBOOK_DURABLE, "level",
+         "CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM or CASBOOK_DURABLE");
   return level == CASBOOK_BEST ? book.best_level() : static_cast<Level>(level - CASBOOK_MEMORY);
 }
 

@@ -65,7 +65,7 @@ size_t size_of(const T* theirs, const char* argument) {
   constexpr size_t kBytesMax = 4096;
   const size_t size = given(theirs, argument)->size;
   expect(size >= kFirstSize<T> && size <= kBytesMax && size % alignof(T) == 0, argument,
-         "its member `size` to be the sizeof of the struct");
+         "its member `size` to be set to the size of the struct");
   return size;
 }
 

@@ -26,7 +26,7 @@ std::unique_lock<std::mutex> lock_lease(casbook_lease* lease) {
 
 AcquireOptions acquire_options_of(const casbook_claim& asked, const Book& book) {
   using std::chrono::milliseconds;
-  expect(asked.wait_ms >= -1, "claim.wait_ms", "-1, 0 or a time");
+  expect(asked.wait_ms >= -1, "claim.wait_ms", "-1, 0 or a number of milliseconds");
   AcquireOptions options{.permits = std::max(asked.permits, 1u),
                          .value = asked.value ? asked.value : ""};
   if (asked.ttl_ms == 0 || asked.wait_ms == 0) {
@@ -57,7 +57,8 @@ CASBOOK_EXPORT int casbook_acquire(casbook_session* session, casbook_lease* leas
     AcquireOptions asked = acquire_options_of(claim ? take(claim, "claim") : casbook_claim{},
                                               *given(session, "session")->book);
     auto lock = lock_lease(lease);
-    expect(!lease->handle, "lease", "one that was not acquired before");
+    expect(!lease->handle, "lease",
+           "a fresh lease from casbook_lease_new(), but this one was acquired before");
     asked.stop = lease->released.get_token();
     if (asked.stop.stop_requested()) return Code::wait_cancelled;
     lock.unlock();

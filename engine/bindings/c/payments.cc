@@ -7,7 +7,8 @@ namespace {
 
 Posting posting_of(const casbook_posting& posting) {
   const auto& [account, side, amount] = posting;
-  expect(side == CASBOOK_DEBIT || side == CASBOOK_CREDIT, "side", "CASBOOK_DEBIT or _CREDIT");
+  expect(side == CASBOOK_DEBIT || side == CASBOOK_CREDIT, "side",
+         "CASBOOK_DEBIT or CASBOOK_CREDIT");
   return {account_of(account), side == CASBOOK_DEBIT ? Side::debit : Side::credit, amount};
 }
 
@@ -63,7 +64,7 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
 
 PaymentInfo original_of(const casbook_payment_info& theirs) {
   expect(theirs.posting_count <= kPaymentPostingsMax && theirs.kind <= UINT8_MAX, "original",
-         "what casbook_lookup() has answered");
+         "an unchanged result of casbook_lookup()");
   const auto text_in = [](const auto& field) {
     return std::string_view(field, strnlen(field, sizeof field));
   };

@@ -230,7 +230,7 @@ Result<LogFollower> Book::follow(std::string_view name, FullPolicy policy, bool 
   if (!core->attachment) return Code::read_only;
   if (name == log::kJournalFollower && log::is_journaled(core->store))
     return Error{.code = Code::bad_argument,
-                 .detail = "follower name: \"journal\" is the daemon's in this book"};
+                 .detail = "subscriber name: \"journal\" is reserved for the daemon"};
   auto follower = log::Follower::open(
       core->store, core->attachment->ref(), name, static_cast<log::FullPolicy>(policy),
       from_oldest ? log::Follower::Start::oldest : log::Follower::Start::end);
@@ -302,7 +302,7 @@ uint64_t Book::incarnation_of(Position position) const {
 Result<void> Book::check_position(uint64_t incarnation, Position position) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
-  if (incarnation == 0) return base::bad_argument("incarnation: expected an id, not 0");
+  if (incarnation == 0) return base::bad_argument("incarnation: expected an incarnation ID, not 0");
   if (core->has_moved()) return Code::book_moved;
   const commit::Store& store = core->store;
   if (position.lsn() > log::durable_position(store).lsn() && store.is_replicated() &&

@@ -78,16 +78,18 @@ Result<void> Book::set_quarantine(bool on) {
     api::quarantine(core.store);
   } else if (core.store.is_replicated()) {
     return Error{Code::not_leader, false, 0, 0,
-                 "a cluster keeps this book: whoever is elected next opens it"};
+                 "in a cluster, the next elected leader reopens the book"};
   } else if (core.has_diverged()) {
     return api::diverged(core);
   } else if (!(seen & 1) && core.store.closed_code() == Code::quarantined) {
     if (seen >> 1 == kTermMax)
-      return Error{Code::book_full, false, 0, 0, "terms: read it, and go on in another book"};
+      return Error{Code::book_full, false, 0, 0,
+                   "all 32,767 terms are used. The book can still be read, but further payments "
+                   "need another book"};
     if (const auto journal = log::journal_of(core.store);
         journal.id != 0 && journal.promised_term <= seen >> 1)
       return Error{Code::book_closed, false, 0, 0,
-                   "the daemon has to promise the next term first: see that it runs"};
+                   "the daemon has not yet recorded the next term in the journal"};
     if (log::is_journaled(core.store))
       if (auto served = api::check_journal(core); !served)
         return Error{Code::book_closed, false, 0, 0, served.error().detail};

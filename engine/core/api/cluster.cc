@@ -155,7 +155,8 @@ Result<void> check_leading(const Core& core) {
 Result<void> wait_for_opening(const Core& core, Position opened) {
   if (!core.store.is_replicated() || role_of(core) == ReplicaRole::following) return {};
   if (auto reached = wait_held(core, opened, Level::quorum, kOpeningWait); !reached)
-    return Error{Code::outcome_unknown, false, 0, 0, "a majority does not have the opening yet"};
+    return Error{Code::outcome_unknown, false, 0, 0,
+                 "the opening of the account or ledger has not reached a majority yet"};
   return {};
 }
 

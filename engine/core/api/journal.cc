@@ -123,7 +123,8 @@ Result<void> wait_for_answer(const Core& core, uint64_t ticket, std::chrono::mil
     // [checkpoint] Acquire: position and failures were written before the answer.
     if (lines.checkpoint_answered.load_acquire() >= ticket) return {};
     if (!is_working(state_of(lines)) || (polls % kPollsBetweenLooks == 0 && !is_daemon_alive(core)))
-      return Error{.code = Code::not_served, .detail = "the daemon ended before it was taken"};
+      return Error{.code = Code::not_served,
+                   .detail = "the daemon stopped before it wrote the checkpoint"};
     if (base::monotonic_ns() >= until) return Code::wait_timeout;
     const timespec nap{0, kCheckpointPollNs};
     nanosleep(&nap, nullptr);

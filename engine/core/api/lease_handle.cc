@@ -120,7 +120,9 @@ Result<void> LeaseHandle::Impl::start_thread() {
   try {
     thread_ = std::thread([this] { run(); });
   } catch (const std::system_error& failure) {
-    started = base::error_of(Code::no_memory, std::string("a thread to renew: ") + failure.what());
+    started = base::error_of(
+        Code::no_memory,
+        std::string("cannot start the thread that renews the lease: ") + failure.what());
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   return started;

@@ -178,7 +178,7 @@ Result<LogReader> LogReader::Impl::open(const std::shared_ptr<api::Core>& core, 
     if (result == Fetch::got && record.position != from) return Code::undone;
     if (log::standing_of(core->store, from) == log::Standing::undone) return Code::undone;
     if (result == Fetch::end && lsn > log::log_end(core->store))
-      return Error{Code::bad_argument, false, 0, 0, "position: it lies after the end of the log"};
+      return Error{Code::bad_argument, false, 0, 0, "the position is after the end of the log"};
   }
   return LogReader(std::make_unique<Impl>(core, lsn, level));
 }

@@ -25,13 +25,13 @@ Result<void> Book::Impl::follow_the_name() {
   if (current_->is_forked() || !current_->has_moved()) return {};
   if (!current_->store.is_replicated()) return Code::book_moved;
   if (mapping.name().holds())
-    return Error{Code::not_leader, false, 0, 0, "the book is on its way to another file"};
+    return Error{Code::not_leader, false, 0, 0, "the daemon is rebuilding the book's file"};
   const std::string& path = mapping.path();
   const auto* bytes = reinterpret_cast<const char*>(mapping.header().book_name);
   const std::string name(bytes, strnlen(bytes, kBookNameBytesMax));
   auto moved = api::open_core(path.substr(0, path.rfind('/')), name, mapping.access());
   if (!moved && moved.error().code == Code::book_missing)
-    return Error{Code::not_leader, false, 0, 0, "the book is on its way to another file"};
+    return Error{Code::not_leader, false, 0, 0, "the daemon is rebuilding the book's file"};
   if (!moved) return moved.error();
   // A daemon retires its file for one of its own; a file that was removed may be followed by any.
   const auto cluster_of = [](const api::Core& core) {

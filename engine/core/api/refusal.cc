@@ -25,10 +25,10 @@ const Error& count_refusal(const Core& core, const Error& refusal) {
 Error diverged(const Core& core) {
   const Position position{core.store.replication().diverged.load_relaxed()};
   const char* const from = core.store.is_replicated()
-                               ? "the cluster's book: read on another host, and "
+                               ? "the cluster's book. Read on another host, and "
                                : "its journal: ";
   return {Code::quarantined, false, 0, 0,
-          "at lsn " + std::to_string(position.lsn()) + " it was found to differ from " + from +
+          "at LSN " + std::to_string(position.lsn()) + " the book differs from " + from +
               log::kDivergenceAdvice};
 }
 

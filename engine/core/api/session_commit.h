@@ -37,9 +37,10 @@ Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Wor
   const bool has_moved = !reached && reached.error().code == Code::book_moved;
   // Its daemon may have journaled it before it died: the next file knows.
   if (has_moved && place->core->is_lost())
-    return Error{.code = Code::outcome_unknown,
-                 .position = position,
-                 .detail = "the book has moved meanwhile: open it again, and send the same id"};
+    return Error{
+        .code = Code::outcome_unknown,
+        .position = position,
+        .detail = "the book's file was removed or replaced, so attach the book again first"};
   if (has_moved) {
     const auto passed = std::chrono::nanoseconds(base::monotonic_ns() - began);
     reached = book->wait({position}, level,

@@ -35,10 +35,10 @@ struct SettingRule {
 
 constexpr SettingRule kSettingRules[] = {
     {"rate.", "a decimal number of up to 18 digits, such as 24.315", is_rate},
-    {"lease.ttl", "a time from 1ms on, such as 30s",
+    {"lease.ttl", "a duration of at least 1ms, such as 30s",
      [](std::string_view value) { return base::parse_duration(value) > std::chrono::seconds(0); }},
-    {"lease.wait", "a time such as 0s, 500ms or 5m", is_span_of_time},
-    {"lease.grace", "a time such as 0s, 500ms or 5m", is_span_of_time},
+    {"lease.wait", "a duration such as 0s, 500ms or 5m", is_span_of_time},
+    {"lease.grace", "a duration such as 0s, 500ms or 5m", is_span_of_time},
     {"gateway.user.", "UTF-8 without control characters", is_line_of_text},
     {"app.", "UTF-8 without control characters", is_line_of_text}};
 
@@ -51,14 +51,14 @@ Result<void> check_setting(const SettingChange& change) {
   };
   if (change.key.size() > kSettingKeyBytesMax ||
       change.key.find_first_not_of(kKeyLetters) != std::string::npos)
-    return expected("a key of up to 64 letters, digits and . _ - : /");
+    return expected("a key of up to 64 letters, digits and the characters . _ - : /");
   const auto* const rule = std::ranges::find_if(
       kSettingRules, [&](const SettingRule& each) { return each.is_for(change.key); });
   if (rule == std::end(kSettingRules))
     return expected("rate.NAME, lease.ttl, lease.wait, lease.grace, gateway.user.NAME or app.NAME");
   if (!change.value) return {};
   if (change.key.size() + change.value->size() > kSettingBytesMax)
-    return expected("up to 232 bytes, key and value together");
+    return expected("at most 232 bytes for the key and the value together");
   return rule->accepts(*change.value) ? Result<void>() : expected(rule->expected);
 }
 
@@ -68,7 +68,7 @@ Result<void> check_settings(std::span<const SettingChange> changes) {
   for (const SettingChange& change : changes) {
     if (auto sound = check_setting(change); !sound) return sound;
     if (std::ranges::count(changes, change.key, &SettingChange::key) > 1)
-      return base::bad_argument("setting " + base::quoted(change.key) + ": expected once");
+      return base::bad_argument("setting " + base::quoted(change.key) + " is given more than once");
   }
   return {};
 }

@@ -45,7 +45,7 @@ std::optional<std::string> why_no_further(const commit::Store& store) {
       return std::string("the journal has failed: ") +
              code_text(static_cast<Code>(lines.error_code.load_relaxed()));
     case arena::JournalState::stopped:
-      return "the journal is closed: no daemon serves this book (casbook serve)";
+      return "the daemon has stopped: start it with casbook serve";
     default:
       return std::nullopt;
   }
@@ -79,7 +79,7 @@ Error error_of(Code code, std::string detail) {
 Result<void> check_journal(const Core& core) {
   if (!log::is_journaled(core.store))
     return error_of(Code::level_unavailable,
-                    "no daemon keeps a journal of this book (casbook serve)");
+                    "the book has no journal: start a daemon for it with casbook serve");
   if (auto why = why_no_further(core.store)) return error_of(Code::level_unavailable, *why);
   return {};
 }
@@ -87,11 +87,12 @@ Result<void> check_journal(const Core& core) {
 Result<void> check_level(const Core& core, Level level) {
   if (level == Level::memory) return {};
   if (level == Level::quorum && !core.store.is_replicated())
-    return error_of(Code::level_unavailable, "no other host keeps this book");
+    return error_of(Code::level_unavailable,
+                    "the level quorum needs a cluster, and this book is on a single host");
   if (auto journal = check_journal(core); !journal) return journal;
   if (!was_daemon_alive_lately(core))
     return error_of(Code::level_unavailable,
-                    "its daemon is dead, and no other serves this book yet (casbook serve)");
+                    "the daemon has died: start it again with casbook serve");
   return {};
 }
 

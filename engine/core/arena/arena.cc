@@ -13,7 +13,9 @@
 #include "arena/trouble_file.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/file_rights.h"
 #include "base/processor.h"
+#include "base/quote.h"
 
 namespace casbook::arena {
 namespace {
@@ -39,10 +41,23 @@ Result<void> look_at(const std::string& path) {
   struct stat status;
   if (lstat(path.c_str(), &status) != 0) {
     if (is_missing(errno)) return Error{.code = Code::book_missing, .detail = path};
-    return os_error(errno, "stat", path);
+    return os_error(errno, "cannot stat", path);
   }
   if (!S_ISREG(status.st_mode)) return foreign(path);
   return {};
+}
+
+// Returns what lets this user open the book's file, to be appended to "Permission denied".
+std::string advise_on_access(const std::string& path, Access access) {
+  struct stat status;
+  if (stat(path.c_str(), &status) != 0) return "";
+  const bool is_reading = access == Access::read_only;
+  const mode_t needed = is_reading ? S_IRGRP : S_IRGRP | S_IWGRP;
+  if ((status.st_mode & needed) != needed)
+    return std::string(". The file's Unix group may not ") + (is_reading ? "read" : "write") +
+           " it: run as its owner, or give the book the mode 0660 and a group that this user is in";
+  return ". Add this user to the Unix group " + base::name_group(status.st_gid) +
+         ", which owns the file, and log in again";
 }
 
 Result<OsFile> open_book(const std::string& path, Access access) {
@@ -51,16 +66,19 @@ Result<OsFile> open_book(const std::string& path, Access access) {
   OsFile file(open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
   if (file.is_open()) return file;
   if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = path};
-  return os_error(errno, "open", path);
+  const int error_number = errno;
+  Error error = os_error(error_number, "cannot open", path);
+  if (error_number == EACCES) error.detail += advise_on_access(path, access);
+  return error;
 }
 
 Result<FixedHeader> read_header(const OsFile& file, const std::string& path) {
   struct stat status;
-  if (fstat(file.fd(), &status) != 0) return os_error(errno, "fstat", path);
+  if (fstat(file.fd(), &status) != 0) return os_error(errno, "cannot stat", path);
   if (!S_ISREG(status.st_mode)) return foreign(path);  // exchanged since look_at()
   FixedHeader header{};
   const ssize_t bytes_read = pread(file.fd(), &header, sizeof header, 0);
-  if (bytes_read < 0) return os_error(errno, "read", path);
+  if (bytes_read < 0) return os_error(errno, "cannot read", path);
   Result<void> checked = check_header(header, static_cast<uint64_t>(bytes_read),
                                       static_cast<uint64_t>(status.st_size));
   if (!checked) return checked.error();
@@ -71,10 +89,10 @@ Result<FixedHeader> read_header(const OsFile& file, const std::string& path) {
 
 Result<std::string> book_path(const std::string& directory, const std::string& name) {
   if (!is_book_name(name))
-    return Error{.code = Code::bad_argument,
-                 .detail =
-                     "a book's name is 1 to 64 letters, digits, '.', '_', '-', and does not "
-                     "begin with a dot"};
+    return Error{
+        .code = Code::bad_argument,
+        .detail = "book name " + base::quoted(name) +
+                  ": expected 1 to 64 letters, digits, '.', '_' or '-', and no dot at the start"};
   return (std::filesystem::path(directory) / ("casbook." + name)).string();
 }
 
@@ -108,11 +126,11 @@ Result<void> shut_damaged(const std::string& directory, const std::string& name)
   Result<OsFile> file = open_book(*path, Access::read_write);
   if (!file) return file.error();
   struct stat status;
-  if (fstat(file->fd(), &status) != 0) return os_error(errno, "fstat", *path);
+  if (fstat(file->fd(), &status) != 0) return os_error(errno, "cannot stat", *path);
   if (static_cast<uint64_t>(status.st_size) < kPageBytes)
     return Error{.code = Code::truncated, .detail = *path};
   void* page = mmap(nullptr, kPageBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file->fd(), 0);
-  if (page == MAP_FAILED) return os_error(errno, "mmap", *path);
+  if (page == MAP_FAILED) return os_error(errno, "cannot map", *path);
   auto& gate =
       reinterpret_cast<ControlLines*>(static_cast<std::byte*>(page) + kControlOffset)->gate;
   // An epoch further, for no OPEN that is in the log raises it again. Bounded: it only grows.
@@ -134,7 +152,7 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
   if (Result<void> looked = look_at(*path); !looked) return looked;
   if (unlink(path->c_str()) == 0) return {};
   if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = *path};
-  return os_error(errno, "unlink", *path);
+  return os_error(errno, "cannot remove", *path);
 }
 
 }  // namespace casbook::arena

@@ -61,7 +61,7 @@ class TemporaryFile {
     const bool is_unknown = errno == EINVAL || errno == ENOSYS || errno == EPERM;
     if (taken == Taken::fail && is_unknown && link(from, to) == 0) return {};
     if (errno == EEXIST) return Error{.code = Code::book_exists, .detail = path};
-    return os_error(errno, "rename", path);
+    return os_error(errno, "cannot rename a temporary file to", path);
   }
 
  private:
@@ -106,7 +106,7 @@ void remove_abandoned(const std::string& directory, const std::string& name) {
 }
 
 Error open_failure(int error_number, const std::string& directory) {
-  Error error = os_error(error_number, "create in", directory);
+  Error error = os_error(error_number, "cannot create a file in", directory);
   if (error_number == ENOENT || error_number == ENOTDIR) error.code = Code::bad_argument;
   return error;
 }
@@ -124,12 +124,12 @@ Result<TemporaryFile> make_temporary(const std::string& directory, const std::st
         fstat(temporary.file().fd(), &status) == 0 && status.st_nlink != 0)
       return temporary;
   }
-  return Error{.code = Code::io_error, .detail = "no temporary file in " + directory};
+  return Error{.code = Code::io_error, .detail = "cannot create a temporary file in " + directory};
 }
 
 Error too_little(uint64_t needed_bytes, uint64_t available_bytes, const std::string& where) {
   return Error{.code = Code::no_memory,
-               .detail = "the book needs " + std::to_string(needed_bytes) + " bytes, " +
+               .detail = "the book needs " + std::to_string(needed_bytes) + " bytes, but only " +
                          std::to_string(available_bytes) + " are available " + where +
                          ", or give the book fewer payments, records or sessions"};
 }
@@ -142,28 +142,31 @@ Result<void> compare_with_memory(const struct statfs& file_system, uint64_t byte
   if (const auto of_cgroup = cgroup_memory_bytes(); of_cgroup && *of_cgroup < bytes)
     return too_little(
         bytes, *of_cgroup,
-        "below the memory limit of the cgroup: raise it (MemoryMax=, docker --memory)");
-  return too_little(bytes, *available, "(MemAvailable): free memory");
+        "under the memory limit of the cgroup. Raise that limit (MemoryMax=, docker --memory)");
+  return too_little(bytes, *available, "on this host (MemAvailable). Free some memory");
 }
 
 Result<void> allocate(const OsFile& file, const std::string& path, uint64_t bytes) {
   struct statfs file_system;
-  if (fstatfs(file.fd(), &file_system) != 0) return os_error(errno, "statfs", path);
+  if (fstatfs(file.fd(), &file_system) != 0)
+    return os_error(errno, "cannot examine the file system of", path);
   if (Result<void> compared = compare_with_memory(file_system, bytes); !compared) return compared;
   // Beyond that limit the kernel kills the caller by SIGXFSZ.
   if (rlimit limit{}; getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes)
-    return too_little(bytes, limit.rlim_cur, "to one file: raise ulimit -f (LimitFSIZE=)");
+    return too_little(bytes, limit.rlim_cur,
+                      "under the limit on file size. Raise ulimit -f (LimitFSIZE=)");
   allocate_huge_pages(file, bytes);
   const int failure = allocate_range(file.fd(), 0, bytes);
   if (failure == 0) return {};
-  if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "allocate", path);
+  if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "cannot allocate", path);
   if (ftruncate(file.fd(), 0) != 0 || fstatfs(file.fd(), &file_system) != 0)
-    return os_error(failure, "allocate", path);
+    return os_error(failure, "cannot allocate", path);
   const auto block_bytes = static_cast<uint64_t>(file_system.f_bsize);
-  return too_little(bytes, file_system.f_bavail * block_bytes,
-                    "in the directory " + fs::path(path).parent_path().string() + ", of " +
-                        std::to_string(file_system.f_blocks * block_bytes) +
-                        ": make room or enlarge it (docker --shm-size, mount -o remount,size=)");
+  return too_little(
+      bytes, file_system.f_bavail * block_bytes,
+      "in the directory " + fs::path(path).parent_path().string() + ", out of " +
+          std::to_string(file_system.f_blocks * block_bytes) +
+          ". Free space there or enlarge it (docker --shm-size, mount -o remount,size=)");
 }
 
 // The owner last: another's file is not ours to change. What the file has already is not set again.
@@ -171,15 +174,15 @@ Result<void> set_rights(const OsFile& file, const std::string& path, const Creat
                         mode_t mode) {
   constexpr auto kKeep = static_cast<uid_t>(-1);
   struct stat now;
-  if (fstat(file.fd(), &now) != 0) return os_error(errno, "fstat", path);
+  if (fstat(file.fd(), &now) != 0) return os_error(errno, "cannot stat", path);
   const gid_t group = request.group.value_or(now.st_gid);
   const uid_t owner = request.owner.value_or(now.st_uid);
   if (group != now.st_gid && fchown(file.fd(), kKeep, group) != 0)
-    return os_error(errno, "change the group of", path);
+    return os_error(errno, "cannot change the group of", path);
   if (mode != (now.st_mode & 07777) && fchmod(file.fd(), mode) != 0)
-    return os_error(errno, "change the mode of", path);
+    return os_error(errno, "cannot change the mode of", path);
   if (owner != now.st_uid && fchown(file.fd(), owner, kKeep) != 0)
-    return os_error(errno, "change the owner of", path);
+    return os_error(errno, "cannot change the owner of", path);
   return {};
 }
 
@@ -191,7 +194,7 @@ Result<void> fill(const TemporaryFile& temporary, const std::string& path,
       !given)
     return given;
   struct stat status;
-  if (fstat(temporary.file().fd(), &status) != 0) return os_error(errno, "fstat", path);
+  if (fstat(temporary.file().fd(), &status) != 0) return os_error(errno, "cannot stat", path);
   // 2 MiB where the directory gives huge pages, on a tmpfs mounted so and on hugetlbfs.
   const uint64_t block_bytes = static_cast<uint64_t>(status.st_blksize);
   Result<FixedHeader> header =
@@ -261,14 +264,14 @@ Result<void> try_rights(const CreateRequest& request) {
       !given)
     return given;
   const OsFile again(open(temporary->path().c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
-  return again.is_open() ? Result<void>() : os_error(errno, "open", *path);
+  return again.is_open() ? Result<void>() : os_error(errno, "cannot open", *path);
 }
 
 Result<void> change_rights(const Mapping& mapping, const CreateRequest& request) {
   const std::string& path = mapping.path();
   const OsFile file(open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   struct stat now;
-  if (!file.is_open() || fstat(file.fd(), &now) != 0) return os_error(errno, "open", path);
+  if (!file.is_open() || fstat(file.fd(), &now) != 0) return os_error(errno, "cannot open", path);
   return set_rights(file, path, request, request.mode.value_or(now.st_mode & 07777));
 }
 

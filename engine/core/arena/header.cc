@@ -69,12 +69,13 @@ const char* cell_table_fault(const FixedHeader& header) {
 const char* fault_of(const FixedHeader& header) {
   if (header.header_bytes != sizeof(FixedHeader)) return "the size of the header is wrong";
   if (header.file_bytes > kFileBytesMax) return "the size of the file is impossible";
-  if (header.file_bytes % kPageBytes != 0) return "the size of the file is not a number of pages";
+  if (header.file_bytes % kPageBytes != 0)
+    return "the size of the file is not a multiple of the page size";
   if (header.geometry.attachments > kAttachmentsMax) return "too many attachments";
   if (header.geometry.sessions > kSessionsMax) return "too many sessions";
   if (header.format_version == kFormatVersionOldest &&
       (header.geometry.payment_blocks != 0 || header.geometry.id_buckets != 0))
-    return "payment records in a format that has none";
+    return "the header lists payment records, which its format does not support";
   if (const char* fault = region_fault(header)) return fault;
   return cell_table_fault(header);
 }
@@ -122,22 +123,24 @@ Result<FixedHeader> lay_out(const CreateRequest& request, uint64_t granule) {
 
 Result<void> check_header(const FixedHeader& header, uint64_t bytes_read, uint64_t file_bytes) {
   if (bytes_read < offsetof(FixedHeader, header_bytes) || header.magic != kMagic)
-    return error_with(Code::foreign_file, "the file does not begin as a book does");
+    return error_with(Code::foreign_file, "the file does not start with the header of a book");
   const bool is_older = header.format_version < kFormatVersionOldest;
   if (is_older || header.format_version > kFormatVersion) {
     return error_with(is_older ? Code::format_older : Code::format_newer,
-                      "format " + std::to_string(header.format_version) + ", this program knows " +
+                      "the book has format " + std::to_string(header.format_version) +
+                          ", and this program supports formats " +
+                          std::to_string(kFormatVersionOldest) + " to " +
                           std::to_string(kFormatVersion));
   }
   if (bytes_read < sizeof(FixedHeader))
     return error_with(Code::truncated, "the file ends inside its header");
   if (header.checksum != checksum_of(header))
-    return error_with(Code::damaged, "the checksum of the header does not fit");
+    return error_with(Code::damaged, "the checksum of the header does not match");
   if (const char* fault = fault_of(header)) return error_with(Code::damaged, fault);
   if (file_bytes == header.file_bytes) return {};
-  return error_with(
-      file_bytes < header.file_bytes ? Code::truncated : Code::damaged,
-      std::to_string(file_bytes) + " bytes, the header says " + std::to_string(header.file_bytes));
+  return error_with(file_bytes < header.file_bytes ? Code::truncated : Code::damaged,
+                    "the file has " + std::to_string(file_bytes) + " bytes, but its header says " +
+                        std::to_string(header.file_bytes));
 }
 
 }  // namespace casbook::arena

@@ -23,7 +23,7 @@ struct flock byte_range(short type, uint64_t offset) {
 Result<OsFile> open_again(const Mapping& mapping, int mode, struct stat& status) {
   OsFile file(
       ::open(mapping.path().c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
-  if (!file.is_open() && errno != ENOENT) return os_error(errno, "open", mapping.path());
+  if (!file.is_open() && errno != ENOENT) return os_error(errno, "cannot open", mapping.path());
   if (!file.is_open() || fstat(file.fd(), &status) != 0 ||
       identity_of(status) != mapping.identity())
     return Error{.code = Code::book_missing,
@@ -58,7 +58,7 @@ Result<void> LifeLock::open(const Mapping& mapping) {
   // hugetlbfs maps nothing smaller than its page, and tells it here.
   const uint64_t bytes = std::max(kPageBytes, static_cast<uint64_t>(status.st_blksize));
   void* page = mmap(nullptr, bytes, PROT_NONE, MAP_SHARED, file->fd(), 0);
-  if (page == MAP_FAILED) return os_error(errno, "mmap", mapping.path());
+  if (page == MAP_FAILED) return os_error(errno, "cannot map", mapping.path());
   page_ = page;
   page_bytes_ = bytes;
   if (madvise(page_, page_bytes_, MADV_DONTFORK) != 0)

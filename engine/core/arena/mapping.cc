@@ -70,7 +70,7 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
                                                     Access access, const FixedHeader& header,
                                                     bool is_populated) {
   struct stat status;
-  if (fstat(file.fd(), &status) != 0) return os_error(errno, "fstat", path);
+  if (fstat(file.fd(), &status) != 0) return os_error(errno, "cannot stat", path);
   std::unique_ptr<Mapping> mapping(new Mapping());
   mapping->header_ = header;
   mapping->access_ = access;
@@ -89,7 +89,7 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
         .swap(mapping->os_->region);
   } catch (const ipc::interprocess_exception& failure) {
     if (aligned) munmap(aligned, header.file_bytes);
-    return os_error(failure.get_native_error(), "mmap", path);
+    return os_error(failure.get_native_error(), "cannot map", path);
   }
   mapping->base_ = static_cast<std::byte*>(mapping->os_->region.get_address());
 

@@ -32,7 +32,7 @@ const char* way_out_of(int error_number) {
     case ENOMEM:
       return ": free memory, or raise ulimit -v (LimitAS=)";
     case ENOLCK:
-      return ": expected a file system with locks";
+      return ": use a file system that supports file locks";
     default:
       return "";
   }

@@ -67,8 +67,8 @@ Error refusal(std::string_view text, const std::string& expected) {
 }
 
 std::string shape(Sign sign) {
-  return sign == Sign::allowed ? "digits, perhaps with decimals after a point and a minus before"
-                               : "digits, perhaps with decimals after a point, and no sign";
+  return sign == Sign::allowed ? "a decimal number such as 12.30 or -12.30"
+                               : "a decimal number without a sign, such as 12.30";
 }
 
 std::string range(bool is_negative, uint32_t scale) {

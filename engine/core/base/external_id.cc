@@ -136,7 +136,7 @@ Result<ExternalId> ExternalId::parse(std::string_view text) {
   return Error{.code = Code::bad_argument,
                .detail = "id " + base::quoted(text) + ": expected 1 to " +
                          std::to_string(kIdBytesMax) + " bytes without control characters" +
-                         (is_blank ? ", got blanks alone" : "")};
+                         (is_blank ? ", but it has only blanks" : "")};
 }
 
 ExternalId ExternalId::of_number(uint64_t high, uint64_t low) {

@@ -31,6 +31,14 @@ std::optional<gid_t> parse_group(const std::string& text) {
   return found ? std::optional<gid_t>(found->gr_gid) : std::nullopt;
 }
 
+std::string name_group(gid_t id) {
+  std::string buffer(size_t{64} << 10, '\0');  // it also receives the names of all members
+  group entry{};
+  group* found = nullptr;
+  getgrgid_r(id, &entry, buffer.data(), buffer.size(), &found);
+  return found ? found->gr_name : std::to_string(id);
+}
+
 std::optional<mode_t> parse_mode(std::string_view text) {
   const auto number = parse_number(text, 8);
   return number && *number <= 0777 ? std::optional<mode_t>(*number) : std::nullopt;

@@ -18,13 +18,14 @@ const char* why_processor_is_unfit() {
     return (features & kNeeded) == kNeeded;
   }();
   return is_fit ? nullptr
-                : "this processor is not x86-64-v2 (SSE4.2, POPCNT, CMPXCHG16B): use a newer one, "
-                  "or give the virtual machine the host's (qemu -cpu host)";
+                : "this processor is not x86-64-v2 (SSE4.2, POPCNT, CMPXCHG16B): use a newer "
+                  "processor, "
+                  "or pass the host's processor to the virtual machine (qemu -cpu host)";
 #else
   constexpr unsigned long kNeeded = HWCAP_ATOMICS | HWCAP_CRC32;
   return (getauxval(AT_HWCAP) & kNeeded) == kNeeded
              ? nullptr
-             : "this processor is not ARMv8.1 (LSE atomics, CRC32): use a newer one";
+             : "this processor is not ARMv8.1 (LSE atomics, CRC32): use a newer processor";
 #endif
 }
 

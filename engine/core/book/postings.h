@@ -42,11 +42,12 @@ inline bool is_frozen_for(const Payment& payment, uint32_t account, uint64_t tra
 
 // Returns what is wrong with id, guards or reference, or null.
 inline const char* defect_beside_postings(const Payment& payment) {
-  if (payment.id().value.kind() == ExternalId::Kind::none) return "payment id: expected one";
+  if (payment.id().value.kind() == ExternalId::Kind::none) return "the payment ID is missing";
   if (payment.guard_count() > kGuardsMax) return "guards: expected at most 4";
   const std::string_view reference = payment.reference();
   if (reference.size() > kReferenceBytesMax) return "reference: expected at most 140 bytes";
-  return reference.find('\0') != reference.npos ? "reference: expected no zero byte" : nullptr;
+  return reference.find('\0') != reference.npos ? "reference: expected text without a zero byte"
+                                                : nullptr;
 }
 
 inline Error at_posting(Error refusal, const Payment& payment, uint32_t posting) {

@@ -35,15 +35,17 @@ std::string look_at_cell(const Store& store, Unit unit, uint32_t words) {
     greatest = std::max(greatest, cell.word(i).hi.load_relaxed());
   base::acquire_fence();  // [lock]
   if (cell.state.load_relaxed() != state) return "";
-  if (!is_past(store, greatest)) return "version " + std::to_string(greatest) + " of a word";
+  if (!is_past(store, greatest))
+    return "a word has the impossible version " + std::to_string(greatest);
   if (is_reference(state) && !store.find_instance(state).status)
-    return is_payment(state) ? std::string("locked by a payment that there is not")
+    return is_payment(state) ? std::string("locked by a nonexistent payment")
                              : "locked by session " +
                                    std::to_string(reference_slot(state) / kDescriptorsPerSession) +
-                                   ", which is none";
+                                   ", which does not exist";
   if (is_reference(state)) return "";
   if (state != greatest)
-    return "version " + std::to_string(state) + ", its words say " + std::to_string(greatest);
+    return "version " + std::to_string(state) + ", but its newest word has version " +
+           std::to_string(greatest);
   return "";
 }
 
@@ -51,9 +53,10 @@ std::string look_at_entry(const Store& store, const Entry& entry) {
   const uint64_t where = entry.where.load_relaxed();
   const EntryValue value{where, 0, 0, 0};
   if ((where & 7) > static_cast<uint64_t>(Mode::deny))
-    return "mode " + std::to_string(where & 7);
+    return "invalid mode " + std::to_string(where & 7);
   if (!store.is_cell(value.unit(), value.word()))
-    return "word " + std::to_string(value.word()) + " of cell " + std::to_string(value.unit());
+    return "refers to the nonexistent word " + std::to_string(value.word()) + " of cell " +
+           std::to_string(value.unit());
   return "";
 }
 
@@ -62,14 +65,16 @@ std::string look_at_descriptor(const Store& store, Descriptor& descriptor) {
   if (status_sequence(status) == 0 || status_state(status) == State::initial) return "";
   const uint64_t head = descriptor.head.load_relaxed();
   const BodyPlace body = store.body_of(descriptor, head);
-  if (head_entries(head) != body.count) return std::to_string(head_entries(head)) + " entries";
-  if (head_notes(head) != body.note_count) return std::to_string(head_notes(head)) + " notes";
+  if (head_entries(head) != body.count)
+    return "invalid number of entries: " + std::to_string(head_entries(head));
+  if (head_notes(head) != body.note_count)
+    return "invalid number of notes: " + std::to_string(head_notes(head));
   for (uint32_t i = 0; i < body.count; ++i)
     if (const std::string wrong = look_at_entry(store, body.entries[i]); !wrong.empty())
       return "entry " + std::to_string(i) + ": " + wrong;
   if (status_state(status) == State::committed &&
       !is_past(store, descriptor.status.hi.load_relaxed()))
-    return "position " + std::to_string(descriptor.status.hi.load_relaxed());
+    return "impossible position " + std::to_string(descriptor.status.hi.load_relaxed());
   base::acquire_fence();  // [recycle]
   return "";
 }
@@ -83,12 +88,14 @@ std::string look_at_slot(const Store& store, uint64_t lsn) {
     return floor > lsn ? "" : "holds LSN " + std::to_string(found);
   }
   if (is_reference(content))
-    return store.find_instance(content).status ? "" : "names a session that there is not";
+    return store.find_instance(content).status ? "" : "refers to a nonexistent session";
   const bool is_mark = mark_kind(content) == Kind::seal || mark_kind(content) == Kind::open;
   const uint64_t gate = store.control().gate.load_acquire();  // [gate]
   // Behind a shut gate the next term may be claimed, and its operator dead: whoever opens helps.
   const bool may_follow = !(gate & 1) && mark_kind(content) == Kind::open;
-  return is_mark && mark_epoch(content) <= (gate >> 1) + (may_follow ? 1 : 0) ? "" : "is no mark of an epoch up to now";
+  return is_mark && mark_epoch(content) <= (gate >> 1) + (may_follow ? 1 : 0)
+             ? ""
+             : "holds neither a commit nor the mark of a past or current term";
 }
 
 // Behind the last claim that follows the tail without a gap.
@@ -133,9 +140,12 @@ void check_log(const Store& store, base::Findings& findings) {
   findings.check([&] {
     const uint64_t floor = retention.floor(), keep = retention.keep();
     const uint64_t tail = store.control().tail.load_acquire();  // [tail]
-    if (floor > keep) return "floor " + std::to_string(floor) + " above keep " + std::to_string(keep);
+    if (floor > keep)
+      return "the log floor " + std::to_string(floor) + " is above the oldest LSN to keep, " +
+             std::to_string(keep);
     if (floor < kFirstLsn || floor > tail + store.ring_slots())
-      return "floor " + std::to_string(floor) + " with the tail at " + std::to_string(tail);
+      return "the log floor " + std::to_string(floor) + " is impossible with the tail at " +
+             std::to_string(tail);
     return std::string();
   });
   const uint64_t end = first_unclaimed(store);

@@ -82,25 +82,25 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
     return mapping.header().regions[static_cast<uint32_t>(region)].bytes / bytes >= count;
   };
   if (geometry.records == 0 || (geometry.records & (geometry.records - 1)) != 0)
-    return "records: not a power of two";
-  if (geometry.sessions == 0 || geometry.attachments == 0) return "sessions: none";
+    return "the number of records is not a power of two";
+  if (geometry.sessions == 0 || geometry.attachments == 0) return "the number of sessions is zero";
   if (geometry.id_buckets >= std::size(kIdBuckets))
-    return "payment ids: of a kind that is not ours";
+    return "the table of payment IDs has an unknown layout";
   constexpr uint64_t kWindowMsMin = 1000, kWindowMsMax = 366ull * 24 * 3600 * 1000;
   if (geometry.window_ms < kWindowMsMin || geometry.window_ms > kWindowMsMax)
-    return "window: not between a second and 366 days";
-  if (geometry.block_bytes != kBlockBytesDefault) return "blocks: of a size that is not ours";
+    return "the window is not between 1 second and 366 days";
+  if (geometry.block_bytes != kBlockBytesDefault) return "the block size is not supported";
   if (!holds(Region::log_slots, geometry.records, sizeof(LogSlot)) ||
       !holds(Region::record_index, geometry.records, sizeof(IndexSlot)))
-    return "records: more than their regions hold";
+    return "the records do not fit in their regions";
   if (!holds(Region::descriptors, geometry.sessions * kDescriptorsPerSession, sizeof(Descriptor)))
-    return "sessions: more than their descriptors' region holds";
+    return "the descriptors of the sessions do not fit in their region";
   constexpr uint64_t kBlocksMax = uint64_t{1} << 40;  // no sum of two runs over
   if (geometry.blocks > kBlocksMax ||
       !holds(Region::block_states, geometry.blocks + geometry.payment_blocks,
              sizeof(base::AtomicU64)) ||
       !holds(Region::blocks, geometry.blocks + geometry.payment_blocks, geometry.block_bytes))
-    return "blocks: more than their regions hold";
+    return "the blocks do not fit in their regions";
   constexpr uint64_t kCellsMin[arena::kCellTableCount] = {1, 1, 1, 1, 1, kIdChainMax, 1};
   const uint64_t units =
       mapping.header().regions[static_cast<uint32_t>(Region::cells)].bytes / kUnitBytes;
@@ -116,7 +116,7 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
     if (table.count != 0) end = table.first_unit + table.count * step;
   }
   if (mapping.cells(CellTable::accounts).count != mapping.cells(CellTable::profiles).count)
-    return "accounts: not as many as profiles";
+    return "the tables of accounts and of profiles differ in size";
   // A file of format 8 may end after the holds or any later table, but not within a table.
   if (geometry.payment_blocks != 0 && mapping.cells(CellTable::incarnations).count == 0 &&
       (mapping.cells(CellTable::holds).count == 0 ||

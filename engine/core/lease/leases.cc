@@ -92,7 +92,8 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
   const int64_t deadline = std::max(slot.deadline(), deadline_after(at.now_ns, options.ttl));
   const uint64_t count = slot[kCount] + 1;
   if (count > kLeaseCountMax)
-    return base::error_of(Code::book_full, "entries of one lease: release some");
+    return base::error_of(Code::book_full,
+                          "the owner has re-entered this lease too many times: release it first");
   slot.put_deadline(deadline, at.now_ns);
   slot.put(kCount, count);
   slot.put(kAcquireOperation, options.operation_id);
@@ -169,7 +170,8 @@ Result<Slot*> Leases::insert(const Moment& at, Draft& draft, const Key& key, con
       taken.put_text(key.name, {});
       return &taken;
     }
-  return base::error_of(Code::book_full, "leases: casbook resize gives the book more");
+  return base::error_of(Code::book_full,
+                        "the table of leases is full: enlarge it with casbook resize --leases");
 }
 
 // The slot is read unless the handle names none.

@@ -99,9 +99,10 @@ Result<Grant> Leases::downgrade(log::LogWriter& writer, const Lease& lease, uint
     if (auto held = read_held(at, lease, own); !held) return held.error();
     if (own.deadline() <= at.now_ns) return Code::lease_expired;
     if (own.seat() != 0 || own[kCount] != 1 || own.is_revoking())
-      return Error{
-          .code = Code::bad_argument,
-          .detail = "lease: expected an exclusive one, entered once and not being revoked"};
+      return Error{.code = Code::bad_argument,
+                   .detail =
+                       "a lease can be downgraded only if it is exclusive, not re-entered and not "
+                       "being revoked"};
     const auto left = time_until(own.deadline(), at.now_ns);
     const AcquireOptions options{
         .ttl = left > kLeaseTtlMax ? kNoEnd : std::chrono::ceil<std::chrono::milliseconds>(left),

@@ -102,7 +102,7 @@ Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
       slot.read(from, &executor, old_table.at(i));
       if (slot[kKey] == 0 || slot.is_free() == is_held) continue;
       if (!enter(slot) && is_held)
-        return base::bad_argument("leases: expected more, for those that are held");
+        return base::bad_argument("leases: the limit is too small for the leases that are held");
     }
   return {};
 }
@@ -111,17 +111,17 @@ namespace {
 
 std::string look_at_words(const commit::Store& store, const Slot& slot) {
   if ((slot[kKey] & 0xff) > kLeaseNameBytesMax || slot[kKey] >> 8 > kSharedLease)
-    return "a name of " + std::to_string(slot[kKey]) + " bytes";
+    return "invalid name length of " + std::to_string(slot[kKey]) + " bytes";
   if (!slot.has_holder()) return "";
   const arena::AttachmentRef holder{slot[kHolder]};
   // An earlier file of the book, or another host's, may have had more attachments.
   const bool is_attached =
       holder.value != kDetached && slot[kIncarnation] == store.mapping().header().incarnation;
   if (is_attached && holder.index() >= store.mapping().geometry().attachments)
-    return "held by attachment " + std::to_string(holder.index()) + ", which is none";
+    return "held by attachment " + std::to_string(holder.index()) + ", which does not exist";
   if (slot[kCount] == 0 || slot.name().empty()) return "held, without a count or a name";
   if (slot.name().size() + slot.value_bytes() > kLeaseTextBytesMax)
-    return "a value of " + std::to_string(slot.value_bytes()) + " bytes";
+    return "invalid value length of " + std::to_string(slot.value_bytes()) + " bytes";
   return slot.is_shared() ? "held both shared and exclusively" : "";
 }
 
@@ -132,12 +132,13 @@ std::string look_at_shares(const Table& table, const Slot& slot) {
     uint32_t count = 0;
     table.for_each_holder(key, nullptr, [&](const Slot&) { ++count; });
     if (count != 0 && count == slot.shares().count) return "";
-    return "counts " + std::to_string(slot.shares().count) + " shares of " + std::to_string(count);
+    return "counts " + std::to_string(slot.shares().count) + " shares, but has " +
+           std::to_string(count);
   }
   if (slot.seat() == 0 || !slot.has_holder()) return "";
   Slot own;
   const bool is_counted = table.find(key, nullptr, own) && own.shares().seats >= slot.seat();
-  return is_counted ? "" : "a share that its lease does not count";
+  return is_counted ? "" : "is a share that its lease does not count";
 }
 
 }  // namespace

@@ -43,9 +43,9 @@ Result<void> check_names(const commit::Store& store, std::span<const std::string
   for (const std::string_view name : names) {
     if (auto ok = check_request(store, name, options); !ok) return ok;
     if (std::count(names.begin(), names.end(), name) > 1)
-      return base::bad_argument("lease name " + base::quoted(name) + ": expected once");
+      return base::bad_argument("lease name " + base::quoted(name) + " is given more than once");
   }
-  return check_format(store, "several names");
+  return check_format(store, "acquiring several leases at once");
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ void check_blocks(const commit::Store& store, base::Findings& findings) {
       const uint64_t tail = store.control().tail.load_acquire();  // [tail]
       if ((state & 1) && (state >> 1) - 1 >= store.sessions())
         return "block " + std::to_string(i) + " is owned by session " +
-               std::to_string((state >> 1) - 1) + ", which is none";
+               std::to_string((state >> 1) - 1) + ", which does not exist";
       if (!(state & 1) && state >> 1 >= tail + store.ring_slots())
         return "block " + std::to_string(i) + " holds LSN " + std::to_string(state >> 1);
       return "";
@@ -53,14 +53,14 @@ void check_followers(const commit::Store& store, base::Findings& findings) {
   const auto* slots = store.mapping().region<FollowerSlot>(Region::followers);
   for (uint32_t i = 0; i < kFollowersMax; ++i)
     findings.check([&]() -> std::string {
-      const std::string which = "follower " + std::to_string(i) + ": ";
+      const std::string which = "subscriber " + std::to_string(i) + ": ";
       const uint64_t state = slots[i].claim.lo.load_relaxed() & 3;  // looked at several times
       const uint64_t next = slots[i].next.lo.load_relaxed();
       const uint64_t tail = store.control().tail.load_acquire();  // [tail]
-      if (state > 2) return which + "state " + std::to_string(state);
-      if (state == 2 && slots[i].policy.load_relaxed() > 1) return which + "policy";
+      if (state > 2) return which + "invalid state " + std::to_string(state);
+      if (state == 2 && slots[i].policy.load_relaxed() > 1) return which + "invalid policy";
       if (state == 2 && next > tail + store.ring_slots())
-        return which + "waits for LSN " + std::to_string(next);
+        return which + "waits for the impossible LSN " + std::to_string(next);
       return "";
     });
 }

@@ -3,6 +3,6 @@
 
 namespace casbook::log {
 
-constexpr const char* kDivergenceAdvice = "follow 'A diverged book' in RUNBOOK.md";
+constexpr const char* kDivergenceAdvice = "follow 'A diverged book' in runbook.md";
 
 }  // namespace casbook::log

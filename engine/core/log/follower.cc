@@ -118,7 +118,7 @@ bool is_takeable(const commit::Store& store, uint64_t claim, uint64_t owner) {
 Result<Follower> Follower::open(const commit::Store& store, arena::AttachmentRef owner,
                                 std::string_view text, FullPolicy policy, Start start) {
   if (text.empty() || text.size() > kFollowerNameBytesMax)
-    return Error{Code::bad_argument, false, 0, 0, "follower name: expected 1 to 32 bytes"};
+    return Error{Code::bad_argument, false, 0, 0, "subscriber name: expected 1 to 32 bytes"};
   const Name name(text);
   // Progress: another round means that somebody else registered, resumed or removed this name.
   for (;;) {

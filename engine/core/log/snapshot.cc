@@ -175,7 +175,7 @@ Scan scan_of(UnitRange range) {
 Result<Snapshot> undo_to(const commit::Store& store, const Scan& scan, uint32_t words,
                          Position position, Scanned scanned) {
   if (position > scanned.snapshot.position)
-    return Error{Code::bad_argument, false, 0, 0, "position: it lies after the end of the log"};
+    return Error{Code::bad_argument, false, 0, 0, "the position is after the end of the log"};
   const uint64_t from = position.lsn() + 1;
   if (from < log_floor(store)) return overrun_error();
   auto exact = position_before(store, from);

@@ -191,7 +191,7 @@ class Handle:
         self._free(self._as_parameter_)
 
     def __reduce__(self) -> str:
-        raise TypeError("a book or a lease cannot be copied: attach in each process")
+        raise TypeError("a book or a lease cannot be copied or pickled: attach the book in each process")
 
 
 def text(value: str, argument: str) -> bytes:
@@ -200,7 +200,7 @@ def text(value: str, argument: str) -> bytes:
     try:
         return value.encode("utf-8", "surrogateescape")
     except UnicodeError:
-        raise BadArgument(f"{argument}: expected Unicode, not {value!r:.80}") from None
+        raise BadArgument(f"{argument}: expected valid Unicode, not {value!r:.80}") from None
 
 
 def decoded(value: bytes) -> str:

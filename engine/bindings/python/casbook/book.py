@@ -1,4 +1,4 @@
-"""A book of this host."""
+"""Access to a book on this host."""
 from __future__ import annotations
 
 import asyncio
@@ -25,10 +25,11 @@ _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
 
 
 class Book:
-    """Made by attach(), observe() or create(). Thread-safe; after a fork, attach anew.
+    """An open book, from attach(), observe() or create(). Thread-safe. Attach again after a fork.
 
-    A call that moves money returns once its answer has `level`, and raises OutcomeUnknown after
-    `timeout`. Reading waits for nothing: wait() for a position before it leaves the host.
+    A call that moves money returns when its result has reached `level`. It raises OutcomeUnknown
+    if that takes longer than `timeout` seconds. Reads can show payments that are not durable yet,
+    so call wait() with the position of a result before you report it to another system.
     """
 
     def __init__(self, handle: _c.Handle) -> None:
@@ -39,7 +40,7 @@ class Book:
 
     @classmethod
     def attach(cls, name: str, directory: Directory = None) -> Book:
-        """Opens a book to read and write. The directory is else CASBOOK_DIR, or /dev/shm."""
+        """Opens a book for reading and writing. The default directory is $CASBOOK_DIR, or /dev/shm."""
         return cls(_c.Handle(_c.detach, _c.attach, *_place(name, directory)))
 
     @classmethod
@@ -51,7 +52,7 @@ class Book:
     def create(cls, name: str, directory: Directory = None, *, accounts: int = 0, payments: int = 0,
                window: float = 0, leases: int = 0, ledgers: int = 0, sessions: int = 0,
                records: int = 0, holds: int = 0, mode: int = 0o600) -> Book:
-        """Creates a book and opens it. A limit of 0 is that of `casbook create`."""
+        """Creates a book and opens it. A limit of 0 selects the default of `casbook create`."""
         counts = dict(accounts=accounts, payments=payments, leases=leases, ledgers=ledgers,
                       sessions=sessions, records=records, holds=holds)
         limits = _c.Limits(mode=_c.whole(mode, "mode", range(0o1000)),
@@ -61,11 +62,11 @@ class Book:
 
     @staticmethod
     def destroy(name: str, directory: Directory = None) -> None:
-        """Shuts a book that no daemon serves, and removes it."""
+        """Closes a book and deletes its file. Fails if a daemon is serving the book."""
         _c.destroy(*_place(name, directory))
 
     def close(self) -> None:
-        """Detaches, once the calls of other threads and its leases have ended."""
+        """Closes this object. The book is detached when running calls and held leases have ended."""
         self._open, self._sessions = None, []
 
     def __enter__(self) -> Book:
@@ -77,44 +78,44 @@ class Book:
     # Ledgers and accounts. They answer at Level.MEMORY, and are as safe as any later payment.
 
     def open_ledger(self, name: str, scale: int) -> None:
-        """Opens a currency or unit with so many decimals; again with the same is no error."""
+        """Opens a ledger, which is a currency or unit with `scale` decimals. Idempotent."""
         self._commit(_c.open_ledger, _c.text(name, "ledger"), _c.whole(scale, "scale", range(19)))
 
     def open_account(self, id: str, ledger: str, *, min_available: int | None = None,
                      max_available: int | None = None, code: int = 0) -> Account:
-        """Opens an account, which may go below zero unless `min_available` says otherwise."""
+        """Opens an account. Idempotent. It can go below zero unless you set `min_available`."""
         terms = _terms(min_available, max_available)
         terms.code = _c.whole(code, "code", _c.UINT32)
         self._commit(_c.open_account, _c.text(id, "account"), _c.text(ledger, "ledger"), terms, None)
         return self.account(id)
 
     def set_limits(self, account: str, *, min_available: int | None, max_available: int | None) -> None:
-        """Replaces both limits; None is no limit."""
+        """Replaces both limits of an account. None means no limit."""
         self._commit(_c.change_account, self._find(account), _terms(min_available, max_available))
 
     def freeze(self, account: str, *, debits: bool = True, credits: bool = True) -> None:
-        """Has the account refuse those postings; with both False it takes all again."""
+        """Makes the account refuse debits, credits or both. Pass False for both to unfreeze it."""
         terms = _c.Terms(flags=_c.SET_FROZEN, frozen=bool(debits) + 2 * bool(credits))
         self._commit(_c.change_account, self._find(account), terms)
 
     def close_account(self, account: str) -> None:
-        """Closes an empty account for good."""
+        """Closes an empty account permanently."""
         self._commit(_c.close_account, self._find(account))
 
     # Money.
 
     def pay(self, payment: Payment, *, level: Level = Level.BEST, timeout: float = 5) -> Receipt:
-        """Executes a payment, all or nothing, once per id."""
+        """Executes a payment atomically. A retry with the same payment ID returns the first result."""
         return self._send(_c.pay, self._encode(payment, level, timeout))
 
     async def pay_async(self, payment: Payment, *, level: Level = Level.BEST,
                         timeout: float = 5) -> Receipt:
-        """As pay(), in a thread. If it is cancelled the outcome is unknown: send the id again."""
+        """Runs pay() in a thread. After a cancellation the outcome is unknown, so retry the payment."""
         return await asyncio.to_thread(self.pay, payment, level=level, timeout=timeout)
 
     def pay_linked(self, payments: Sequence[Payment], *, level: Level = Level.BEST,
                    timeout: float = 5) -> list[Receipt]:
-        """Executes all of them or none, each judged after those before it; 64 postings at most."""
+        """Executes all the payments in order, or none. The limit is 32 payments and 64 postings."""
         encoded = [self._encode(payment, level, timeout) for payment in payments]
         count = len(encoded)
         receipts = (_c.Receipt * count)(*[_c.Receipt()] * count)
@@ -123,24 +124,32 @@ class Book:
 
     def hold(self, payment: Payment, ttl: float, *, level: Level = Level.BEST,
              timeout: float = 5) -> Receipt:
-        """Keeps the payment's one debit back under its id, for `ttl` seconds or math.inf."""
+        """Places a hold for `ttl` seconds, which may be math.inf.
+
+        `payment` must have exactly one posting, a debit. Its ID becomes the ID of the hold.
+        """
         ttl_ms = _c.milliseconds(ttl, "ttl", _c.POSITIVE)
         return self._send(_c.hold, ttl_ms, self._encode(payment, level, timeout))
 
     def capture(self, hold: str, payment: Payment, *, level: Level = Level.BEST,
                 timeout: float = 5) -> Receipt:
-        """Ends a hold by a payment that debits its account; the rest is available again."""
+        """Captures a hold. `payment` must debit the held account by at most the held amount.
+
+        The rest of the hold becomes available again.
+        """
         return self._send(_c.capture, _c.text(hold, "hold"), self._encode(payment, level, timeout))
 
     def void(self, hold: str, *, level: Level = Level.BEST, timeout: float = 5) -> None:
-        """Makes all of a hold available again; no error if it was voided before, or has expired."""
+        """Makes a hold's money available again. Also succeeds if it was voided or has expired."""
         self._commit(_c.void, _c.text(hold, "hold"), *_until(level, timeout))
 
     def refund(self, of: str | PaymentInfo, payment: Payment, amount: int | None = None, *,
                level: Level = Level.BEST, timeout: float = 5) -> Receipt:
-        """Gives a payment back: by the postings of `payment`, else `amount`, else all that is left.
+        """Refunds the payment `of`, under the payment ID of `payment`.
 
-        `of` is its id while the ring has its record; later what lookup() has answered back then.
+        For a partial refund, give `payment` postings or pass `amount`. With neither, everything that
+        is left is refunded. `of` can be an ID while the record ring has the original payment. After
+        that, it must be a saved result of lookup().
         """
         part = None if amount is None else ctypes.c_int64(_c.whole(amount, "amount", _c.POSITIVE))
         id, original = (of.id, self._encode_info(of)) if isinstance(of, PaymentInfo) else (of, None)
@@ -151,8 +160,9 @@ class Book:
               permits: int = 1, value: str = "") -> Lease:
         """Returns a lease that `with` acquires, at the book's best level. It is not re-entrant.
 
-        `ttl` and `wait` may be math.inf. Left out they are the book's settings lease.ttl and
-        lease.wait, or 5 s and no wait. So many as `permits` may hold it; `value` says who does.
+        `ttl` and `wait` are in seconds, and may be math.inf. They default to the book's settings
+        lease.ttl and lease.wait, or else to 5 and 0. Up to `permits` owners can hold the lease at
+        the same time. `value` describes the holder in `casbook lease list`.
         """
         claim = _c.Claim(_c.whole(permits, "permits", range(1, 1025)), value=_c.text(value, "value"))
         if ttl is not None:
@@ -171,11 +181,11 @@ class Book:
     # Reading.
 
     def account(self, id: str) -> Account:
-        """Returns an account's ledger and terms."""
+        """Returns an account's ledger, limits and state."""
         return self._describe(self._find(id))
 
     def balance(self, account: str) -> Balance:
-        """Returns what the account can spend, and what its holds keep back."""
+        """Returns the account's available and held amounts."""
         return self.balances(account)[0]
 
     def balances(self, *accounts: str) -> list[Balance]:
@@ -186,18 +196,18 @@ class Book:
         return [Balance(each.available, each.held, each.position) for each in funds]
 
     def lookup(self, id: str) -> PaymentInfo:
-        """Returns what became of a payment id inside the window."""
+        """Returns the result of a payment ID that is still in the window."""
         _c.lookup(self._handle, _c.text(id, "id"), info := _c.PaymentInfo())
         return self._decode(info)
 
     def lookup_hold(self, id: str) -> Hold:
-        """Returns a hold that is open, or has ended inside the window."""
+        """Returns a hold that is open, or that ended within the window."""
         _c.lookup_hold(self._handle, _c.text(id, "id"), info := _c.HoldInfo())
         return Hold(self._describe(info.account).id, _HOLD_STATES[info.state], info.amount,
                     info.captured, info.placed, info.ended or None)
 
     def history(self, account: str, *, start: int = 0, limit: int = 1000) -> list[PaymentInfo]:
-        """Returns the account's payments that the ring holds, oldest first, from a position on."""
+        """Returns the account's payments in the record ring, oldest first, from position `start`."""
         query = self._find(account), _c.whole(start, "start", _c.UINT64), _c.whole(limit, "limit", _c.UINT32)
         capacity, total = min(limit, _HISTORY_CAPACITY), ctypes.c_uint64()
         while True:
@@ -208,13 +218,13 @@ class Book:
             capacity = 2 * total.value  # more payments may arrive meanwhile
 
     def route(self, account_id: str) -> Route:
-        """Returns which group of a cluster has the account, or would have it."""
+        """Returns the group of a sharded deployment that owns the account, or would own it."""
         slot, group, is_here = (ctypes.c_uint32() for _ in range(3))
         _c.route(self._handle, _c.text(account_id, "id"), slot, group, is_here)
         return Route(slot.value, group.value, bool(is_here.value))
 
     def setting(self, key: str) -> str | None:
-        """Returns what `casbook config set` has set, as of now."""
+        """Returns the current value of a setting (see `casbook config`), or None if it is not set."""
         value = ctypes.create_string_buffer(256)
         try:
             _c.setting(self._handle, _c.text(key, "key"), value, len(value))
@@ -225,27 +235,27 @@ class Book:
         return _c.decoded(value.value)
 
     def audit(self) -> None:
-        """Proves that each ledger sums to zero and the records chain, or raises `damaged`."""
+        """Checks that each ledger sums to zero and the log is consistent, or raises `damaged`."""
         _c.audit(self._handle)
 
     @property
     def position(self) -> int:
-        """Of the last commit."""
+        """The position of the last commit."""
         _c.position(self._handle, position := ctypes.c_uint64())
         return position.value
 
     def wait(self, position: int, *, level: Level = Level.BEST, timeout: float = 5) -> None:
-        """Waits until that position has the level. Raises `undone` where a failover has lost it."""
+        """Waits until `position` has reached `level`. Raises `undone` if it was rolled back."""
         _c.wait(self._handle, _c.whole(position, "position", _c.UINT64), *_until(level, timeout))
 
     async def wait_async(self, position: int, *, level: Level = Level.BEST, timeout: float = 5) -> None:
-        """As wait(), in a thread."""
+        """Runs wait() in a thread."""
         await asyncio.to_thread(self.wait, position, level=level, timeout=timeout)
 
     @property
     def _handle(self) -> _c.Handle:
         if (handle := self._open) is None:
-            raise BadArgument("book: expected one that is not closed")
+            raise BadArgument("this Book was closed: attach the book again")
         return handle
 
     def _commit(self, call: Callable[..., None], *arguments: Any) -> None:

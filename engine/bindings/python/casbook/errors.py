@@ -1,4 +1,4 @@
-"""Errors, and when to send the same request again."""
+"""The exceptions, and a helper that retries a call."""
 import enum
 import random
 import time
@@ -8,22 +8,37 @@ T = TypeVar("T")
 
 
 class Retry(enum.Enum):
-    NOW = 0  # it may pass by itself
-    AFTER_CHANGE = 1  # an account has to be opened first, a lease acquired, another host asked
-    NEVER = 2  # the answer stays: money that shall move needs another payment id
+    """When to send the same request again.
+
+    NOW: the condition can clear by itself, so retry after a short pause.
+    AFTER_CHANGE: remove the cause first, for example by opening the account or using the leader.
+    NEVER: the result is final. Another attempt to move the money needs another payment ID.
+    """
+
+    NOW = 0
+    AFTER_CHANGE = 1
+    NEVER = 2
 
 
 class Error(Exception):
-    """Any answer but success. `code` is its name in <casbook/result.h>, `number` its number."""
+    """The base class of all casbook errors.
+
+    code, number: the name and the number of the error, such as "account_frozen" and 63.
+    retry: when to send the same request again.
+    position: the position in the log on which a refusal depends, or 0.
+    recorded: the refusal is stored under the payment ID, so a retry gets it again.
+    replayed: this is such a repeated refusal.
+    posting, payment: the index of the posting, and of the linked payment, that caused the error.
+    """
 
     code: str
     number: int
     retry: Retry
-    position: int = 0  # up to which the book was looked at
-    recorded: bool = False  # the payment id keeps this answer
+    position: int = 0
+    recorded: bool = False
     replayed: bool = False
-    posting: int | None = None  # index of the posting that was the cause
-    payment: int | None = None  # and of the payment, in a linked list
+    posting: int | None = None
+    payment: int | None = None
 
 
 class BadArgument(Error, ValueError):
@@ -33,28 +48,32 @@ class BadArgument(Error, ValueError):
 
 
 class Refused(Error):
-    """The book works, and says no to this call."""
+    """The book refused this call, or could not complete it. See `code` and `retry`."""
 
 
 class OutcomeUnknown(Error):
-    """It may have been done: send the same id again. No `except Refused` catches it."""
+    """The request may have taken effect. Retry it with the same payment ID.
+
+    This is not a subclass of Refused, so `except Refused` does not catch it.
+    """
 
 
 class Failure(Error):
-    """The book could not be asked: it is missing, has moved, has no session left."""
+    """The environment failed. For example, the book is missing or has no free session."""
 
 
 class LeaseLost(Error):
-    """The lease had ended before its block did, so another holder may have worked meanwhile."""
+    """The lease ended inside its `with` block, so another holder may have worked at the same time."""
 
     code, number, retry = "lease_expired", 121, Retry.AFTER_CHANGE
 
 
 def retrying(call: Callable[[], T], timeout: float = 30) -> T:
-    """Repeats `call`, with growing pauses, while its error is of Retry.NOW; for `timeout` at most.
+    """Returns the result of `call`, and retries it with backoff while its error has Retry.NOW.
 
-    Once a try had an unknown outcome, only a final answer settles it. If none comes, that
-    OutcomeUnknown is raised: a later not_leader, say, does not mean that nothing was paid.
+    It stops retrying after `timeout` seconds. If an attempt had an unknown outcome and no final
+    result follows, that OutcomeUnknown is raised, because a later error such as not_leader does not
+    mean that nothing was paid.
     """
     deadline, pause = time.monotonic() + timeout, 0.005
     unknown: Error | None = None

@@ -52,10 +52,10 @@ class WaitingRoom:
 
 
 class Lease:
-    """From Book.lease(), for one `with` or `async with`.
+    """A lease from Book.lease(), which can be used in one `with` or `async with` block.
 
-    A thread of the library renews it, whatever Python does, and it is free at once when the process
-    dies. Leaving the block raises LeaseLost if it had ended before.
+    A native thread renews it, even while Python is busy. If the process dies, the lease is free at
+    once. Leaving the block raises LeaseLost if the lease ended inside the block.
     """
 
     def __init__(self, name: str, acquire: Callable[[_c.Handle], None]) -> None:
@@ -66,22 +66,22 @@ class Lease:
 
     @property
     def state(self) -> LeaseState:
-        """Reads the book and the clock."""
+        """The current state, computed from the book and the clock at each access."""
         return LeaseState(self._grant().state)
 
     @property
     def held(self) -> bool:
-        """Tells whether to go on working."""
+        """True while the state is HELD. Stop the protected work when it becomes False."""
         return self.state is LeaseState.HELD
 
     @property
     def token(self) -> int:
-        """The fencing token: each later grant has a greater one."""
+        """The fencing token. Each later grant has a greater token."""
         return int(self._grant().guard.token)
 
     @property
     def remaining(self) -> float:
-        """Seconds in which no other holder can get it, unless by revocation."""
+        """The seconds for which no other owner can acquire the lease, unless it is revoked."""
         left: int = self._grant().remaining_ms
         return math.inf if left == _c.FOREVER else left / 1000
 
@@ -101,7 +101,7 @@ class Lease:
         self._last = _c.Grant(grant.state if was_lost else LeaseState.RELEASED, grant.guard)
         self._release()
         if was_lost and kind is None:
-            raise LeaseLost(f"lease {self.name!r} was {self.state.name.lower()} inside its block")
+            raise LeaseLost(f"lease {self.name!r} ended inside its block: {self.state.name.lower()}")
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         self.__exit__(kind)
@@ -124,7 +124,7 @@ class Lease:
         try:
             acquire = self._acquire.pop()
         except IndexError:
-            raise BadArgument("lease: expected a new one from Book.lease() for each block") from None
+            raise BadArgument("this lease was already used: call Book.lease() for each block") from None
         granted: Future[None] = Future()
         granted.set_running_or_notify_cancel()
 

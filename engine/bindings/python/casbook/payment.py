@@ -9,8 +9,9 @@ from .values import Posting
 
 @dataclass(slots=True)
 class Payment:
-    """2 to 8 postings that balance in each ledger. The id is the idempotency key: sent again with
-    the same content, it gets its first answer.
+    """A payment of 2 to 8 postings, whose debits equal its credits in each ledger.
+
+    The ID is the idempotency key: a retry with the same content returns the first result.
 
         Payment("order-17").debit("alice", 2500).credit("shop", 2450).credit("fees", 50)
     """
@@ -24,16 +25,16 @@ class Payment:
     guards: list[Lease] = field(default_factory=list)
 
     def debit(self, account: str, amount: int) -> Payment:
-        """Takes so many minor units from the account."""
+        """Adds a posting that takes `amount` minor units from the account."""
         self.postings.append(Posting(account, "debit", amount))
         return self
 
     def credit(self, account: str, amount: int) -> Payment:
-        """Gives so many minor units to the account."""
+        """Adds a posting that gives `amount` minor units to the account."""
         self.postings.append(Posting(account, "credit", amount))
         return self
 
     def guard(self, lease: Lease) -> Payment:
-        """Has it commit only if the lease still has this holder's token at that instant."""
+        """Makes the payment commit only if the lease still has this holder's fencing token."""
         self.guards.append(lease)
         return self

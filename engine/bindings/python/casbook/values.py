@@ -1,4 +1,4 @@
-"""What a book answers. Amounts are minor units, `time_ms` is milliseconds since 1970."""
+"""The values that a book returns. Amounts are in minor units, and `time_ms` is Unix time in milliseconds."""
 import ctypes
 import enum
 from decimal import Decimal
@@ -8,12 +8,19 @@ from . import _c
 
 
 class Level(enum.IntEnum):
-    """How safe an answer is before it is given."""
+    """The level that a result must reach before the call returns.
 
-    BEST = 0  # DURABLE where a journal keeps the book, else MEMORY
-    MEMORY = 1  # outlives each process, and dies with the host
-    QUORUM = 2  # in the memory of a majority of hosts
-    DURABLE = 3  # on disk; in a group on those of a majority
+    BEST: DURABLE if the book has a journal, otherwise MEMORY.
+    MEMORY: committed in shared memory. It is lost if the host fails, and in a cluster it can be
+        lost if the leader's daemon ends.
+    QUORUM: in the memory of a majority of a cluster.
+    DURABLE: synced to disk. In a cluster, synced on a majority.
+    """
+
+    BEST = 0
+    MEMORY = 1
+    QUORUM = 2
+    DURABLE = 3
 
 
 class Account(NamedTuple):
@@ -28,7 +35,7 @@ class Account(NamedTuple):
     closed: bool
 
     def minor_units(self, amount: Decimal | str) -> int:
-        """Returns 1230 for "12.30" at scale 2. Never rounds: more decimals are a BadArgument."""
+        """Returns 1230 for "12.30" at scale 2. Raises BadArgument rather than rounding."""
         digits = format(amount, "f") if isinstance(amount, Decimal) else amount
         _c.parse_amount(_c.text(digits, "amount"), self.scale, units := ctypes.c_int64())
         return units.value
@@ -46,7 +53,7 @@ class Balance(NamedTuple):
 
 class Route(NamedTuple):
     slot: int
-    group: int  # 0: the book belongs to no cluster
+    group: int  # 0: the book is not part of a sharded deployment
     is_here: bool
 
 
@@ -77,7 +84,10 @@ class _PaymentFields(NamedTuple):
 
 
 class PaymentInfo(_PaymentFields):
-    """A tuple of the fields above, with one more attribute that is not part of the tuple.
+    """The result of a payment ID, as a named tuple with one more attribute, `incarnation`.
+
+    `refusal` is the error code, or None if the payment was executed. The postings and the fields
+    after them are empty once the payment's record has left the record ring.
 
     `incarnation` is the line of history that made the payment, or 0 if it was not durable yet.
     pickle keeps it. If you store the fields yourself, store it too, and assign it afterwards.

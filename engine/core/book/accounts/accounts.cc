@@ -67,14 +67,14 @@ ExternalId directory_text(const ExternalId& id) {
 
 Result<void> check_limits(const AccountLimits& limits) {
   if (limits.min_available && limits.max_available && *limits.min_available > *limits.max_available)
-    return bad_argument("max_available: expected at least min_available");
+    return bad_argument("max_available must not be less than min_available");
   return {};
 }
 
 // Returns the traits that name an account of a cluster.
 Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
   if (id.value.text().starts_with(kTransitPrefix))
-    return bad_argument("account id: expected none that begins with casbook:transit:");
+    return bad_argument("account IDs that begin with casbook:transit: are reserved");
   if (auto admitted = slots.admit_slot(slot_of(id)); !admitted) return admitted.error();
   return traits_of_name(name_of(id));
 }
@@ -88,7 +88,7 @@ Error failure_of(const commit::Store& store, Outcome outcome) {
 
 Error needs_upgrade(const char* what) {
   return {.code = Code::format_older,
-          .detail = std::string(what) + " need format 8: casbook upgrade"};
+          .detail = std::string(what) + " need a book of format 8: run casbook upgrade"};
 }
 
 Accounts::Accounts(const commit::Store& store, const Tables& tables)
@@ -138,8 +138,10 @@ Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_vie
     return bad_argument("ledger name " + base::quoted(name) + ": expected 1 to 16 bytes");
   for (const char c : name)
     if (c <= ' ' || c > '~')
-      return bad_argument("ledger name " + base::quoted(name) + ": expected printable ASCII");
-  if (scale > kScaleMax) return bad_argument("scale: expected 0 to 18");
+      return bad_argument("ledger name " + base::quoted(name) +
+                          ": expected printable ASCII without spaces");
+  if (scale > kScaleMax)
+    return bad_argument("scale " + std::to_string(scale) + ": expected 0 to 18");
   // Progress: a conflict means that another ledger or account was opened.
   for (;;) {
     CellImage book;
@@ -151,7 +153,8 @@ Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_vie
     }
     const uint64_t index = book.value[kLedgersOpened];
     if (index >= tables_.ledger_count())
-      return Error{Code::book_full, false, 0, 0, "ledgers: casbook resize gives the book more"};
+      return Error{Code::book_full, false, 0, 0,
+                   "the table of ledgers is full: enlarge it with casbook resize --ledgers"};
     CellImage cell;
     commit::read_cell(store_, writer.executor(), tables_.ledger(index), 3, cell);
     uint64_t words[2] = {};
@@ -288,7 +291,7 @@ Result<Account> Accounts::confirm_same(uint64_t index, const AccountOptions& opt
 Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
                                const AccountOptions& options, int64_t now_ms,
                                uint64_t cluster_traits) const {
-  if (id.value.kind() == ExternalId::Kind::none) return bad_argument("account id: expected one");
+  if (id.value.kind() == ExternalId::Kind::none) return bad_argument("the account ID is missing");
   if (auto ok = check_limits(options.limits); !ok) return ok.error();
   auto ledger = find_ledger(options.ledger);
   if (!ledger) return ledger.error();
@@ -307,7 +310,8 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     const Place place = locate(text, &writer.executor());
     const uint64_t index = book.value[kAccountsOpened];
     if (index >= tables_.account_count() || !place.has_room)
-      return Error{Code::book_full, false, 0, 0, "accounts: casbook resize gives the book more"};
+      return Error{Code::book_full, false, 0, 0,
+                   "the table of accounts is full: enlarge it with casbook resize --accounts"};
     CellImage hot, profile;
     commit::read_cell(store_, writer.executor(), tables_.account(index), 3, hot);
     commit::read_cell(store_, writer.executor(), tables_.profile(index), kOpenedMs + 1, profile);

@@ -163,7 +163,9 @@ Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uin
                      cell.image.word_version[kHoldInfo]);
     return true;
   });
-  if (!fits) return base::bad_argument("holds: expected more, for those that the book keeps");
+  if (!fits)
+    return base::bad_argument(
+        "holds: the limit is too small for the holds and refunds that the book contains");
   const auto relink = [&](Unit unit, uint32_t word) {
     const uint64_t links = commit::peek_word(to, unit, word).value;
     const auto now = [&](uint64_t index) { return index < moved.size() ? moved[index] : 0; };

@@ -1,5 +1,4 @@
 // The table of holds, which also keeps what was refunded of payments, and payments across groups.
-// docs/payments.md has the reasons.
 //
 // A key has a sequence of cells, the first of which is its home. Every insertion writes the home's
 // kReach, so two insertions of one key conflict, and a look-up ends there. A cell is never emptied:

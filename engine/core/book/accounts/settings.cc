@@ -64,7 +64,9 @@ Result<SettingTable> read_setting_table(const commit::Store& store) {
       commit::peek_cell(store, setting_unit(store, cell.index), kSettingWords, cell.image);
       if (cell.image.value[kSettingInfo] == 0) break;
       auto setting = decode_setting(cell.image.value, {cell.image.version});
-      if (!setting) return base::error_of(Code::damaged, "setting " + std::to_string(cell.index));
+      if (!setting)
+        return base::error_of(Code::damaged,
+                              "cannot decode the setting in cell " + std::to_string(cell.index));
       cell.setting = std::move(*setting);
       table.cells.push_back(cell);
     }
@@ -149,18 +151,21 @@ Result<Position> change_settings(log::LogWriter& writer, std::span<const Setting
     if (!table) return table.error();
     const Position seen{table->head.version};
     if (expected && *expected != seen)
-      return base::error_of(Code::settings_changed, "now at " + std::to_string(seen.value));
+      return base::error_of(Code::settings_changed,
+                            "the last change is at position " + std::to_string(seen.value));
     const std::vector<SettingChange> effective = supersede(*table, changes);
     if (effective.empty()) return seen;
     commit::WriteSet set;
     if (!plan_settings(set, store, *table, effective))
-      return base::error_of(Code::book_full, "settings: casbook resize --ledgers gives 4 for each");
+      return base::error_of(Code::book_full,
+                            "the table of settings is full: enlarge it with casbook resize "
+                            "--ledgers, which adds 4 settings for each ledger");
     const auto result = writer.commit(set);  // LINEARIZATION POINT
     if (result.outcome == commit::Outcome::committed) return Position{result.position};
     if (result.outcome != commit::Outcome::conflict) return failure_of(store, result.outcome);
     idle = read_settings_position(store) == seen ? idle + 1 : 0;
   }
-  return base::error_of(Code::damaged, "the table of settings");
+  return base::error_of(Code::damaged, "the table of settings cannot be updated");
 }
 
 std::vector<Setting> settings_in(const LogRecord& record) {
@@ -186,7 +191,9 @@ Result<void> carry_settings(const commit::Store& from, const commit::Store& to) 
     const bool do_all_fit = next + left-- <= count_setting_cells(to);
     if (!do_all_fit && !cell.is_in_force) continue;
     if (next >= count_setting_cells(to))
-      return base::bad_argument("ledgers: expected more, for the settings: each gives room for 4");
+      return base::bad_argument(
+          "ledgers: the limit is too small for the book's settings. A book holds 4 settings for "
+          "each ledger");
     commit::put_cell(to, setting_unit(to, next++), cell.image);
   }
   commit::put_word(to, setting_unit(to, 0), 0, table->head.value, table->head.version);

@@ -72,7 +72,8 @@ Result<void> SlotCheck::admit_account(uint32_t account) const {
   const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;
   if (traits & kTransit)
     return base::bad_argument(
-        "account: expected no transit account; a payment across groups is not refunded");
+        "a transit account cannot be used directly, and a payment across groups cannot be "
+        "refunded");
   return traits & kNamed ? admit_slot(slot_in_traits(traits)) : Result<void>();
 }
 
@@ -91,9 +92,10 @@ Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer&
   for (uint32_t i = 0; i < postings_of(payment).size(); ++i)
     if (read_name(store_, tables_, payment.postings()[i].account) == 0)
       return at_posting(
-          base::error_of(Code::account_missing,
-                         "this payment id has an answer; to get it, pass remote_account() for an "
-                         "account of another group"),
+          base::error_of(
+              Code::account_missing,
+              "this payment ID already has a result. To get it, pass remote_account() for each "
+              "account of another group"),
           payment, i);
   return {};
 }

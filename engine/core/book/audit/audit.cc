@@ -36,7 +36,7 @@ class Chain {
       const commit::WordImage image = commit::peek_word(store, unit, word);
       if (image.version > last.value || image.value == value) continue;
       problem("cell " + std::to_string(unit) + " word " + std::to_string(word) + " holds " +
-              std::to_string(image.value) + ", its last record says " + std::to_string(value));
+              std::to_string(image.value) + ", but its last record says " + std::to_string(value));
     }
   }
 
@@ -46,12 +46,14 @@ class Chain {
     const bool has_old = change.writes() || change.mode() == log::Mode::deny;
     if (has_old && word != words_.end() && word->second != change.old_value)
       problem(at(record) + "old value " + std::to_string(change.old_value) +
-              " is not what the record before left, " + std::to_string(word->second));
+              " does not match the value after the previous record, " +
+              std::to_string(word->second));
     const auto version = versions_.find(change.unit());
     if (commit::is_strict(change.mode()) && version != versions_.end() &&
         version->second != change.prior)
       problem(at(record) + "version " + std::to_string(change.prior) +
-              " is not that of the record before, " + std::to_string(version->second));
+              " does not match the version after the previous record, " +
+              std::to_string(version->second));
   }
 
   static std::string at(const log::Record& record) {
@@ -94,7 +96,7 @@ bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport&
     if (record.kind == log::Kind::linked_payments && !is_whole_list(Tables(store), record) &&
         report.problems.size() < kProblemsMax)
       report.problems.push_back("record " + std::to_string(record.position.value) +
-                                ": its changes are not those of its payments");
+                                ": its changes do not match its payments");
     last = record.position;
     ++report.records;
   }
@@ -152,7 +154,7 @@ void note_shared_ids(uint64_t count, const Accounts& accounts, std::vector<std::
     const ExternalId other = accounts.id_at(lines[i].account);
     if (one.kind() != ExternalId::Kind::none && one == other)
       notes.push_back("accounts " + base::quoted(one.text()) + " and " +
-                      base::quoted(other.text()) + " have one id in two forms");
+                      base::quoted(other.text()) + " have the same ID in two different forms");
   }
 }
 

@@ -73,11 +73,11 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   const uint64_t ledgers = commit::peek_word(from_, old_.book(), kLedgersOpened).value;
   const uint64_t accounts = commit::peek_word(from_, old_.book(), kAccountsOpened).value;
   if (ledgers > new_.ledger_count())
-    return base::bad_argument("ledgers: expected at least the " + std::to_string(ledgers) +
-                              " that are open");
+    return base::bad_argument("ledgers: expected at least " + std::to_string(ledgers) +
+                              ", the number already opened");
   if (accounts > new_.account_count())
-    return base::bad_argument("accounts: expected at least the " + std::to_string(accounts) +
-                              " that are open");
+    return base::bad_argument("accounts: expected at least " + std::to_string(accounts) +
+                              ", the number already opened");
   for (uint64_t i = 0; i < ledgers; ++i) copy(old_.ledger(i), new_.ledger(i), CellTable::ledgers);
   for (uint64_t i = 0; i < accounts; ++i) {
     copy(old_.account(i), new_.account(i), CellTable::accounts);
@@ -116,7 +116,8 @@ Result<void> CarryOver::carry_directory() {
       const uint64_t account_1 = bucket.value[2 * i + 1];
       if (account_1 == 0) break;
       if (!enter_account(bucket.value[2 * i], account_1, bucket.word_version[2 * i + 1]))
-        return base::bad_argument("accounts: expected more, for their ids to find room");
+        return base::bad_argument(
+            "accounts: the limit is too small to index the existing account IDs");
     }
   }
   return {};
@@ -162,7 +163,8 @@ Result<void> CarryOver::carry_bucket(Unit unit, bool takes_expired) {
                       .position = bucket.word_version[answer_word]};
     if (has_expired(id) != takes_expired || enter_id(id)) continue;
     if (!takes_expired)
-      return base::bad_argument("payments: expected more, for the ids inside the window");
+      return base::bad_argument(
+          "payments: the limit is too small for the payment IDs in the window");
     if (const int64_t date = date_of(id.form, date_ms_ + kFutureToleranceMs); date >= 0) {
       gone_ = std::max(gone_, static_cast<uint64_t>(date));
       gone_version_ = std::max(gone_version_, id.position);
@@ -178,9 +180,10 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
   // Of a time when the clock was far ahead; judged as PaymentIds does.
   if (static_cast<int64_t>(gone) > date_ms_ + kFutureToleranceMs) {
     if (version > horizon_)
-      return base::error_of(Code::payment_window_full,
-                            "ids dated ahead of this host's clock have left the book: resize it "
-                            "when the window is over");
+      return base::error_of(
+          Code::payment_window_full,
+          "the book has evicted payment IDs that are dated ahead of this host's clock. "
+          "Wait for one window before you resize it");
     gone = static_cast<uint64_t>(std::max<int64_t>(horizon_date_ms_ + kFutureToleranceMs, 0));
   }
   gone_ = std::max(gone_, gone);

@@ -10,15 +10,17 @@ std::string look_at_account(const commit::Store& store, const Tables& tables,
   const uint64_t traits = commit::peek_word(store, tables.account(index), kTraits).value;
   const bool is_open = traits & kOpened;
   if (is_opened != (index < accounts.accounts_opened())) return "";  // opened just now
-  if (!is_opened) return is_open ? "is open beyond the number of accounts opened" : "";
-  if (!is_open) return "was opened and has no flags";
+  if (!is_opened)
+    return is_open ? "is marked as open, but is beyond the number of opened accounts" : "";
+  if (!is_open) return "was opened, but is not marked as open";
   const uint64_t ledger = traits & kLedgerMask;
-  if (ledger >= accounts.ledgers_opened()) return "is of ledger " + std::to_string(ledger);
+  if (ledger >= accounts.ledgers_opened())
+    return "refers to the nonexistent ledger " + std::to_string(ledger);
   const auto info = accounts.info({static_cast<uint32_t>(index), static_cast<uint32_t>(ledger)});
   if (!info) return info.error().message();
-  if (info->id.value.kind() == ExternalId::Kind::none) return "has an id that nobody can write";
+  if (info->id.value.kind() == ExternalId::Kind::none) return "has an invalid ID";
   const auto found = accounts.find(info->id);
-  return found && found->index == index ? "" : "is not found by its id " + info->id.value.text();
+  return found && found->index == index ? "" : "cannot be found by its ID " + info->id.value.text();
 }
 
 }  // namespace

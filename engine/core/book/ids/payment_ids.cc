@@ -424,7 +424,7 @@ std::string PaymentIds::first_damage(const CellImage& bucket_image, Unit unit) c
     key.form = form_of(bucket_image, i);
     const std::string which = "entry " + std::to_string(i);
     if (key.form.is_long() != (rest != 0) || rest > bucket_.entries || rest == i + 1)
-      return which + " goes on nowhere";
+      return which + " has an invalid link to the rest of its ID";
     if (rest != 0) {
       is_continued[rest - 1] = true;
       take_rest(bucket_image, rest - 1, key.form);
@@ -432,11 +432,13 @@ std::string PaymentIds::first_damage(const CellImage& bucket_image, Unit unit) c
     hash_form(key);
     bool is_in_chain = false;
     for (uint32_t k = 0; k < kIdChainMax; ++k) is_in_chain |= bucket(key, k) == unit;
-    if (key.fingerprint != print || !is_in_chain) return which + " is not of its id";
+    if (key.fingerprint != print || !is_in_chain)
+      return which + " does not match the hash of its ID";
   }
   for (uint32_t i = 0; i < bucket_.entries; ++i)
     if (is_continued[i] != (bucket_.print_at(bucket_image.value[kSummary], i) == continuation_))
-      return "entry " + std::to_string(i) + " continues nothing";
+      return "entry " + std::to_string(i) +
+             " has a continuation mark that does not match the other entries";
   return "";
 }
 

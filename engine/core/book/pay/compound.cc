@@ -21,21 +21,22 @@ Result<void> check_payment(const Compound& request, const Payment& payment) {
   if (request.kind == PaymentKind::hold) {
     if (payment.posting_count() != 1 || first.side != Side::debit)
       return bad_argument("postings of a hold: expected one debit");
-    if (first.amount <= 0) return bad_argument("amount: expected 1 to 2^63-1");
+    if (first.amount <= 0) return bad_argument("amount: expected 1 to 2^63-1 minor units");
     if (request.ttl.count() < 1 || (request.ttl > kHoldTtlMax && request.ttl != kHoldForever))
-      return bad_argument("ttl: expected 1 ms to 100 years, or for ever");
+      return bad_argument("ttl: expected 1 ms to 100 years, or no expiry");
     return {};
   }
   if (!request.is_list() && request.related.value.kind() == ExternalId::Kind::none)
-    return bad_argument(request.refund ? "refund: expected the id of a payment"
-                                       : "hold: expected an id");
+    return bad_argument(request.refund ? "refund: the ID of the payment to refund is missing"
+                                       : "the ID of the hold is missing");
   if (request.related == payment.id())
-    return bad_argument(std::string("payment id: expected one of its own for the ") +
-                        payment_kind_name(request.kind));
+    return bad_argument(std::string("a ") + payment_kind_name(request.kind) +
+                        " needs a payment ID of its own");
   if (request.refund && request.refund->amount) {
     if (payment.posting_count() != 0)
       return bad_argument("refund: expected an amount or postings, not both");
-    if (*request.refund->amount <= 0) return bad_argument("amount: expected 1 to 2^63-1");
+    if (*request.refund->amount <= 0)
+      return bad_argument("amount: expected 1 to 2^63-1 minor units");
   }
   return request.refund && payment.posting_count() == 0 ? Result<void>() : check_postings(payment);
 }
@@ -57,25 +58,26 @@ Result<void> check_size(std::span<const Payment> payments) {
   if (postings > kLinkedPostingsMax) return bad_argument("postings: expected at most 64 in a list");
   if (4 * (entries + postings + lease_count) + notes <= kWideWordsMax) return {};
   return bad_argument(
-      "payments: too many long ids, references and leases for one commit; expected fewer or "
-      "shorter ones");
+      "the linked payments are too large for one commit: use fewer payments or leases, or shorter "
+      "IDs and references");
 }
 
 }  // namespace
 
 Result<void> check_postings(const Payment& payment) {
   if (payment.posting_count() < kPostingsMin || payment.posting_count() > kPostingsMax)
-    return bad_argument("postings: expected 2 to 8");
+    return bad_argument("postings: expected 2 to 8, got " +
+                        std::to_string(payment.posting_count()));
   const auto postings = postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i)
     if (postings[i].amount <= 0)
-      return at_posting(bad_argument("amount: expected 1 to 2^63-1"), payment, i);
+      return at_posting(bad_argument("amount: expected 1 to 2^63-1 minor units"), payment, i);
   if (has_remote_account(payment)) return {};
   for (const Posting& one : postings) {
     WideAmount sum = 0;
     for (const Posting& other : postings)
       if (other.account.ledger == one.account.ledger) sum += signed_amount(other);
-    if (sum != 0) return bad_argument("postings: expected debits equal to credits in each ledger");
+    if (sum != 0) return bad_argument("postings: the debits must equal the credits in each ledger");
   }
   return {};
 }
@@ -90,7 +92,8 @@ Result<void> check_single(const Payment& payment) {
     for (const Posting& earlier : postings.first(i))
       if (earlier.account.index == postings[i].account.index &&
           earlier.account.ledger != postings[i].account.ledger)
-        return at_posting(bad_argument("account: one account named with two ledgers"), payment, i);
+        return at_posting(bad_argument("the same account is given with two different ledgers"),
+                          payment, i);
   return sound;
 }
 
@@ -115,7 +118,8 @@ Result<void> check_compound(const Compound& request) {
       return request.at_payment(sound.error(), p);
     for (const Payment& earlier : payments.first(p))
       if (earlier.id() == payments[p].id())
-        return request.at_payment(bad_argument("payment id: expected each once in a list"), p);
+        return request.at_payment(
+            bad_argument("the same payment ID occurs twice among the linked payments"), p);
   }
   return request.is_list() ? check_size(payments) : Result<void>();
 }

@@ -1,5 +1,5 @@
 // Executes compound requests: lists, holds, captures, refunds. One commit each, with the order of
-// precedence of pay.h; docs/payments.md says why each happens once.
+// precedence of pay.h.
 //
 // LINEARIZATION POINT: the claim of that commit. Crash windows: those of a payment.
 #pragma once

@@ -14,11 +14,11 @@ namespace {
 const char* look_at_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
   const HoldTable table(store, tables);
   const HoldCell cell = table.read(index);
-  if (cell.state() > kSpentState) return "has a state that there is not";
+  if (cell.state() > kSpentState) return "has an invalid state";
   if (cell.state() == kSpentState) return nullptr;
-  if (table.find(HoldKey::of(cell)).index != index) return "is not found by its id";
+  if (table.find(HoldKey::of(cell)).index != index) return "cannot be found by its ID";
   if (!cell.is_open()) return nullptr;
-  if (cell.account() >= tables.account_count()) return "is of an account that there is not";
+  if (cell.account() >= tables.account_count()) return "refers to a nonexistent account";
   const auto links_of = [&](uint32_t neighbour) {
     return neighbour == 0 ? commit::peek_word(store, tables.profile(cell.account()), kHolds).value
                           : table.read(neighbour).image.value[kHoldLinks];
@@ -26,7 +26,7 @@ const char* look_at_hold(const commit::Store& store, const Tables& tables, uint3
   const bool is_linked =
       (links_of(cell.older()) & UINT32_MAX) == index && links_of(cell.newer()) >> 32 == index;
   const bool has_changed = table.read(index).image.version != cell.image.version;
-  return is_linked || has_changed ? nullptr : "is not among the holds of its account";
+  return is_linked || has_changed ? nullptr : "is missing from its account's list of holds";
 }
 
 // Describes holds for a reader. A hold is shown as due only when no restart can make it valid
@@ -144,7 +144,7 @@ Result<void> audit_holds(const commit::Store& store, const Tables& tables, const
   for (const auto& [account, amount] : unexplained)
     if (amount != 0 && report.problems.size() < kProblemsMax)
       report.problems.push_back("account " + base::quoted(accounts.id_at(account).text()) +
-                                " has not held the sum of its open holds");
+                                " has a held amount that differs from the sum of its open holds");
   return {};
 }
 

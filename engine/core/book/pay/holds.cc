@@ -36,7 +36,9 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
       if (cell.image.value[word] != 0) put(set, cell, word, 0);
     return cell;
   }
-  return base::error_of(Code::book_full, "holds and refunds: casbook resize --holds gives more");
+  return base::error_of(
+      Code::book_full,
+      "the table of holds and refunds is full: enlarge it with casbook resize --holds");
 }
 
 uint32_t Holds::relink(WriteSet& set, uint32_t account, uint32_t index, Link link,
@@ -194,7 +196,7 @@ Result<uint64_t> Holds::expire_all_due() {
 Result<void> Holds::forget_refunds(Position before) {
   if (table_.count() == 0) return {};
   if (before.value > log::last_position(writer_.store()).value + 1)
-    return base::bad_argument("position: it lies after the end of the log");
+    return base::bad_argument("the position is after the end of the log");
   // Progress: a conflict means that another session raised the floor.
   for (;;) {
     const HoldCell head = table_.read(0);

@@ -16,7 +16,9 @@ Error hold_ended(const HoldCell& hold) {
 }
 
 Error hold_is_crossing() {
-  return base::bad_argument("hold: expected none of a payment across groups, which ends by itself");
+  return base::bad_argument(
+      "this hold belongs to a payment across groups. It ends automatically, and cannot be captured "
+      "or voided");
 }
 
 }  // namespace
@@ -108,7 +110,8 @@ Result<HeldChange> judge_capture(const HoldCell& hold, const PaymentId& id,
   const WideAmount captured = -net_of(postings_of(payment), hold.account());
   // With a credit, more than is held could pass through an account that is frozen.
   if (captured <= 0 || is_frozen_for(payment, hold.account(), kCreditsFrozen))
-    return base::bad_argument("capture: expected a debit of the hold's account, and no credit");
+    return base::bad_argument(
+        "a capture must debit the account of the hold, and must not credit it");
   if (captured > hold.amount())
     return base::error_of(Code::hold_exceeded,
                           std::to_string(hold.amount()) + " minor units are held");

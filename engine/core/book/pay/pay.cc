@@ -64,15 +64,16 @@ bool is_recorded(Code code) {
 [[gnu::cold]] Error window_full(const commit::Store& store) {
   const arena::Geometry& geometry = store.mapping().geometry();
   Error full = refusal(Code::payment_window_full);
-  full.detail = "created for " + std::to_string(geometry.payments) + " payments in " +
+  full.detail = "the book was sized for " + std::to_string(geometry.payments) + " payments in " +
                 base::format_duration(std::chrono::milliseconds(geometry.window_ms)) + ", or " +
                 std::to_string(geometry.payments / kLongIdWeight) +
-                " with ids of more than 16 bytes";
+                " with IDs of more than 16 bytes";
   return full;
 }
 
 Error still_crossing() {
-  return {.code = Code::outcome_unknown, .detail = "it is on its way to the payee's group"};
+  return {.code = Code::outcome_unknown,
+          .detail = "the payment is still on its way to the payee's group"};
 }
 
 void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, const Key& key,

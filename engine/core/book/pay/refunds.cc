@@ -30,15 +30,16 @@ Result<void> expect_in_history(const commit::Store& store, const PaymentInfo& gi
   if (standing == log::Standing::held) return {};
   if (standing == log::Standing::undone) return not_made_here();
   return base::bad_argument(
-      "original: it has no incarnation, and is too old to tell whether a crash undid it; refund it "
-      "with casbook refund or through the gateway, which read the journal and the archive");
+      "original: the payment has no incarnation, and is too old to tell whether a crash undid it. "
+      "Refund it with casbook refund or through the gateway, which read the journal and the "
+      "archive");
 }
 
 Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids,
                                const Refund& refund) {
   const PaymentInfo& given = *refund.original;
   if (!(given.id == refund.of) || !given.record_held || given.posting_count > kPostingsMax)
-    return base::bad_argument("original: expected the payment of that id, with its postings");
+    return base::bad_argument("original: expected the payment with that ID, with its postings");
   Payment again(given.id);
   again.code(given.code).user_data(given.user_data[0], given.user_data[1]);
   again.reference(given.reference());
@@ -88,7 +89,9 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
     if (amount > 0) payment.add({paid[i].account, net < 0 ? Side::credit : Side::debit, amount});
   }
   if (refund.amount && accounts > 2)
-    return base::bad_argument("amount: the payment has more than two accounts; expected postings");
+    return base::bad_argument(
+        "the payment has more than two accounts, so a partial refund needs postings instead of an "
+        "amount");
   return payment.posting_count() == 0 ? exceeded(0) : Result<void>();
 }
 
@@ -97,7 +100,9 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund) {
   if (is_ambiguous(store, ids, refund.of))
-    return base::bad_argument("refund: payers of two slots have used that id; pay it back");
+    return base::bad_argument(
+        "payers in two slots have used this payment ID, so it cannot be refunded. Return the money "
+        "with an ordinary payment");
   Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
   const bool is_in_ring = found && found->record_held;
   if (refund.original && !(is_in_ring && found->position == refund.original->position)) {
@@ -111,8 +116,10 @@ Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tabl
 }
 
 Result<void> check_refundable(const PaymentInfo& original) {
-  if (!original.executed) return base::bad_argument("refund: that payment was refused");
-  if (!original.record_held) return base::error_of(Code::overrun, "of the payment to be refunded");
+  if (!original.executed)
+    return base::bad_argument("the payment to refund was refused, and moved no money");
+  if (!original.record_held)
+    return base::error_of(Code::overrun, "the record of the payment to refund");
   if (original.kind != PaymentKind::payment && original.kind != PaymentKind::capture)
     return base::bad_argument(std::string("refund: expected a payment or a capture, not a ") +
                               payment_kind_name(original.kind));
@@ -127,7 +134,8 @@ Refunded refunded_in(const HoldCell& cell) {
 }
 
 Error refunds_forgotten() {
-  return base::error_of(Code::payment_too_old, "what was refunded of that payment is forgotten");
+  return base::error_of(Code::payment_too_old,
+                        "the book has discarded the refund totals for payments of that age");
 }
 
 Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payment& payment,
@@ -141,9 +149,9 @@ Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payme
     const WideAmount net = net_of(paid, back.account.index);
     const WideAmount moved = back.side == Side::debit ? net : -net;
     if (moved <= 0)
-      return at_posting(
-          base::bad_argument("refund: expected an account of the payment, on its other side"),
-          payment, i);
+      return at_posting(base::bad_argument("a refund can only credit accounts that the payment "
+                                           "debited, and debit accounts that it credited"),
+                        payment, i);
     const WideAmount left = std::min<WideAmount>(moved, INT64_MAX) - refunded[at];
     if (back.amount > left) return at_posting(exceeded(left), payment, i);
     refunded[at] += back.amount;

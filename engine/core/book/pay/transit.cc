@@ -18,7 +18,8 @@ Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint3
   if (!account) return account;
   if (commit::peek_word(writer.store(), tables.account(account->index), kTraits).value & kTransit)
     return account;
-  return base::error_of(Code::account_exists, id->value.text() + " is needed for the cluster");
+  return base::error_of(Code::account_exists,
+                        id->value.text() + " is reserved for payments across groups");
 }
 
 void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change) {

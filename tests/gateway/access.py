@@ -66,6 +66,8 @@ class Users(BookCase):
                         self.assertNotIsInstance(wire(request), Refusal)
                     else:
                         self.assert_refused(wire(request), "^NOPERM")
+        self.assert_refused(wires["till"]("CASBOOK.BALANCE bank"), 'permission read for "bank"')
+        self.assertNotIn("bank", wires["till"]("CASBOOK.VOID h"))  # the request did not name the hold's account
         self.assertEqual(wires["admin"]("CLIENT", "KILL", "ID", wires["usd"]("CLIENT ID")), 1)
         self.assert_closed(wires["usd"])
 

@@ -68,8 +68,8 @@ class Drill(RestoreCase):
 
     def test_bad_operands_are_refused(self) -> None:
         first, second = self.one.gateway.endpoint, self.two.gateway.endpoint
-        for line, reason in {"1": "HOST:PORT", f"{first}": "group", f"7 {first}": "a group of the layout",
-                             f"1 {first} 1 {first}": "each number once", f"1 {second}": "restored from group 1"}.items():
+        for line, reason in {"1": "HOST:PORT", f"{first}": "group", f"7 {first}": "not in the layout",
+                             f"1 {first} 1 {first}": "is named twice", f"1 {second}": "restored from group 1"}.items():
             self.assertIn(reason, self.groups(f"admit {line}", 2))
 
 
@@ -143,7 +143,8 @@ class Misfits(RestoreCase):
         self.stop(self.one)
         copy = self.restore(backup)
         self.assertEqual(self.admit(f"1 {copy.gateway.endpoint} --accept-differences", 1)["obstacles"],
-                         ["slots 0 to 499 have no owner, or several", "slots 0 to 999 have moved since the backup of group 1"])
+                         ["slots 0 to 499 have no owner or more than one owner",
+                          "slots 0 to 999 have moved since the backup of group 1"])
         self.assert_mute(copy)
 
     def test_lost_payments_are_named_and_one_that_stays_held_stops_no_other(self) -> None:
@@ -158,7 +159,8 @@ class Misfits(RestoreCase):
         report = self.admit(f"1 {self.one.gateway.endpoint}", 1)
         self.assertEqual(report["obstacles"], [])
         self.assertRegex("\n".join(report["differences"]), 'ledger EUR does not sum to zero .* 9.00\n'
-                         'payment "open" stays held in group 1.*\ngroup 2 has heard from group 1 up to position')
+                         'payment "open" stays held in group 1.*\n'
+                         'group 2 has received messages from group 1 up to position')
         self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
         fields(self.ask(payment("next", "1", ALICE, BOB)))
         self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("92.00/7.00", "10.00/0.00"))
@@ -174,7 +176,7 @@ class Misfits(RestoreCase):
         self.stop(self.one)
         self.one = self.restore(backup)
         line = f"1 {self.one.gateway.endpoint} --accept-differences"
-        self.assertIn("restart the book's daemon", self.admit(line, 1)["obstacles"][0])
+        self.assertIn("Restart the book's daemon", self.admit(line, 1)["obstacles"][0])
         self.one.daemon.stop()
         self.one.start()
         self.admit(line)

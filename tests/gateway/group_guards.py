@@ -62,7 +62,7 @@ class Settings(ClusterCase):
         self.found()
         self.two.start()
         self.assert_refused(self.ask(payment("p") + " TIMEOUT 300"), "outcome_unknown")
-        self.two.gateway.expect("event=crossings_wait.*it has no journal")
+        self.two.gateway.expect("event=crossings_wait.*group has no journal")
         self.assertEqual(self.funds(ALICE), "0.00/0.00")
         self.one.start()
         self.assertEqual(fields(self.ask(payment("p")))["level"], "durable")
@@ -76,7 +76,8 @@ class Settings(ClusterCase):
         self.write_layout(older)
         third = Host(self)
         third.start()
-        self.assertIn("group 2 is another book", self.groups(f"add 2 {self.start_gateway(third).endpoint}", 2))
+        self.assertIn("group 2 already has a different book",
+                      self.groups(f"add 2 {self.start_gateway(third).endpoint}", 2))
 
 
 class Unjoined(ClusterCase):
@@ -102,7 +103,7 @@ class Unjoined(ClusterCase):
         self.two.start_gateway("--etcd", self.etcd.url, listen="127.0.0.1:0")
         wire = self.two.gateway.connect()
         self.assertEqual(wire("CASBOOK.LEVEL durable TIMEOUT 50"), "OK")
-        self.assert_refused(wire("SET {shop}job second NX"), "^CLUSTERDOWN not_joined.*etcd has not said")
+        self.assert_refused(wire("SET {shop}job second NX"), "^CLUSTERDOWN not_joined.*could not read from etcd")
 
     def test_a_book_in_use_is_served_until_it_founds_the_deployment_and_after(self) -> None:
         wire = self.start_gateway(self.one).connect()

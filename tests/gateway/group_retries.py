@@ -173,7 +173,7 @@ class AfterJoining(ClusterCase):
                 self.assertEqual((again["replayed"], again["position"]), (1, first["position"]))
         self.assert_refused(wire(f"{payment('new')} {guard}"), "GUARD: expected a key in the slot")
         for request in ("CASBOOK.REFUND r3 EUR OF p AMOUNT 1", "CASBOOK.VOID open"):
-            self.assert_refused(wire(request), "ACCOUNT: expected in a cluster")
+            self.assert_refused(wire(request), "ACCOUNT is required")
         self.assert_refused(wire("CASBOOK.REFUND r1 EUR OF p AMOUNT 2"), "payment_conflict")
         self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("11.00/0.00", "-18.00/7.00"))
 

@@ -100,7 +100,7 @@ class Routing(ClusterCase):
         self.assert_refused(wire(f"CASBOOK.BALANCE {upper}"), f"^ASK \\d+ {other}")
         self.assert_refused(wire(f"MSET {ALICE} 1 {BOB} 2"), "^CROSSSLOT")
         self.assertEqual(wire(f"MGET {ALICE} {SHOP}"), [None, None])
-        self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT: expected in a cluster")
+        self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT is required")
         self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR", 1))
         with casbook.Book.observe("b", self.one.shm) as book:  # by the C interface
             self.assertEqual([book.route(ALICE), book.route(BOB)], [(749, 1, True), (8955, 2, False)])
@@ -116,7 +116,7 @@ class Routing(ClusterCase):
         self.found()
         receipt = fields(self.ask(payment("p")))
         self.assertEqual((receipt["group"], receipt["level"], receipt["replayed"]), (2, "durable", 0))
-        self.assert_refused(self.ask(f"CASBOOK.WAIT {receipt['position']}"), "GROUP: expected")
+        self.assert_refused(self.ask(f"CASBOOK.WAIT {receipt['position']}"), "GROUP is required")
         self.assertEqual(self.ask(f"CASBOOK.WAIT {receipt['position']} GROUP 2"), "OK")
         far = int(receipt["position"]) + 10**6
         self.assertEqual(fields(self.ask(f"CASBOOK.BALANCE {ALICE} AFTER {far} GROUP 2"))["available"], "1.00")
@@ -132,7 +132,7 @@ class Routing(ClusterCase):
         self.two.casbook(f"account freeze b {BOB} --debits")
         self.assert_refused(self.ask(payment("p", payer=BOB, payee=BANK)), "account_frozen")
         self.groups("apply --drain 2")
-        self.assert_refused(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"), "ACCOUNT: expected one that")
+        self.assert_refused(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"), "ACCOUNT: expected an account")
         self.assert_refused(self.ask(f"CASBOOK.VOID h ACCOUNT {BANK}"), "hold_missing")
         self.assertEqual([fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {payer}"))["outcome"] for payer in (BOB, SHOP)],
                          ["account_frozen", "executed"])
@@ -169,7 +169,7 @@ class Across(ClusterCase):
             self.assertEqual(wire.read(), str(n))
         self.assertEqual(fields(wire(payment(1)))["replayed"], 1)
         self.assert_refused(wire(payment(1, "2")), "payment_conflict")
-        self.assert_refused(wire(payment("x", payee="{alice}?")), "payee_missing retry=never")
+        self.assert_refused(wire(payment("x", payee="{alice}?")), 'payee_missing retry=never.*credit account "{alice}')
         self.assert_refused(wire(f"{payment('y')} DEBIT {BANK} 1 CREDIT {BOB} 1"), "one debit and one credit")
         self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("300.00/0.00", "-300.00/0.00"))
         self.assertEqual([line["transit"] for line in self.rows("audit")[0]["ledgers"]], ["-300.00", "300.00", "0.00"])
@@ -244,13 +244,13 @@ class Placement(ClusterCase):
 
     def test_what_would_spoil_the_cluster_is_refused_by_name(self) -> None:
         first, second = (self.start_gateway(host).endpoint for host in self.hosts)
-        self.assertIn("expected 1 as the first", self.groups(f"add 2 {second}", 2))
+        self.assertIn("must be group 1", self.groups(f"add 2 {second}", 2))
         self.groups(f"add 1 {first}")
         self.two.open_accounts()
-        for line, reason in {f"add 2 {first}": "that book is group 1", f"add 2 {second}": "without accounts",
-                             f"add 1 {second}": "is another book", "add 33 a:1": "expected 1 to 32",
-                             "add 2 nowhere": "HOST:PORT", "plan --drain 2": "a group of the cluster",
-                             "apply --drain 1": "a group to be left", "audit --timeout soon": "--timeout"}.items():
+        for line, reason in {f"add 2 {first}": "joined as group 1", f"add 2 {second}": "has accounts",
+                             f"add 1 {second}": "has a different book", "add 33 a:1": "expected 1 to 32",
+                             "add 2 nowhere": "HOST:PORT", "plan --drain 2": "an existing group",
+                             "apply --drain 1": "one group must remain", "audit --timeout soon": "--timeout"}.items():
             self.assertIn(reason, self.groups(line, 2))
         self.assertEqual(len(self.rows("show")), 1)
 
@@ -282,7 +282,8 @@ class Guarded(ClusterCase):
         wire = self.two.gateway.connect(ssl.create_default_context(cafile=self.folder / "ca.pem"))
         fields(wire(payment("p")))
         self.assertIsInstance(wire("CASBOOK.GROUP x"), Refusal)
-        for self.options, reason in ((trusting, "lacks the right cluster"), (tls, "unable to get local issuer|unable to verify")):
+        for self.options, reason in ((trusting, "does not have the permission cluster"),
+                                     (tls, "unable to get local issuer|unable to verify")):
             self.assertRegex(self.groups("plan", 3), reason)
 
 

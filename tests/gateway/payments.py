@@ -35,11 +35,19 @@ class Payments(BookCase):
                 (payment("q") + " CODE 1 CODE 2", "bad_argument.*once"),
                 (payment("q") + " REFERENCE " + "r" * 141, "bad_argument.*140"),
                 ("CASBOOK.HOLD q EUR DEBIT bank 1", "bad_argument.*ttl"),
-                ("CASBOOK.PAYMENT q", "payment_missing"),
+                ("CASBOOK.PAYMENT q", 'payment_missing.*"q"'),
         ):
             self.assert_refused(self.redis(request), "^CASBOOK " + error)
         self.assertEqual(fields(self.redis("CASBOOK.PAYMENT p"))["outcome"], "insufficient_available")
         self.assertEqual(self.available("bank"), "0.00")
+
+    def test_refusals_name_the_account(self) -> None:
+        self.host.casbook("ledger open b JPY --scale 0")
+        for request, cause in ((payment("p", "1", "alice", "shop"), 'debit account "alice"'),
+                               (payment("p", "1", "alice", "shop"), 'replayed=1.*debit account "alice"'),
+                               (payment("q", payee="nobody"), 'credit account "nobody"'),
+                               (payment("q").replace("EUR", "JPY"), 'account "bank" is not in ledger "JPY"')):
+            self.assert_refused(self.redis(request), cause)
 
     def test_each_amount_has_the_decimals_of_its_ledger(self) -> None:
         for line in ("ledger open b JPY --scale 0", "account open b x --ledger JPY", "account open b y --ledger JPY"):

@@ -83,5 +83,6 @@ class Starting(BookCase):
     def test_a_wrong_option_is_named(self) -> None:
         for option in ("listen x", "max-request 1", "max-idle soon", "peers 1", "tls-key k", "max-clients 0"):
             message = self.host.casbook(f"gateway b --listen none --{option}", 2)
-            self.assertIn(option.split()[0].replace("-", "_") + ": expected", message)
+            key = option.split()[0].replace("-", "_")
+            self.assertRegex(message, f"{key}: expected|needs both .* {key}")
         self.assertIn("book_missing", self.host.casbook("gateway other --listen none", 3))

@@ -38,8 +38,8 @@ class Scripts(BookCase):
                 "error('own')": "own",
                 "(": "user_script:1",
                 "redis.call('hincrby', 'h', 'f', 1)": "unknown command 'hincrby'",
-                "redis.call('eval', 'return 1', 0)": "a command on leases",
-                "redis.call('set', 'other', redis.call('casbook.token', 'k'))": "can only be returned",
+                "redis.call('eval', 'return 1', 0)": "a lock command",
+                "redis.call('set', 'other', redis.call('casbook.token', 'k'))": "can only return it",
                 "return 'x' .. redis.call('casbook.token', 'k')": "userdata",
                 "redis.call()": "strings or integers",
                 "while true do end": "instructions",
@@ -53,8 +53,9 @@ class Scripts(BookCase):
                 "leaked = 1": "readonly",
                 "redis.call = nil": "readonly",
                 "table.insert(math, 1)": "readonly",
-                "return ('x'):find('x')": "no string.find",
-                **{f"return {name}": f"no {name}" for name in "os io loadstring setmetatable _G string.dump".split()},
+                "return ('x'):find('x')": "string.find is not available",
+                **{f"return {name}": f"{name} is not available"
+                   for name in "os io loadstring setmetatable _G string.dump".split()},
         }.items():
             self.assert_refused(self.evaluate("redis.call('set', 'k', 'v'); " + source), error)
             self.assertEqual(self.evaluate("return redis.call('exists', 'k')"), 0)

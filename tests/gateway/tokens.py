@@ -25,12 +25,12 @@ class Tokens(BookCase):
         second = until(lambda: successor("CASBOOK.ACQUIRE k 1 TTL 600000"))
         self.assertGreater(int(second), int(first))
         self.assertIn(self.redis("TTL k"), range(400, 601))
-        self.assert_refused(self.redis(f"{payment('late')} GUARD k {first}"), "lease_superseded")
+        self.assert_refused(self.redis(f"{payment('late')} GUARD k {first}"), 'lease_superseded.*GUARD "k"')
         self.assert_holds("k", second)
 
     def test_acquire_refuses_bad_options_and_takes_nothing(self) -> None:
-        for options, error in {"": "TTL: expected", "TTL": "a value", "TTL 0": "TTL in ms", "TTL x": "TTL in ms",
-                               "TTL 5 TTL 5": "each once", "PX 5": "one of ttl"}.items():
+        for options, error in {"": "TTL is required", "TTL": "a value", "TTL 0": "TTL in ms", "TTL x": "TTL in ms",
+                               "TTL 5 TTL 5": "only once", "PX 5": "one of ttl"}.items():
             self.assert_refused(self.redis("CASBOOK.ACQUIRE k 1 " + options), error)
         self.assertEqual(self.redis("EXISTS k"), 0)
 

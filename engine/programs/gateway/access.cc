@@ -35,7 +35,7 @@ Result<Users> read_users(const GatewayConfig& config) {
   std::string text(kUsersBytesMax, '\0');
   text.resize(file.read(text.data(), std::ssize(text)).gcount());
   if (!file.eof() || file.bad())
-    return base::bad_argument(path + ": expected a file of less than 1MiB");
+    return base::bad_argument(path + ": expected a readable users file smaller than 1MiB");
   auto users = parse_users(text);
   if (!users) return base::bad_argument(path + ", " + users.error().detail);
   if (users->empty()) return base::bad_argument(path + ": expected at least one user");
@@ -47,8 +47,9 @@ Result<void> check_exposure(const GatewayConfig& config, const Users& users) {
     if (!user->credentials.is_open) return {};
   for (const std::string& address : config.listen)
     if (!daemon::parse_listen_address(address)->is_loopback)
-      return bad_word("listen", "a loopback address, or --users with a password or a certificate",
-                      address);
+      return base::bad_argument("listen: " + base::quoted(address) +
+                                " is not a loopback address. To listen there, give --users a file "
+                                "that has a user with a password or a certificate");
   return {};
 }
 

@@ -82,7 +82,7 @@ void Connection::evict() {
   if (!answers_.is_empty() || client_.is_dismissed) return close();
   input_.clear();
   client_.transaction = {};
-  refuse("OOM the gateway's max_memory is reached");
+  refuse("OOM the gateway has reached max_memory and is closing this connection");
   update_memory();
   join_agenda();
 }

@@ -52,9 +52,11 @@ Result<arena::OsFile> listen_at_path(const std::string& path, const std::string&
   if (is_left_behind(address)) unlink(path.c_str());
   arena::OsFile socket = open_unix_socket();
   if (bind(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    return errno == EADDRINUSE
-               ? base::error_of(Code::file_exists, path + ": give --socket another path, or none")
-               : arena::os_error(errno, "bind", path);
+    return errno == EADDRINUSE ? base::error_of(Code::file_exists,
+                                                "the socket " + path +
+                                                    " is in use, possibly by another gateway. Give "
+                                                    "--socket another path, or pass --socket none")
+                               : arena::os_error(errno, "bind", path);
   // No client gets in before listen(). A group that is not the book's gets no rights.
   const bool has_group = lchown(path.c_str(), rights.st_uid, rights.st_gid) == 0 ||
                          lchown(path.c_str(), -1, rights.st_gid) == 0;

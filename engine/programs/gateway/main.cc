@@ -24,10 +24,10 @@ Result<void> print_password_hash() {
 }
 
 Result<void> run_program(const std::vector<std::string>& words) {
-  if (sodium_init() < 0) return base::error_of(Code::io_error, "libsodium cannot start");
+  if (sodium_init() < 0) return base::error_of(Code::io_error, "cannot initialize libsodium");
   if (words.size() == 2 && words[1] == "hash") return print_password_hash();
   if (words.size() < 4 || words.size() % 2 != 0 || words[1] != "serve")
-    return base::bad_argument("this program is started by: casbook gateway");
+    return base::bad_argument("do not start this program directly. Run casbook gateway instead");
   ConfigTexts options;
   for (size_t i = 4; i < words.size(); i += 2) options[words[i]].push_back(words[i + 1]);
   auto config = read_gateway_config(words[2], words[3], std::move(options));

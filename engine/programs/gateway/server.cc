@@ -93,7 +93,9 @@ Result<void> GatewayServer::start() {
   if (!service_.attached) return service_.attached.error();
   if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
     log_event(Severity::warn, "peers_unknown",
-              {{"advice", "give CONFIG or --peers, so that clients learn of the other hosts"}});
+              {{"advice",
+                "start the gateway with the daemon's configuration file or with --peers. Otherwise "
+                "clients cannot find the other hosts after a failover"}});
   peer_threads_.start_missing(service_.file()->core(), peer_access_);
   return listen();
 }
@@ -135,7 +137,9 @@ Result<void> GatewayServer::listen() {
     log_event(Severity::info, "listening", {{"address", bound.text()}});
     if (config().users_file.empty())
       log_event(Severity::warn, "open_to_this_host",
-                {{"advice", "every local user may pay: give --users"}});
+                {{"advice",
+                  "every user of this host can make payments without a password. Pass --users to "
+                  "require one"}});
     if (!is_local && !tls_)
       log_event(Severity::warn, "passwords_in_plain_text", {{"address", address}});
     add_listener(std::move(*socket), {}, is_local);

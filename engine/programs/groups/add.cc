@@ -15,18 +15,21 @@ Result<void> check_book(const CommandContext& context, uint32_t group,
                         const sharding::Description& book) {
   const bool is_listed = context.stored.layout && context.stored.layout->groups.contains(group);
   if (!book.admission.is_admitted)
-    return base::error_of(Code::not_admitted, "use casbook groups admit for it");
+    return base::error_of(Code::not_admitted,
+                          "use casbook groups admit to put a restored book into service");
   if (book.membership != book::Membership::none) {
     if (context.stored.layout && book.cluster != context.layout.cluster)
-      return base::bad_argument("gateways: that book is of another cluster");
+      return base::bad_argument("the book at these gateways belongs to another sharded deployment");
     if (book.group == group) return {};
-    return base::bad_argument("gateways: that book is group " + std::to_string(book.group));
+    return base::bad_argument("the book at these gateways has already joined as group " +
+                              std::to_string(book.group));
   }
   if (!context.stored.layout && group != 1)
-    return base::bad_argument("group: expected 1 as the first");
+    return base::bad_argument("the first group must be group 1, not group " +
+                              std::to_string(group));
   if (group != 1 && book.accounts != 0)
     return base::bad_argument(
-        "gateways: expected a book without accounts; only group 1 brings some");
+        "the book at these gateways has accounts. Only group 1 may have accounts when it joins");
   // An empty book must not stand in for one that has, or had, money. An add that was interrupted
   // has left its group as the last change, at these gateways, and without slots but for the first.
   if (!is_listed) return {};
@@ -36,7 +39,7 @@ Result<void> check_book(const CommandContext& context, uint32_t group,
       (before.revision == 1 || std::ranges::count(before.owners, group) == 0))
     return {};
   return base::bad_argument("group " + std::to_string(group) +
-                            " is another book; expected a new number");
+                            " already has a different book. Choose an unused group number");
 }
 
 void warn_of_differences(uint32_t group, const sharding::Terms& terms, uint32_t other_group,
@@ -48,8 +51,8 @@ void warn_of_differences(uint32_t group, const sharding::Terms& terms, uint32_t 
                      " were not compared, because a gateway runs release 0.2");
   else if (terms.is_replicated != other.is_replicated)
     cli::print_error("warning: only one of " + pair +
-                     " is replicated; the other has no level quorum, and keeps its accounts on "
-                     "one disk");
+                     " is replicated. The other keeps its accounts on a single host and does not "
+                     "offer the level quorum");
 }
 
 // Compares a book that is to join with each group that answers. One has to.
@@ -69,9 +72,10 @@ Result<void> check_against_groups(CommandContext& context, uint32_t group,
     }
     has_compared = true;
     if (!listed.contains(group) && other->groups.contains(group))
-      return base::bad_argument("group " + std::to_string(group) +
-                                " is another book, which group " + std::to_string(number) +
-                                " knows although etcd does not; expected a new number");
+      return base::bad_argument(
+          "group " + std::to_string(group) +
+          " already has a different book, which is missing from etcd but known to group " +
+          std::to_string(number) + ". Choose an unused group number");
     if (auto same = sharding::check_same_terms(number, other->terms, group, book.terms); !same)
       return same;
     warn_of_differences(number, other->terms, group, book.terms);
@@ -104,7 +108,9 @@ Result<void> wait_until_placed(CommandContext& context, uint32_t group) {
     if (!book) return book.error();
     if (book->membership == book::Membership::placed) return {};
     if (std::chrono::steady_clock::now() > deadline)
-      return base::error_of(Code::wait_timeout, "the book is still joining. " + book->trouble);
+      return base::error_of(Code::wait_timeout,
+                            "group " + std::to_string(group) + " is still joining" +
+                                (book->trouble.empty() ? "" : ": ") + book->trouble);
   }
 }
 
@@ -117,7 +123,8 @@ Result<std::string> join_hosts(std::span<const std::string> words) {
     hosts += (hosts.empty() ? "" : ",") + word;
   }
   if (!hosts.empty() && hosts.size() <= book::kHostsBytesMax) return hosts;
-  return base::bad_argument("gateways: expected HOST:PORT of each host, up to 224 bytes in all");
+  return base::bad_argument(
+      "expected the HOST:PORT of each of the group's gateways, at most 224 bytes in total");
 }
 
 // A cluster's books have all that its layout needs, but for a map that was not reached yet.

@@ -22,7 +22,7 @@ Result<std::map<uint32_t, std::string>> parse_named_groups(std::span<const std::
     const auto hosts = join_hosts(words.subspan(1, end - 1));
     if (!hosts) return hosts.error();
     if (!named.emplace(group, *hosts).second)
-      return gateway::bad_word("group", "each number once", words[0]);
+      return base::bad_argument("group " + std::to_string(group) + " is named twice");
     words = words.subspan(end);
   }
   return named;
@@ -36,22 +36,23 @@ Result<Candidates> find_candidates(CommandContext& context,
   for (const auto& [group, hosts] : named) {
     const std::string name = "group " + std::to_string(group);
     if (layout.cluster != 0 && !layout.groups.contains(group))
-      return base::bad_argument("expected a group of the layout, got " + name);
+      return base::bad_argument(
+          name + " is not in the layout. Run casbook groups show to list the groups");
     layout.groups[group].hosts = hosts;
     const auto book = context.link.ask(layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
     if (!book) return book.error();
     if (book->membership != book::Membership::placed || book->group != group ||
         (layout.cluster != 0 && book->cluster != layout.cluster))
-      return base::bad_argument("gateways: expected those of a book that was restored from " +
-                                name);
+      return base::bad_argument("the book at " + hosts + " was not restored from " + name);
     if (layout.cluster == 0) restore_layout(layout, group, *book);
     const bool is_listed =
         context.stored.layout && context.stored.layout->groups.at(group).hosts == hosts;
     if (!book->admission.is_admitted)
       candidates.emplace(group, *book);
     else if (!is_listed)
-      return base::bad_argument("gateways: the book of " + name +
-                                " needs no admission; casbook groups add gives it other gateways");
+      return base::bad_argument(
+          "the book of " + name +
+          " needs no admission. To change the addresses of its gateways, run casbook groups add");
   }
   return candidates;
 }
@@ -68,7 +69,7 @@ void find_running_originals(CommandContext& context, const Candidates& candidate
     if (book && book->cluster == candidate.cluster && book->group == group &&
         book->admission.is_admitted)
       problems.obstacles.push_back("group " + std::to_string(group) + " is still served at " +
-                                   hosts + ": stop those gateways and their daemons first");
+                                   hosts + ". Stop those gateways and their daemons first");
     hosts = wanted;
   }
 }
@@ -128,10 +129,11 @@ cli::ExitCode report_admission(const CommandContext& context, const Candidates& 
                     context.as_json);
   if (fits) return cli::ExitCode::done;
   cli::flush_output();
-  cli::print_error(problems.obstacles.empty()
-                       ? "not_admitted: restore a later state, or pass --accept-differences and "
-                         "reconcile them yourself"
-                       : "not_admitted: the obstacles have to be removed first");
+  cli::print_error(
+      problems.obstacles.empty()
+          ? "not_admitted: the restored book does not agree with the other groups. Restore a later "
+            "state, or pass --accept-differences and reconcile the differences yourself"
+          : "not_admitted: remove the listed obstacles, then run the command again");
   return cli::ExitCode::refused;
 }
 
@@ -156,7 +158,9 @@ Result<cli::ExitCode> admit_groups(CommandContext& context) {
   if (!audit) return audit.error();
   problems = list_admission_problems(*audit, *candidates);
   if (!is_admissible(context, problems)) {
-    cli::print_error("the other groups already refuse the books that were to be replaced");
+    cli::print_error(
+        "warning: the second audit failed after the other groups were told to refuse the original "
+        "books. The named groups are out of service until an admission succeeds");
     return report_admission(context, *candidates, problems);
   }
   for (const auto& [group, book] : *candidates) {

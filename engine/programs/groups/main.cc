@@ -27,7 +27,7 @@ Result<std::set<uint32_t>> parse_drained(const std::vector<std::string>& words,
   for (const std::string& word : words) {
     const auto group = gateway::parse_integer<uint32_t>(word);
     if (!group || !layout.groups.contains(*group))
-      return gateway::bad_word("--drain", "the number of a group of the cluster", word);
+      return gateway::bad_word("--drain", "the number of an existing group", word);
     groups.insert(*group);
   }
   return groups;
@@ -47,15 +47,18 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const auto config = gateway::read_gateway_config(file, "", std::move(keys));
   if (!config) return config.error();
   if (config->etcd.empty())
-    return base::bad_argument("expected --etcd URL, or a --config that has it");
+    return base::bad_argument(
+        "the address of etcd is missing. Pass --etcd URL, or --config with a file that sets etcd "
+        "in [gateway]");
   const auto access = gateway::load_peer_access(*config);
   if (!access) return access.error();
   gateway::Etcd etcd(config->etcd, config->etcd_key);
   const auto stored = etcd.read();
   if (!stored) return stored.error();
   if (!stored->layout && command != "add" && command != "admit")
-    return base::error_of(Code::setting_missing,
-                          "etcd has no " + config->etcd_key + ": casbook groups add 1 makes it");
+    return base::error_of(Code::setting_missing, "etcd has no layout under the key " +
+                                                     config->etcd_key +
+                                                     ". Run casbook groups add 1 to create it");
   sharding::Layout layout = stored->layout.value_or(sharding::Layout{});
   gateway::PeerLink link(*access, [&](uint32_t group) { return layout.groups.at(group).hosts; });
   const auto groups = parse_drained(drained, layout);
@@ -67,7 +70,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
 
 Result<cli::ExitCode> run_program(const std::vector<std::string>& words) {
   if (words.size() < 3 || words.size() % 2 == 0 || !kCommands.contains(words[1]))
-    return base::bad_argument("this program is started by: casbook groups");
+    return base::bad_argument("do not start this program directly. Run casbook groups instead");
   Keys keys;
   for (size_t i = 3; i < words.size(); i += 2) keys[words[i]].push_back(words[i + 1]);
   return run_groups(words[1], words[2] == "json", std::move(keys));

@@ -31,8 +31,9 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
     auto book =
         context.link.ask(context.layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
     if (book && (book->cluster != context.layout.cluster || book->group != group))
-      book = base::bad_argument("group " + std::to_string(group) +
-                                ": its book has not joined: casbook groups add");
+      book = base::bad_argument(
+          "group " + std::to_string(group) +
+          ": the book at its gateways has not joined as this group. Run casbook groups add");
     const auto weights = !book    ? book.error()
                          : weighs ? context.link.ask(context.layout.cluster, group,
                                                      sharding::Weigh{}, context.timeout)
@@ -108,11 +109,13 @@ Result<GroupStates> make_plan(CommandContext& context) {
   if (!found.failures.empty()) return found.failures.begin()->second;
   for (const auto& [group, book] : found.books)
     if (!sharding::describe_exclusion(group, found.books).empty())
-      return base::error_of(Code::not_admitted, "group " + std::to_string(group));
+      return base::error_of(Code::not_admitted,
+                            "run casbook groups admit for group " + std::to_string(group));
   std::set<uint32_t> groups;
   for (const auto& [group, hosts] : context.layout.groups)
     if (!context.drained.contains(group)) groups.insert(group);
-  if (groups.empty()) return base::bad_argument("--drain: expected a group to be left");
+  if (groups.empty())
+    return base::bad_argument("--drain: at least one group must remain to take the slots");
   // One that has moved between the answers of two groups is where the layout wants it.
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)
     if (found.owners[slot] == 0) found.owners[slot] = context.layout.owners[slot];
@@ -162,10 +165,12 @@ Result<cli::ExitCode> wait_for_moves(CommandContext& context) {
     if (left == 0 && is_still) return cli::ExitCode::done;
     if (const auto stored = context.etcd.read();
         stored && stored->layout && stored->layout->owners != context.layout.owners)
-      return base::error_of(Code::settings_changed, "another map was applied meanwhile");
+      return base::error_of(Code::settings_changed,
+                            "another command changed the slot map while this one was waiting");
     if (std::chrono::steady_clock::now() < deadline) continue;
     cli::print_error(std::to_string(left) +
-                     " slots have not moved yet; the groups go on: casbook groups show");
+                     " slots had not moved when the timeout expired. The groups continue to move "
+                     "them. Run casbook groups show to follow the progress");
     return cli::ExitCode::outcome_unknown;
   }
 }

@@ -52,17 +52,17 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
     if (group == candidate || heard == report.heard.end() || heard->second <= own.shared_position)
       continue;
     has_gone_on = true;
-    const std::string fact = name_group(group) + " has heard from " + name_group(candidate) +
-                             " up to position " + std::to_string(heard->second);
+    const std::string fact = name_group(group) + " has received messages from " +
+                             name_group(candidate) + " up to position " +
+                             std::to_string(heard->second);
     problems.differences.push_back(
         fact + ", but the backup ends at " + std::to_string(own.shared_position) +
-        ": a payment between them that is sent again may be credited twice");
+        ". If a payment between these groups is retried, its payee may be credited twice");
     if (heard->second > own.position)
-      problems.obstacles.push_back(
-          fact +
-          ", and would take the book's new payments for old ones: restart the book's daemon "
-          "until its term is above " +
-          std::to_string(Position{heard->second}.term()));
+      problems.obstacles.push_back(fact +
+                                   ", and would mistake the restored book's new payments for old "
+                                   "ones. Restart the book's daemon until its term is above " +
+                                   std::to_string(Position{heard->second}.term()));
   }
   return has_gone_on;
 }
@@ -103,12 +103,13 @@ Result<void> learn_admissions(PinnedSession& session, const Admissions& admissio
 
 Result<void> admit_self(PinnedSession& session, const Admit& request) {
   if (request.incarnation != log::current_incarnation(session.core().store))
-    return base::bad_argument("that book is another incarnation than the one that was checked");
+    return base::bad_argument(
+        "the book is not the incarnation that was audited. Run casbook groups admit again");
   return session.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
     const auto own = request.admissions.find(head.group);
     if (own == request.admissions.end() || own->second < session.slots().admission_of(head.group))
-      return base::bad_argument("a later admission has overtaken this one");
+      return base::bad_argument("a later admission of this group has superseded this one");
     plan_admissions(session.slots(), edit, request.admissions);
     edit.put_admitted_incarnation(request.incarnation);
     head.admission = own->second;
@@ -129,7 +130,8 @@ std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Descript
   const AdmissionState& state = groups.at(group).admission;
   if (!state.is_admitted)
     return "not_admitted: the book of " + name_group(group) +
-           " was restored or replaced; see casbook groups admit";
+           " was restored or replaced. Use casbook groups admit to put a restored book into "
+           "service";
   if (groups.at(group).terms.is_known() && state.own < merge_admissions(groups)[group])
     return "not_admitted: the book of " + name_group(group) +
            " has been replaced by a restored one";
@@ -146,8 +148,7 @@ AdmissionProblems find_admission_problems(const ClusterAudit& audit,
     if (!book.terms.is_known())
       problems.obstacles.push_back(
           name_group(group) +
-          " runs release 0.2, which cannot refuse a replaced book: upgrade "
-          "its gateways first");
+          " runs release 0.2, which cannot refuse a replaced book. Upgrade its gateways first");
     if (candidates.contains(group)) continue;
     if (const std::string why = describe_exclusion(group, audit.books); !why.empty())
       problems.obstacles.push_back(why);

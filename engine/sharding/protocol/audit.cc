@@ -69,7 +69,7 @@ void check_owners(const Descriptions& groups, ClusterAudit& audit) {
   for (const SlotRun& run : runs_of(find_owners(groups)))
     if (run.group == 0)
       audit.problems.push_back("slots " + std::to_string(run.first) + " to " +
-                               std::to_string(run.last) + " have no owner, or several");
+                               std::to_string(run.last) + " have no owner or more than one owner");
 }
 
 void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit) {
@@ -81,7 +81,8 @@ void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit
       sum.transit[group] = line.balance;
       // Only for groups of release 0.2: the scales of the others are compared with their terms.
       if (sum.scale != line.scale && !has_all_terms)
-        audit.problems.push_back("ledger " + line.ledger + " has two scales");
+        audit.problems.push_back("ledger " + line.ledger +
+                                 " has different scales in different groups");
     }
   }
   audit.crossings_open = open.size();
@@ -93,7 +94,7 @@ void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit
     book::WideAmount rest = sum.under_way;
     for (const auto& [group, balance] : sum.transit) rest += balance;
     if (rest != 0)
-      add_difference("ledger " + ledger + " does not sum to zero over the groups, but to " +
+      add_difference("ledger " + ledger + " does not sum to zero across the groups. Its sum is " +
                          format_amount(static_cast<Amount>(-rest), std::min(sum.scale, kScaleMax)),
                      audit);
   }
@@ -125,20 +126,21 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
   for (const auto& [group, of] : *before)
     // A withdrawn move has left its source as it was, and may wait there for a group that is away.
     if (of.move.phase != book::MovePhase::none && of.move.phase != book::MovePhase::withdrawn)
-      return give_up("group " + std::to_string(group) + " is in a move of slots");
+      return give_up("group " + std::to_string(group) + " is still moving slots");
   const auto books = ask(AuditBook{});
   if (!books && books.error().code == Code::overrun) return give_up(books.error().message());
   if (!books) return books.error();
   const auto transits = read_one_moment();
   if (!transits) return transits.error();
   if (auto resumed = ask(Pause{kMovesPauseMs}); !resumed) return resumed.error();
-  if (!*transits) return give_up("payments across groups do not pause");
+  if (!*transits) return give_up("payments across groups did not pause for the audit");
   const auto after = ask(Describe{});
   if (!after) return after.error();
   const auto is_same = [](const auto& one, const auto& other) {
     return one.second.move == other.second.move;
   };
-  if (!std::ranges::equal(*before, *after, is_same)) return give_up("slots keep moving");
+  if (!std::ranges::equal(*before, *after, is_same))
+    return give_up("slots kept moving during the audit");
   ClusterAudit audit;
   for (const auto& [group, report] : *books) {
     audit.accounts += report.accounts;

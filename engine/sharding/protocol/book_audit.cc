@@ -65,7 +65,7 @@ Result<BookReport> audit_book(const api::Core& core) {
     const bool has_money = account.value[book::kAvailable] != 0 || account.value[book::kHeld] != 0;
     if (!is_served && has_money && report.problems.size() < book::kProblemsMax)
       report.problems.push_back("account " + base::quoted(core.accounts.id_at(index).text()) +
-                                " has money here, and its slot is another group's");
+                                " has money in this group, but its slot belongs to another group");
   }
   return report;
 }

@@ -63,7 +63,7 @@ Result<void> CreditSender::deliver_batch(const Credits& request, size_t& decided
   if (!outcome || answer->decided.size() >= request.credits.size()) return outcome;
   if (answer->stop_reason == Code::payment_too_old)
     stranded_until_ = request.credits[answer->decided.size()].attempt;
-  return base::error_of(answer->stop_reason, "in group " + std::to_string(target_));
+  return base::error_of(answer->stop_reason, "reported by group " + std::to_string(target_));
 }
 
 }  // namespace casbook::sharding

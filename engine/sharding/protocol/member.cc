@@ -42,7 +42,8 @@ Result<void> join(PinnedSession& session, const Envelope& envelope, const Join& 
     book::SlotHead& head = edit.head();
     if (head.is_member()) return false;
     if (envelope.to != 1 && session.core().accounts.accounts_opened() != 0)
-      return base::bad_argument("expected a book without accounts; only group 1 brings some");
+      return base::bad_argument(
+          "the book has accounts. Only group 1 may have accounts when it joins");
     head.cluster = envelope.cluster, head.group = envelope.to;
     head.membership = book::Membership::joining;
     edit.put_admitted_incarnation(log::current_incarnation(session.core().store));
@@ -78,12 +79,12 @@ Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_
            credit.reference.find('\0') == std::string::npos;
   };
   if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
-    return base::bad_argument("expected credits from a group");
+    return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
   if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
-                          "it has no journal, and the payer's group promises the level durable: "
-                          "start casbook serve for it");
+                          "the payee's group has no journal, but the payer's group promises the "
+                          "level durable. Run casbook serve for the payee's book");
   Decisions answer;
   for (const book::Credit& credit : request.credits) {
     const auto decision = session.crossings().decide(source, credit);
@@ -123,13 +124,15 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
   if (std::holds_alternative<Describe>(envelope.request) || (is_join && !head.is_member()))
     return {};
   if (head.cluster != envelope.cluster || !head.is_member())
-    return base::bad_argument(head.is_member() ? "that book is of another cluster"
-                                               : "that book has not joined: casbook groups add");
+    return base::bad_argument(
+        head.is_member() ? "the book belongs to another sharded deployment"
+                         : "the book has not joined a sharded deployment. Run casbook groups add");
   if (head.group != envelope.to)
-    return base::bad_argument("that book is group " + std::to_string(head.group));
+    return base::bad_argument("the book at its gateways has joined as group " +
+                              std::to_string(head.group));
   if (auto allowed = check_may_act(core, envelope); !allowed) return allowed;
   if (head.is_placed() || is_join) return {};
-  return base::error_of(Code::book_closed, "it is joining the cluster");
+  return base::error_of(Code::book_closed, "the book is still joining the sharded deployment");
 }
 
 bool is_slow(const Request& request) {
@@ -179,7 +182,7 @@ Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
 Result<void> learn_owners(PinnedSession& session, const std::vector<SlotRun>& runs) {
   for (const SlotRun& run : runs) {
     if (!is_group(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
-      return base::bad_argument("expected slots, each with its group");
+      return base::bad_argument("malformed slot map from another group");
     for (SlotRun part = run; part.first <= run.last && run.epoch != 0; part.first = part.last + 1) {
       part.last = std::min(run.last, part.first + kOwnersPerCommit - 1);
       auto learnt = session.edit(

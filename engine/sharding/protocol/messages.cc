@@ -29,7 +29,7 @@ inline void to_json(nlohmann::json& json, const ExternalId& id) {
 }
 inline void from_json(const nlohmann::json& json, ExternalId& id) {
   id = ExternalId::of_words(json.at(0), json.at(1), json.at(2));
-  if (id.kind() == ExternalId::Kind::none) throw std::invalid_argument("an id that is none");
+  if (id.kind() == ExternalId::Kind::none) throw std::invalid_argument("empty ID");
 }
 
 namespace book {
@@ -93,7 +93,7 @@ json pack_message(const Variant& message) {
 template <class Variant, size_t Index = 0>
 Variant unpack_message(const json& message) {
   if constexpr (Index == std::variant_size_v<Variant>) {
-    throw std::invalid_argument("a type that this release does not know");
+    throw std::invalid_argument("unknown message type");
   } else {
     using Body = std::variant_alternative_t<Index, Variant>;
     if (message.at("type") != Index) return unpack_message<Variant, Index + 1>(message);
@@ -134,7 +134,7 @@ json from_bytes(std::string_view bytes) {
 }
 
 Error bad_message(const std::exception& failure) {
-  return base::bad_argument(std::string("expected a message between groups: ") + failure.what());
+  return base::bad_argument(std::string("malformed message between groups: ") + failure.what());
 }
 
 }  // namespace
@@ -163,7 +163,8 @@ std::string encode(const Envelope& envelope) {
 
 Result<Envelope> decode_request(std::string_view bytes) try {
   const json message = from_bytes(bytes);
-  if (message.at("format") != kMessageFormat) throw std::invalid_argument("another format");
+  if (message.at("format") != kMessageFormat)
+    throw std::invalid_argument("unsupported message format");
   return Envelope{.cluster = message.at("cluster"),
                   .to = message.at("to"),
                   .request = unpack_message<Request>(message),

@@ -181,7 +181,9 @@ class Link {
     auto answer = bytes ? decode_answer(*bytes) : bytes.error();
     if (!answer) return of_group(group, answer.error());
     auto* const typed = std::get_if<typename Question::Answer>(&*answer);
-    if (!typed) return of_group(group, {.code = Code::damaged, .detail = "another answer"});
+    if (!typed)
+      return of_group(group,
+                      {.code = Code::damaged, .detail = "the reply does not match the request"});
     return std::move(*typed);
   }
 

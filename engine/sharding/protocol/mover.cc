@@ -174,8 +174,9 @@ Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::Slot
     auto sent = *is_whole || count_items(contents) != 0 ? send_contents(contents) : Result<void>();
     if (*is_whole || !sent) return sent;
     if (remaining_timeout().count() == 0)
-      return base::error_of(Code::wait_timeout,
-                            "a payment from these slots waits for its payee's group");
+      return base::error_of(
+          Code::wait_timeout,
+          "a payment from the moving slots is still waiting for its payee's group");
   }
 }
 
@@ -188,7 +189,8 @@ Result<void> Mover::send_contents(const SlotContents& contents) {
 Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, SlotContents contents) {
   auto synced = session_.sync(remaining_timeout());
   if (remaining_timeout().count() == 0)
-    return base::error_of(Code::wait_timeout, "the last copy takes longer than move_pause");
+    return base::error_of(Code::wait_timeout,
+                          "the final copy of the slots took longer than move_pause");
   if (!synced) return synced;
   const book::SlotHead head = session_.slots().head();
   MoveStep step{kind, head.group,         move_.epoch, move_.attempt, std::move(slots),
@@ -215,7 +217,7 @@ Result<void> Mover::clear() {
 Result<void> Mover::enter(MovePhase phase, void (*change)(SlotState&, const book::Move&)) {
   auto entered = session_.edit([&](book::SlotEdit& edit) -> Result<bool> {
     if (edit.head().move != move_)
-      return base::error_of(Code::undone, "another has ended the move");
+      return base::error_of(Code::undone, "another process has ended the slot move");
     edit.head().move.phase = phase;
     for (const uint32_t slot : change ? list_moving() : std::vector<uint32_t>()) {
       SlotState state = session_.slots().state(slot);

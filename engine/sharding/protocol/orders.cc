@@ -34,8 +34,8 @@ Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order) {
   const Payment& payment = order.payment;
   if (order.relation.kind != PaymentKind::payment || payment.posting_count() != 2)
     return base::bad_argument(
-        "accounts: expected all in one group, by a common {tag}; across groups only a payment of "
-        "one debit and one credit");
+        "the accounts are in different groups, and only a payment with one debit and one credit "
+        "can cross groups. Give accounts that must share a group the same {tag}");
   if (auto sound = book::check_postings(payment); !sound) return sound.error();
   const auto debit = static_cast<uint32_t>(payment.postings()[0].side);
   const api::Core& core = session.core();

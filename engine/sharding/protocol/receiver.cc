@@ -18,7 +18,7 @@ bool is_receiving(book::Move move, const MoveStep& step) {
   return move == as_received(step);
 }
 
-Error move_is_over() { return base::error_of(Code::undone, "that move of slots is over"); }
+Error move_is_over() { return base::error_of(Code::undone, "the slot move has already ended"); }
 
 Result<bool> plan_receive(const book::SlotTable& table, book::SlotEdit& edit,
                           const MoveStep& step) {
@@ -26,13 +26,14 @@ Result<bool> plan_receive(const book::SlotTable& table, book::SlotEdit& edit,
   if (is_receiving(head.move, step)) return false;
   if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return move_is_over();
   if (head.move.phase != book::MovePhase::none)
-    return base::error_of(Code::slot_moving, "it is in another move");
+    return base::error_of(Code::slot_moving, "the target group is busy with another slot move");
   for (const uint32_t slot : step.slots) {
     const book::SlotState state = table.state(slot);
     if (state.group == head.group || state.epoch >= step.epoch)
-      return base::error_of(Code::damaged,
-                            "it has slot " + std::to_string(slot) +
-                                ", or knows of a later owner: was a backup restored?");
+      return base::error_of(
+          Code::damaged,
+          "the target group already owns slot " + std::to_string(slot) +
+              ", or knows of a later owner. Check whether a group was restored from a backup");
     edit.put(slot, {state.group, state.epoch, true});
   }
   head.move = as_received(step);
@@ -46,7 +47,8 @@ Result<bool> plan_adopt(const book::SlotTable& table, book::SlotEdit& edit, cons
     // Only the source ends a move in another way, and not after it has given the slots.
     if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return false;
     return base::error_of(Code::damaged,
-                          "it has lost the slots that it took: was a backup restored?");
+                          "the target group has lost the slots that it received. Check whether it "
+                          "was restored from a backup");
   }
   for (const uint32_t slot : step.slots) edit.put(slot, {head.group, step.epoch, false});
   head.move.phase = book::MovePhase::none;
@@ -94,7 +96,7 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
       !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.contents.ids, is_id) ||
       !std::ranges::all_of(step.contents.holds, is_hold))
-    return base::bad_argument("expected a step of a move");
+    return base::bad_argument("malformed step of a slot move");
   // For each page too, because a resize may change the window while slots are copied.
   if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {
     const uint32_t own = session.slots().head().group;
@@ -120,7 +122,7 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
     case MoveStep::Kind::withdraw:
       return edit_by(plan_withdraw);
   }
-  return base::bad_argument("expected a step of a move");
+  return base::bad_argument("malformed step of a slot move");
 }
 
 }  // namespace casbook::sharding

@@ -13,7 +13,7 @@ namespace {
 constexpr int kLayoutFormat = 1;  // bump when a field changes its meaning
 
 Error bad_layout(const std::string& expected) {
-  return base::bad_argument("layout: expected " + expected);
+  return base::bad_argument("the layout in etcd is invalid: expected " + expected);
 }
 
 Result<void> read_groups(const nlohmann::json& list, Layout& layout) {
@@ -22,7 +22,8 @@ Result<void> read_groups(const nlohmann::json& list, Layout& layout) {
     const book::GroupHosts hosts{entry.at("hosts"), entry.at("revision")};
     if (group == 0 || group > kGroupsMax || hosts.hosts.size() > book::kHostsBytesMax ||
         !layout.groups.emplace(group, hosts).second)
-      return bad_layout("groups 1 to 32, each once, with up to 224 bytes of hosts");
+      return bad_layout(
+          "distinct group numbers from 1 to 32, each with at most 224 bytes of hosts");
   }
   return {};
 }
@@ -33,10 +34,11 @@ Result<void> read_owners(const nlohmann::json& list, Layout& layout) {
     const auto [first, last, group] = entry.get<std::array<uint32_t, 3>>();
     if (first != layout.owners.size() || last < first || last >= kSlotCount ||
         !layout.groups.contains(group))
-      return bad_layout("slots in order, each of one of the groups");
+      return bad_layout("consecutive slot ranges, each assigned to a listed group");
     layout.owners.resize(last + 1, group);
   }
-  return layout.owners.size() == kSlotCount ? Result<void>() : bad_layout("all 16384 slots");
+  return layout.owners.size() == kSlotCount ? Result<void>()
+                                            : bad_layout("an owner for all 16384 slots");
 }
 
 }  // namespace
@@ -65,7 +67,7 @@ Result<Layout> Layout::parse(std::string_view text) try {
   Layout layout{.cluster = std::stoull(json.at("cluster").get<std::string>()),
                 .revision = json.at("revision")};
   if (layout.cluster == 0 || layout.revision > book::kEpochMax)
-    return bad_layout("a cluster's id, and a revision below 2^24");
+    return bad_layout("a nonzero ID in the field cluster, and a revision below 2^24");
   if (auto read = read_groups(json.at("groups"), layout); !read) return read.error();
   if (auto read = read_owners(json.at("slots"), layout); !read) return read.error();
   return layout;

@@ -65,7 +65,10 @@ Result<void> write_leases(PinnedSession& session, const book::Move& move,
   for (const book::MovedLease& moved : leases) {
     const auto grant = [&](LeaseStep& step, const LeaseView& view) -> Result<void> {
       if (view.held && view.native)
-        return base::error_of(Code::lease_held, base::quoted(moved.name) + " in both groups");
+        return base::error_of(
+            Code::lease_held,
+            "the lock " + base::quoted(moved.name) +
+                " cannot move, because a process in the target group holds a lease of that name");
       step.grant(moved.name, moved.value, std::chrono::milliseconds(moved.remaining_ms));
       return {};
     };

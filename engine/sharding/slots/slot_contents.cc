@@ -35,7 +35,8 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   changes_.visit(
       CellTable::accounts, [&](uint64_t index) { is_sound &= load_account(index, contents); },
       accounts_.accounts_opened());
-  if (!is_sound) return base::error_of(Code::damaged, "an account: see casbook fsck");
+  if (!is_sound)
+    return base::error_of(Code::damaged, "an account cannot be read. Run casbook fsck");
   bool knows_all = true;
   changes_.visit(CellTable::payments,
                  [&](uint64_t index) { knows_all &= load_bucket(index, head.placed, contents); });
@@ -43,12 +44,13 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   if (!knows_all)
     return base::error_of(
         Code::payment_window_full,
-        "the book has payment ids from before it joined the cluster, or of a wrong "
-        "clock: its slots move when those have left its window of " +
+        "the book has payment IDs from before it joined the sharded deployment, or from a time "
+        "when its clock was wrong. Its slots can move once those IDs have left the window of " +
             base::format_duration(window));
   // A hold that has ended since may have given its cell to another.
   if (changes_.since().value != 0 && age_.peek_horizon() > changes_.since().value)
-    return base::error_of(Code::overrun, "copying slots took longer than the window");
+    return base::error_of(Code::overrun,
+                          "copying the slots took longer than the window for payment IDs");
   return !had_crossings && crossings_.empty();
 }
 

@@ -16,7 +16,7 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
     slots_.begin();
     const SlotState state = SlotTable(store_).state(slot);
     if (slots_.head().move != move_ || !state.is_moving || state.group == slots_.head().group)
-      return base::error_of(Code::undone, "that move of slots is over");
+      return base::error_of(Code::undone, "the slot move has already ended");
     const auto planned = plan();
     if (!planned) return planned.error();
     if (*planned == Planned::nothing) return {};
@@ -58,7 +58,10 @@ Result<void> SlotStore::write_account(const MovedAccount& moved) {
     }
     if (!account) return account.error();
     if (account->ledger != ledger->index)
-      return base::error_of(Code::account_exists, "in another ledger");
+      return base::error_of(
+          Code::account_exists,
+          "the target group has an account of the same ID that is not in ledger " +
+              base::quoted(moved.ledger));
     if (plan_terms(*account, moved) != Planned::nothing) return Planned::more;
     return plan_money(*account, WideAmount{moved.available} + moved.held);
   });

@@ -55,9 +55,9 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
                               const Terms& other) {
   std::string text;
   for (const std::string& mismatch : list_mismatches(group, terms, other_group, other))
-    text += (text.empty() ? "" : "; ") + mismatch;
+    text += (text.empty() ? "" : ", and ") + mismatch;
   if (text.empty()) return {};
-  return base::bad_argument("expected the same settings in all groups: " + text);
+  return base::bad_argument("all groups must have the same settings, but " + text);
 }
 
 Result<void> learn_ledgers(PinnedSession& session, const Terms& other) {

@@ -25,13 +25,15 @@ bool needs_other_leader(const Condition& condition, const Watermarks& watermarks
 Error explain_loss(const Condition& condition, const Watermarks& watermarks) {
   const bool is_final = is_hopeless(condition, watermarks);
   if (condition.promise && !is_final)
-    return base::error_of(Code::outcome_unknown, "it is on its way to the payee's group");
+    return base::error_of(
+        Code::outcome_unknown,
+        "the money is held until the payee's group accepts or refuses the payment");
   const Code code = condition.effect == Effect::reads ? Code::wait_timeout : Code::outcome_unknown;
   if (!watermarks.confirm(condition.round))
     return base::error_of(code, "a majority did not confirm that this host is the leader");
-  return base::error_of(code,
-                        is_final ? "the daemon ended or the book moved before the level was reached"
-                                 : "the level was not reached in time");
+  return base::error_of(code, is_final ? "the daemon stopped or the book's file was replaced "
+                                         "before the requested level was reached"
+                                       : "the requested level was not reached before the timeout");
 }
 
 }  // namespace

@@ -54,7 +54,8 @@ Result<void> Call::await_position(Position position) {
   const bool can_judge = !file->is_of_group() || position.term() <= last.term();
   if (can_judge && log::standing_of(store, position) == log::Standing::undone) return Code::undone;
   if (can_judge && position.lsn() <= last.lsn()) return {};
-  return postpone(base::error_of(Code::wait_timeout, "this host does not have that position yet"));
+  return postpone(base::error_of(Code::wait_timeout, "this host has not reached position " +
+                                                         std::to_string(position.value) + " yet"));
 }
 
 }  // namespace casbook::gateway

@@ -44,7 +44,7 @@ Result<void> check_client_name(std::string_view name) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~'; };
   if (name.size() <= kClientNameBytesMax && std::all_of(name.begin(), name.end(), is_plain))
     return {};
-  return bad_word("client name", "up to 128 ASCII characters without blanks", name);
+  return bad_word("client name", "at most 128 ASCII characters without spaces", name);
 }
 
 Result<void> run_hello(Call& call) {
@@ -68,7 +68,9 @@ Result<void> run_hello(Call& call) {
   if (auto checked = check_client_name(name); !checked) return checked;
   if (!login.empty())
     if (auto done = log_in(call, login[0], login[1]); !done) return done;
-  if (!client.user) return redis_error("NOAUTH HELLO must be called with AUTH, or after it");
+  if (!client.user)
+    return redis_error(
+        "NOAUTH HELLO must be called with the AUTH option, or after the client has authenticated");
   client.name = name;
   client.protocol = protocol;
   const Topology& topology = call.service.observe_topology();
@@ -129,7 +131,7 @@ Result<void> run_ping(Call& call) {
 
 Result<void> run_select(Call& call) {
   if (call.words[1] == "0") return answered(call.reply.ok());
-  return redis_error("ERR DB index is out of range: casbook has database 0 only");
+  return redis_error("ERR DB index is out of range: casbook has only database 0");
 }
 
 Result<void> run_quit(Call& call) {

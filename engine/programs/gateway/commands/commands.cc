@@ -44,8 +44,9 @@ const Command* find_command(std::string_view name) {
 Result<const Command*> resolve_command(Words words) {
   const Command* const command = find_command(words[0]);
   if (!command)
-    return redis_error("ERR unknown command " + in_single_quotes(words[0]) +
-                       ": casbook has locks and payments, and no other data of Redis");
+    return redis_error(
+        "ERR unknown command " + in_single_quotes(words[0]) +
+        ": casbook supports only locks and payments. COMMAND lists the supported commands");
   if (!has_arity(words, command->arity)) return wrong_arity(command->name);
   return command;
 }

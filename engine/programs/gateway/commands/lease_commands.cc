@@ -38,9 +38,10 @@ Reply& write_value(Reply& reply, const LeaseView& view) {
 }
 
 Error held_natively(std::string_view key) {
-  return base::error_of(Code::lease_held, base::quoted(key) +
-                                              " belongs to a process of the host: casbook lease "
-                                              "revoke takes it away");
+  return base::error_of(Code::lease_held, "a process on the host holds or waits for the lease " +
+                                              base::quoted(key) +
+                                              ", so the gateway cannot change it. To take it from "
+                                              "its holder, run casbook lease revoke");
 }
 
 Result<LeaseView> read_to_change(Call& call, std::string_view key) {
@@ -57,7 +58,10 @@ Result<void> retime(Call& call, std::string_view key, milliseconds ttl) {
   if (!after) return after.error();
   call.changes->note_renewal(key);
   if (time_left(*after) >= ttl) return {};
-  return base::error_of(Code::lease_expired, base::quoted(key) + " is being revoked: release it");
+  return base::error_of(
+      Code::lease_expired,
+      "the lock " + base::quoted(key) +
+          " is being revoked and cannot be extended past its grace period. Release it");
 }
 
 struct Assignment {
@@ -282,7 +286,9 @@ Result<void> run_acquire(Call& call) {
                  .when = Assignment::if_free,
                  .answer = Assignment::token};
   if (auto parsed = parse_options(call.words.subspan(3), kOptions, set); !parsed) return parsed;
-  if (!set.ttl) return base::bad_argument("TTL: expected a number of milliseconds, or forever");
+  if (!set.ttl)
+    return base::bad_argument(
+        "the option TTL is required. Give a number of milliseconds, or forever");
   return assign(call, set);
 }
 
@@ -304,8 +310,8 @@ Result<void> run_token(Call& call) {
   if (verdict == GrantMemory::Verdict::lost) return answered(call.reply.nil());
   if (verdict == GrantMemory::Verdict::permitted) return answered(call.reply.text(token.text()));
   return base::bad_argument(
-      "CASBOOK.TOKEN: cannot tell whether this connection has lost the lock: take it with "
-      "CASBOOK.ACQUIRE, or use a random value of at least 16 bytes");
+      "CASBOOK.TOKEN: cannot tell whether this connection has lost the lock " + base::quoted(key) +
+      ". Take the lock with CASBOOK.ACQUIRE, or use a random value of at least 16 bytes");
 }
 
 constexpr uint32_t kReadsLeases = kInStep | kScriptable | kQueueable;

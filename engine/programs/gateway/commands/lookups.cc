@@ -42,9 +42,18 @@ struct JournalSearch {
     if (!record && record.error().code != Code::past_missing) return record.error();
     if (!record || !*record) return otherwise;
     if (is_wanted(**record)) return *past::find_use(**record, id);
-    return base::error_of(Code::wait_timeout, "searching the journal: give it a longer TIMEOUT");
+    return base::error_of(Code::wait_timeout, "the search of the journal for payment " +
+                                                  base::quoted(id.value.text()) +
+                                                  " did not finish. Retry with a longer TIMEOUT");
   }
 };
+
+Result<PaymentInfo> name_if_missing(Result<PaymentInfo> found, const PaymentId& id) {
+  if (found || found.error().code != Code::payment_missing) return found;
+  Error missing = found.error();
+  if (missing.detail.empty()) missing.detail = "payment " + base::quoted(id.value.text());
+  return missing;
+}
 
 }  // namespace
 
@@ -70,7 +79,7 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
       known ? (!known->record_held && known->position.value != 0) ||
                   (reach == Reach::journal && past::may_be_late_duplicate(*known))
             : reach == Reach::journal && known.error().code == Code::payment_missing;
-  if (!is_older || call.file->best_level() == Level::memory) return known;
+  if (!is_older || call.file->best_level() == Level::memory) return name_if_missing(known, id);
   Service& service = call.service;
   const int64_t until_ns = base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs;
   const std::string key =
@@ -79,7 +88,7 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
                             JournalSearch{service.config.book, service.config.directory, id, known,
                                           until_ns, reach == Reach::journal});
   if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
-  return found;
+  return name_if_missing(std::move(found), id);
 }
 
 }  // namespace casbook::gateway

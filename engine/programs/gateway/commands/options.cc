@@ -31,7 +31,7 @@ Result<void> parse_position(std::string_view field, std::string_view word,
   const auto number = parse_integer<uint64_t>(word);
   // Numbers of term 0 are what a caller gets who takes an LSN for a position.
   if (!number || (*number != 0 && Position{*number}.term() == 0))
-    return bad_word(field, "a position as an answer gave it", word);
+    return bad_word(field, "a position or token from an earlier reply", word);
   into = Position{*number};
   return {};
 }

@@ -55,12 +55,14 @@ Result<void> parse_options(Words words, std::span<const Option<std::type_identit
       return is_keyword(keyword, one.keyword);
     });
     if (option == known.end()) {
-      std::string expected = "one of";
-      for (const Option<Into>& one : known) expected.append(" ").append(one.keyword);
+      std::string expected;
+      for (const Option<Into>& one : known)
+        expected.append(expected.empty() ? "one of " : ", ").append(one.keyword);
       return bad_word("option", expected, keyword);
     }
     const uint32_t bit = 1u << (option - known.begin());
-    if ((seen & bit) != 0 && !option->may_repeat) return bad_word("option", "each once", keyword);
+    if ((seen & bit) != 0 && !option->may_repeat)
+      return base::bad_argument("the option " + base::quoted(keyword) + " may be given only once");
     seen |= bit;
     if (words.size() <= option->value_count)
       return base::bad_argument(std::string(keyword) + ": expected " +

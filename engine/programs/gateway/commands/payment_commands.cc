@@ -64,7 +64,7 @@ Result<void> take_ledger(Instruction& into, Words values) {
 
 Result<void> take_guard(Instruction& into, Words values) {
   if (into.fences.size() == kPaymentGuardsMax)
-    return base::bad_argument("GUARD: expected at most 4");
+    return base::bad_argument("GUARD: expected at most 4 guards in one payment");
   if (auto named = lease::check_name(values[0]); !named) return named;
   into.fences.push_back({values[0], {}});
   std::string_view token = values[1];
@@ -129,8 +129,9 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
   const auto found = call.file->core().accounts.find(leg.account);
   // The session may go on to the next file, where that handle could be another account's.
   if (found && !call.file->is_handle_stable(*found))
-    return call.postpone(
-        base::error_of(Code::wait_timeout, "a majority lacks the account's opening"));
+    return call.postpone(base::error_of(
+        Code::wait_timeout, "account " + base::quoted(leg.account.value.text()) +
+                                " has been opened, but is not durable on a majority of hosts yet"));
   payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
   return {};
 }
@@ -141,8 +142,9 @@ Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
     return call.user().lacks(Right::lease, fence.lease);
   // Else the lock might move to another group, and have another holder there, before the commit.
   if (call.slot && slot_of(fence.lease) != *call.slot)
-    sent.objection =
-        bad_word("GUARD", "a key in the slot of the first debit, by a common {tag}", fence.lease);
+    sent.objection = bad_word(
+        "GUARD", "a key in the slot of the first debited account (give both the same {tag})",
+        fence.lease);
   Lease guard{.token = *fence.token};
   for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
     if (holder.lease.token == guard.token || guard.place == Lease{}.place)
@@ -204,7 +206,9 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
     const Result<Receipt> receipt = send(call.file->session(), sent);
     const Code code = receipt ? Code{} : receipt.error().code;
     if (code == Code::slot_moved && sent.legs.empty() && check_route(call))
-      return base::bad_argument("the payment's accounts are in several groups by now: pay it back");
+      return base::bad_argument(
+          "the accounts of the original payment are no longer in one group, so it cannot be "
+          "refunded. Return the money with CASBOOK.PAY");
     // Only the account's id can tell whether this is the retry of a payment to a missing account.
     if (code == Code::account_missing)
       if (const auto first = sharding::find_answer(call.file->core(), sent.payment.id(),
@@ -215,6 +219,24 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
   }
   if (auto own = check_route(call); !own) return own;
   return answer_across(call, order_of(sent, kind));
+}
+
+// Adds the refused account or the guards to the detail. It uses only names from the request,
+// because the user may have no permission to read others.
+Error name_cause(const Instruction& sent, Error refusal) {
+  std::string cause;
+  if (refusal.posting && *refusal.posting < sent.legs.size()) {
+    const Instruction::Leg& leg = sent.legs[*refusal.posting];
+    cause = (leg.side == Side::debit ? "debit account " : "credit account ") +
+            base::quoted(leg.account.value.text());
+    if (refusal.code == Code::ledger_mismatch)
+      cause += " is not in ledger " + base::quoted(leg.ledger);
+  } else if (refusal.code == Code::lease_missing || refusal.code == Code::lease_superseded) {
+    for (const Instruction::Fence& fence : sent.fences)
+      cause += (cause.empty() ? "GUARD " : " or ") + base::quoted(fence.lease);
+  }
+  if (!cause.empty()) refusal.detail.insert(0, refusal.detail.empty() ? cause : cause + ": ");
+  return refusal;
 }
 
 // Runs "COMMAND id [ledger] options".
@@ -234,7 +256,8 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   const Code code = outcome ? Code{} : outcome.error().code;
   const bool has_failed_guard = code == Code::lease_missing || code == Code::lease_superseded;
   if (sent.objection && has_failed_guard) return *sent.objection;
-  return outcome;
+  if (!outcome) return name_cause(sent, outcome.error());
+  return {};
 }
 
 // A refund without postings takes money from the accounts that the original credited, and its
@@ -245,12 +268,17 @@ Result<void> check_original(const Instruction& sent, const PaymentInfo& original
     return posting.side == Side::credit && is_of_slot(sent.call, posting.account);
   };
   if (sent.call.slot && std::ranges::none_of(book::postings_of(original), is_debited))
-    return base::bad_argument("ACCOUNT: expected one that the payment has credited in this group");
+    return base::bad_argument("ACCOUNT: expected an account that payment " +
+                              base::quoted(sent.related.value.text()) + " credited in this group");
   for (const Posting& posting : book::postings_of(original)) {
     if (posting.side != Side::credit) continue;
     const auto account = check_account(sent.call, posting.account, Right::pay);
     if (!account) return account.error();
-    if (sent.amount && account->ledger != sent.ledger) return Code::ledger_mismatch;
+    if (sent.amount && account->ledger != sent.ledger)
+      return base::error_of(Code::ledger_mismatch,
+                            "AMOUNT is in ledger " + base::quoted(sent.ledger) +
+                                ", but the payment credited an account in ledger " +
+                                base::quoted(account->ledger));
   }
   return {};
 }
@@ -267,7 +295,8 @@ std::optional<Result<Receipt>> find_first_refund(const Instruction& sent, const 
 Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   Call& call = sent.call;
   Refund refund{.of = sent.related};
-  if (refund.of == PaymentId{}) return base::bad_argument("OF: expected the id of a payment");
+  if (refund.of == PaymentId{})
+    return base::bad_argument("OF: expected the ID of the payment to refund");
   const auto ledger = call.file->find_ledger(sent.ledger);
   if (!ledger) return ledger.error();
   if (sent.amount) {

@@ -54,7 +54,8 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
     return call.enter_to_read(query.after);
   if (query.since.value_or(Position{}).value != 0)
     return base::bad_argument(
-        "SINCE: expected with GROUP, and of the group that has the account now");
+        "SINCE: expected a position of the group that owns the account, together with GROUP " +
+        std::to_string(slots_of(call.service)->head().group));
   // That position says nothing here; the leader has all that was answered.
   return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
 }
@@ -65,7 +66,11 @@ Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Q
   if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
   if (auto begun = begin_reading(query, options); !begun) return begun.error();
   const auto account = call.file->core().accounts.find(id);
-  return account ? check_account(call, *account, Right::read) : account.error();
+  if (!account) return account.error();
+  auto info = check_account(call, *account, Right::read);
+  if (!info && info.error().code == Code::no_permission)
+    return call.user().lacks(Right::read, id.value.text());
+  return info;
 }
 
 Result<void> run_balance(Call& call) {
@@ -155,17 +160,22 @@ Result<void> run_wait(Call& call) {
   Query query{call};
   call.wait_policy.level.reset();
   if (auto parsed = parse_position("position", call.words[1], query.after); !parsed) return parsed;
-  if (query.after->value == 0) return bad_word("position", "that of a commit", call.words[1]);
+  if (query.after->value == 0)
+    return bad_word("position", "the position of a receipt", call.words[1]);
   if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions, query); !parsed)
     return parsed;
   if (slots_of(call.service)) {
     if (query.group == 0)
-      return base::bad_argument("GROUP: expected in a cluster, as the receipt has it");
+      return base::bad_argument(
+          "the option GROUP is required in a sharded deployment. Give the group that the receipt "
+          "names");
     call.group = query.group;
   }
   if (auto entered = call.enter_to_read(query.after); !entered) return entered;
   if (log::standing_of(call.file->core().store, *query.after) != log::Standing::held)
-    return base::error_of(Code::outcome_unknown, "its term ended more than 64 terms ago");
+    return base::error_of(
+        Code::outcome_unknown,
+        "the position is more than 64 terms old, so this host cannot tell whether it was undone");
   call.condition.lsn = query.after->lsn();
   return answered(call.reply.ok());
 }

@@ -31,6 +31,7 @@ struct AwaitedCrossing {
   Protocol protocol;
   Level level;
   bool is_replay;
+  AccountId payee;
 
   std::optional<LateAnswer> operator()() const {
     auto answer = sharding::find_answer(core, id, content);
@@ -40,6 +41,8 @@ struct AwaitedCrossing {
     if (!*answer) {
       Error refusal = answer->error();
       refusal.replayed &= is_replay;
+      // Once the money is held, only the payee's group can refuse the payment.
+      if (refusal.recorded) refusal.detail = "credit account " + base::quoted(payee.value.text());
       return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
                         Position{refusal.position}.lsn()};
     }
@@ -80,9 +83,10 @@ Result<void> answer_across(Call& call, const sharding::Order& order) {
     if (!group && code != Code::outcome_unknown) return group.error();
     if (group) service.peer_state.wake(*group), service.crossing_begun_ms = service.loop.now_ms();
   }
+  const bool is_debit_first = order.payment.postings()[0].side == Side::debit;
   call.condition.promise = std::make_shared<Promise>(
       AwaitedCrossing{core, order.payment.id(), content, call.client.protocol, call.condition.level,
-                      first.has_value()});
+                      first.has_value(), order.accounts[is_debit_first ? 1 : 0]});
   return {};
 }
 

@@ -67,19 +67,20 @@ Result<void> check_membership(Call& call, bool is_reading) {
   // A follower that is being rebuilt has not applied the record by which its book joined.
   if (service.file() && !service.file()->leads() && (has_layout || !has_read_etcd))
     return redis_error(
-        "CLUSTERDOWN not_joined retry=now - this host does not lead, and its copy of the book has "
-        "not joined yet");
+        "CLUSTERDOWN not_joined retry=now - this host is a follower, and its copy of the book has "
+        "not joined the sharded deployment yet");
   if (!has_read_etcd)
     return call.postpone(
         cluster_down("not_joined",
-                     "this book has not joined, and etcd has not said whether other groups exist"));
+                     "this book has not joined a sharded deployment, and the gateway could not "
+                     "read from etcd whether one exists. Check that etcd is reachable"));
   if (!has_layout) return {};
   if (!service.file())
     return call.postpone(
         redis_error("CLUSTERDOWN book_moved retry=now - the book is being rebuilt"));
-  const Error down =
-      cluster_down("not_joined",
-                   "etcd has a layout of groups, and this book has not joined: casbook groups add");
+  const Error down = cluster_down("not_joined",
+                                  "etcd holds the layout of a sharded deployment that this book "
+                                  "has not joined. Run casbook groups add");
   const bool is_founding =
       founded_at && SharedPeerState::Clock::now() < *founded_at + kFoundingTimeMax;
   return is_founding ? call.postpone(down) : down;
@@ -88,7 +89,8 @@ Result<void> check_membership(Call& call, bool is_reading) {
 Result<void> route_by(Call& call, const std::optional<AccountId>& account) {
   if (!slots_of(call.service)) return {};
   if (!account)
-    return base::bad_argument("ACCOUNT: expected in a cluster, with the account that is debited");
+    return base::bad_argument(
+        "the option ACCOUNT is required in a sharded deployment. Give the account that is debited");
   call.slot = slot_of(*account);
   return {};
 }
@@ -116,7 +118,8 @@ Error reroute(Call& call, const Error& refusal) {
   book::SlotHead head;
   const book::SlotState state = table->state(*call.slot, head);
   if (state.group == head.group)
-    return redis_error("CROSSSLOT Keys in request are in several groups: give them one {tag}");
+    return redis_error(
+        "CROSSSLOT Keys in request belong to different groups. Give them the same {tag}");
   if (call.client.is_asking && standing_of(head, state) == book::SlotStanding::arriving)
     return call.postpone({.code = Code::slot_moving});
   const bool is_handed_over = !state.is_moving || head.move.phase != book::MovePhase::given;

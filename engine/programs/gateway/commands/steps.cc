@@ -13,7 +13,7 @@ constexpr uint32_t kStepTriesMax = 1000;  // the other clients wait meanwhile
 Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
   const auto command = resolve_command(words);
   if (!command) return command.error();
-  if (!(*command)->is(needed)) return bad_word("script", "a command on leases", words[0]);
+  if (!(*command)->is(needed)) return bad_word("script", "a lock command", words[0]);
   Call inner{.service = outer.service,
              .client = outer.client,
              .words = words,
@@ -179,7 +179,9 @@ Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work
   std::optional<StepChanges> changes;
   const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
     if (++tries > kStepTriesMax)
-      return redis_error("TRYAGAIN other processes keep changing these keys");
+      return redis_error(
+          "TRYAGAIN other processes keep changing these keys. Nothing was changed, so send the "
+          "request again");
     call.reply.clear();
     call.free_keys.clear();
     call.step = &step;
@@ -200,7 +202,8 @@ Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work
 Result<void> queue_command(Call& call, const Command& command) {
   Transaction& transaction = call.client.transaction;
   if (!command.is(kQueueable))
-    return bad_word("MULTI", "commands on leases (pipeline the others without it)", command.name);
+    return base::bad_argument("MULTI: a transaction can contain only lock commands. Send " +
+                              base::quoted(command.name) + " outside MULTI");
   const BookFile* const file = call.service.file();
   if (command.is(kInStep) && file && !file->leads()) return Code::not_leader;
   size_t bytes = transaction.queue_bytes;

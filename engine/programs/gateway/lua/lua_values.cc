@@ -83,7 +83,9 @@ std::string_view view_string(lua_State* lua, int index) {
 
 std::string_view take_argument(lua_State* lua, int index) {
   if (lua_type(lua, index) == LUA_TUSERDATA)
-    luaL_error(lua, "the token of a lock that this script takes can only be returned");
+    luaL_error(lua,
+               "the token of a lock that this script takes is not known until the commit, so the "
+               "script can only return it");
   if (!lua_isstring(lua, index))
     luaL_error(lua, "Lua redis lib command arguments must be strings or integers");
   if (lua_type(lua, index) == LUA_TNUMBER) {
@@ -128,7 +130,7 @@ void pop_result(lua_State* lua, Reply& reply) {
   size_t depth = 0;
   for (;;) {
     if (depth == kResultDepthMax || reply.bytes().size() > kResultBytesMax)
-      luaL_error(lua, "result: expected at most 8 levels and 1MiB");
+      luaL_error(lua, "the result is nested more than 8 levels deep or is larger than 1MiB");
     open[depth++] = {write_top(lua, reply), 0};
     while (open[depth - 1].written == open[depth - 1].count) {
       lua_pop(lua, 1);

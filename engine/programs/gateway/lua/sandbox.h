@@ -15,7 +15,7 @@ local redis = ...
 
 local function sealed(prefix, members)
   setmetatable(members, {__index = function(_, key)
-    error("casbook's scripts have no " .. prefix .. tostring(key), 2)
+    error(prefix .. tostring(key) .. " is not available in casbook's scripts", 2)
   end})
   return setmetatable({}, {__index = members, __newindex = function()
     error("Attempt to modify a readonly table", 2)

@@ -50,7 +50,8 @@ int64_t thread_cpu_ns() {
 // Words the error on top of the stack. Allocates nothing in Lua: the sandbox keeps "err" interned.
 Error explain_failure(lua_State* lua, int status) {
   if (status == LUA_ERRMEM)
-    return redis_error("ERR script: expected at most 64MiB of memory, 1MiB in one value");
+    return redis_error(
+        "ERR script: exceeded the memory limit of 64MiB in total or 1MiB for one value");
   if (lua_istable(lua, -1))
     if (const auto line = find_field(lua, "err")) return redis_error(*line);
   return redis_error(std::string("ERR script: ").append(view_string(lua, -1)));
@@ -87,7 +88,8 @@ Result<std::string> Scripts::load(std::string_view source) {
   std::string sha = sha1_of(source);
   if (compiled_.contains(sha)) return sha;
   // Lua does not verify bytecode.
-  if (source.starts_with(LUA_SIGNATURE[0])) return redis_error("ERR script: expected source text");
+  if (source.starts_with(LUA_SIGNATURE[0]))
+    return redis_error("ERR script: expected source text, got Lua bytecode");
   const auto loaded = protect([&] {
     compile(source);
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, environment_);
@@ -156,7 +158,7 @@ void Scripts::charge(lua_State* lua, lua_Debug*) {
   if (budget.instructions <= kInstructionsMax && now_ns - budget.began_cpu_ns <= kCpuNsMax) return;
   // From now on at each instruction, so that a script that catches the error gets no further.
   lua_sethook(lua, charge, LUA_MASKCOUNT, 1);
-  luaL_error(lua, "expected at most 1000000 instructions and 100ms");
+  luaL_error(lua, "exceeded the limit of 1000000 instructions or 100ms of processor time");
 }
 
 template <bool Raises>

@@ -35,7 +35,7 @@ std::string from_base64(const std::string& text) {
 
 Error not_etcd(const std::exception& failure) {
   return base::error_of(Code::io_error,
-                        std::string("etcd's answer is not understood: ") + failure.what());
+                        std::string("malformed reply from etcd: ") + failure.what());
 }
 
 }  // namespace
@@ -90,7 +90,7 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
   return base::error_of(
       Code::io_error,
       "etcd at " + url + ": " +
-          (done != CURLE_OK ? curl_easy_strerror(done) : "status " + std::to_string(status)));
+          (done != CURLE_OK ? curl_easy_strerror(done) : "HTTP status " + std::to_string(status)));
 }
 
 Result<std::string> Etcd::post(const char* path, const std::string& body, bool is_watch) {
@@ -125,7 +125,8 @@ Result<void> Etcd::write(const sharding::Layout& layout, const StoredLayout& rea
   const auto answer = post("/v3/kv/txn", request.dump(), false);
   if (!answer) return answer.error();
   if (nlohmann::json::parse(*answer).value("succeeded", false)) return {};
-  return base::error_of(Code::settings_changed, "the layout in etcd; run the command again");
+  return base::error_of(Code::settings_changed,
+                        "another command changed the layout in etcd. Run this command again");
 } catch (const std::exception& failure) {
   return not_etcd(failure);
 }

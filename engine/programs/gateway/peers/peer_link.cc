@@ -58,11 +58,11 @@ Result<arena::OsFile> connect_to(const Endpoint& endpoint, PeerClock::time_point
 // Returns nothing while the answer is not whole.
 std::optional<Result<std::string>> take_answer(std::string_view input) {
   const size_t end = input.find("\r\n");
-  if (input.size() > kPeerAnswerBytesMax) return peer_error("its answer has no end");
+  if (input.size() > kPeerAnswerBytesMax) return peer_error("the reply is larger than 64MiB");
   if (end == input.npos) return std::nullopt;
   if (input[0] != '$') return std::string(input.substr(0, end));
   const auto bytes = parse_integer<uint32_t>(input.substr(1, end - 1));
-  if (!bytes) return peer_error("it is no gateway of casbook");
+  if (!bytes) return peer_error("the server is not a casbook gateway");
   if (input.size() < end + 4 + *bytes) return std::nullopt;
   return std::string("$").append(input.substr(end + 2, *bytes));
 }
@@ -70,7 +70,7 @@ std::optional<Result<std::string>> take_answer(std::string_view input) {
 Result<std::string> send_and_receive(Channel& channel, std::string_view request,
                                      PeerClock::time_point deadline) {
   const auto broken = [&] {
-    return peer_error("the connection ended" + channel.describe_failure());
+    return peer_error("the connection was closed" + channel.describe_failure());
   };
   while (!request.empty()) {
     const auto sent = channel.write(request);
@@ -78,12 +78,12 @@ Result<std::string> send_and_receive(Channel& channel, std::string_view request,
     request.remove_prefix(sent.bytes);
     if (sent.bytes == 0 &&
         !wait_until_ready(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT, deadline))
-      return peer_error("it takes no request");
+      return peer_error("timed out while sending the request");
   }
   std::string input;
   for (std::array<char, 32 << 10> buffer;;) {
     if (!wait_until_ready(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN, deadline))
-      return peer_error("no answer in time");
+      return peer_error("timed out while waiting for the reply");
     const auto got = channel.read(buffer);
     if (got.has_ended) return broken();
     if (auto answer = take_answer(input.append(buffer.data(), got.bytes))) return *answer;
@@ -101,7 +101,7 @@ Result<PeerAccess> load_peer_access(const GatewayConfig& config) {
   std::getline(file, access.password);
   if (access.password.ends_with('\r')) access.password.pop_back();
   if (!access.password.empty()) return access;
-  return bad_word("peer_password_file", "a readable file with a password",
+  return bad_word("peer_password_file", "a readable file with a password on its first line",
                   config.peer_password_file);
 }
 
@@ -148,7 +148,8 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
     if (answer || why.empty() || PeerClock::now() < deadline)
       why = peer.endpoint->text() + ": " + said;
     if (said.starts_with("NOAUTH") || said.starts_with("NOPERM") || said.starts_with("WRONGPASS"))
-      return base::error_of(Code::no_permission, why + "; see peer_user and peer_password_file");
+      return base::error_of(Code::no_permission, why + (why.ends_with('.') ? "" : ".") +
+                                                     " Check peer_user and peer_password_file");
     if (said.starts_with("ERR")) return peer_error(why);
     const bool is_redirect = said.starts_with("MOVED ") || said.starts_with("ASK ");
     peer.endpoint = is_redirect ? Endpoint::parse(said.substr(said.rfind(' ') + 1)) : std::nullopt;
@@ -156,7 +157,7 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
     if (PeerClock::now() + kPeerRetryPause > deadline) return peer_error(why);
     if (tries > 1) std::this_thread::sleep_for(kPeerRetryPause);
   }
-  return peer_error("its gateways are not known yet");
+  return peer_error("the addresses of the group's gateways are not known yet");
 }
 
 }  // namespace casbook::gateway

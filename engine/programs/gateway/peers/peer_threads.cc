@@ -100,9 +100,10 @@ Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, 
   const auto found = binding.link().ask(*binding.core(), group, known, kPollTimeout);
   if (!found) return found.error();
   if (found->cluster != head.cluster || found->group != group)
-    return base::bad_argument("its gateways serve another book");
+    return base::bad_argument("the gateways listed for this group serve a different book");
   if (!found->admission.is_admitted)
-    return base::error_of(Code::not_admitted, "its gateways serve a restored or replaced book");
+    return base::error_of(Code::not_admitted,
+                          "the gateways listed for this group serve a restored or replaced book");
   if (sharding::PinnedSession* const session = binding.session()) {
     if (auto learnt = sharding::learn_admissions(*session, found->admission.known); !learnt)
       return learnt;
@@ -173,9 +174,10 @@ void PeerThreads::start_missing(const api::Core& core, const PeerAccess& access)
   if (!threads_[SharedPeerState::kMover].joinable()) {
     threads_[SharedPeerState::kMover] = std::thread([this, access] { run_mover(access); });
     if (config_.etcd.empty())
-      daemon::log_event(
-          daemon::Severity::warn, "etcd_unknown",
-          {{"advice", "give --etcd, or no slot leaves this group while this host leads"}});
+      daemon::log_event(daemon::Severity::warn, "etcd_unknown",
+                        {{"advice",
+                          "set etcd in [gateway], or pass --etcd. Otherwise no slot can move out "
+                          "of this group while this host is the leader"}});
   }
   for (uint32_t group = 1; group <= kGroupsMax; ++group)
     if (!threads_[group].joinable() && table.group_word(group, book::kHostsInfo) != 0)

@@ -16,8 +16,9 @@ Error tls_file_error(const std::string& key, const std::string& path) {
   char reason[256];
   ERR_error_string_n(ERR_get_error(), reason, sizeof reason);
   ERR_clear_error();
-  return base::bad_argument(key + ": expected a readable PEM file that fits the others, got " +
-                            path + " (" + reason + ")");
+  return base::bad_argument(
+      key + ": cannot load " + path + " (" + reason +
+      "). Expected a readable PEM file, and a key that matches its certificate");
 }
 
 Channel::Transfer transfer_of(ssize_t count) {

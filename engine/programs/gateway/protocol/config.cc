@@ -49,14 +49,15 @@ Result<void> add_peer(std::string_view text, GatewayConfig& config) {
   const auto node = parse_integer<uint64_t>(text.substr(0, sign));
   const auto endpoint = Endpoint::parse(text.substr(sign + 1));
   if (!node || !endpoint || !config.peers.emplace(*node, *endpoint).second)
-    return bad_word("peers", "NODE=HOST:PORT, each node once", text);
+    return bad_word("peers", "NODE=HOST:PORT with a node that is not listed yet", text);
   return {};
 }
 
 Result<void> add_etcd(const std::string& text, GatewayConfig& config) {
   if (!(text.starts_with("http://") || text.starts_with("https://")) ||
       text.find_first_of("@, ") != text.npos)
-    return base::bad_argument("etcd: expected one URL like http://10.0.0.9:2379, without a user");
+    return base::bad_argument(
+        "etcd: expected one URL like http://10.0.0.9:2379, without a user name or password");
   config.etcd.push_back(text.substr(0, text.find_last_not_of('/') + 1));
   return {};
 }
@@ -81,7 +82,8 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "peer_password_file") return set_path(key, text, to.peer_password_file);
   if (key == "peer_ca") return set_path(key, text, to.peer_ca);
   if (key == "move_pause") return set_time(key, text, std::chrono::seconds(10), to.move_pause);
-  return bad_word("key", "one that casbook gateway --help lists", key);
+  return base::bad_argument("unknown key " + base::quoted(key) +
+                            " in [gateway]. Run casbook gateway --help for the list of keys");
 }
 
 Result<std::vector<std::string>> texts_of(std::string_view key, const toml::node& node) {
@@ -91,7 +93,7 @@ Result<std::vector<std::string>> texts_of(std::string_view key, const toml::node
   if (const auto text = node.value_exact<std::string>()) return std::vector{*text};
   if (const auto number = node.value_exact<int64_t>()) return std::vector{std::to_string(*number)};
   if (!is_list || !node.is_array())
-    return base::bad_argument(std::string(key) + ": expected a text in quotes, or a whole number");
+    return base::bad_argument(std::string(key) + ": expected a quoted string or an integer");
   std::vector<std::string> texts;
   for (const toml::node& item : *node.as_array()) texts.push_back(item.value_or(std::string()));
   return texts;
@@ -145,9 +147,10 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
       if (auto applied = apply_key(key, text, config); !applied) return applied.error();
   const TlsFiles& tls = config.tls;
   if (tls.certificate.empty() != tls.key.empty() || (tls.key.empty() && !tls.client_ca.empty()))
-    return base::bad_argument("tls_certificate, tls_key: expected both, for any TLS");
+    return base::bad_argument("TLS needs both tls_certificate and tls_key");
   if (config.listen.empty() && config.socket.empty())
-    return base::bad_argument("listen, socket: expected at least one");
+    return base::bad_argument(
+        "listen and socket are both none, so no client could connect. Set at least one of them");
   return config;
 }
 

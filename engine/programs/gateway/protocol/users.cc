@@ -58,13 +58,14 @@ const char* add_user_word(std::string_view word, User& user) {
     take_until(word, "=");
     if (!word.starts_with("$argon2id$") || std::count(word.begin(), word.end(), '$') != 5 ||
         word.size() > kHashBytesMax || !credentials.password_hash.empty())
-      return "one password, as casbook gateway --hash-password prints it";
+      return "a single password hash, as printed by casbook gateway --hash-password";
     credentials.password_hash = word;
   } else if (auto permission = parse_permission(word)) {
     user.permissions.push_back(std::move(*permission));
   } else {
     return "password=HASH, certificate, nopass, read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
-           "lease[:PREFIX], operate or cluster; a prefix is no pattern";
+           "lease[:PREFIX], operate or cluster. A prefix cannot be empty or end with the wildcard "
+           "*";
   }
   return nullptr;
 }
@@ -98,9 +99,12 @@ bool User::has_over_lease(Right right, std::string_view lease) const {
 }
 
 Error User::lacks(Right right, std::string_view object) const {
-  std::string detail = "user " + name + " lacks the right ";
+  std::string detail = "user " + name + " does not have the permission ";
   detail += kRightNames[static_cast<size_t>(right)];
-  if (!object.empty()) detail += " over " + base::quoted(object);
+  if (!object.empty())
+    detail += " for " + base::quoted(object);
+  else if (has(right))
+    detail += " for the account concerned";
   return base::error_of(Code::no_permission, std::move(detail));
 }
 
@@ -119,8 +123,9 @@ Result<User> parse_user(std::string_view name, std::string_view text) {
   }
   const Credentials& given = user.credentials;
   if (given.is_open == (given.by_certificate || !given.password_hash.empty()))
-    return base::bad_argument("user " + user.name +
-                              ": expected password=HASH or certificate, or else nopass");
+    return base::bad_argument(
+        "user " + user.name +
+        ": expected a way to log in: password=HASH, certificate, both of these, or nopass alone");
   return user;
 }
 
@@ -131,7 +136,8 @@ Result<Users> parse_users(std::string_view lines) {
     const std::string_view name = take_user_word(line);
     if (name.empty()) continue;
     auto user = parse_user(name, line);
-    if (user && users.contains(name)) user = bad_word("user", "each name once", name);
+    if (user && users.contains(name))
+      user = base::bad_argument("user " + base::quoted(name) + " is defined twice");
     if (!user)
       return base::bad_argument("line " + std::to_string(number) + ": " + user.error().detail);
     users.emplace(name, std::make_shared<const User>(std::move(*user)));

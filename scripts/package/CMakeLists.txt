@@ -94,12 +94,13 @@ set(CPACK_DEBIAN_CASBOOK_PACKAGE_SHLIBDEPS ON)
 # 0.22.0 satisfies the symbols, and breaks Raft's safety (engine/replication/raft/README.md).
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_DEPENDS "libraft0 (>= 0.22.1)")
 set(CPACK_COMPONENT_CASBOOK_DESCRIPTION
-"Several processes on one host debit and credit the same accounts, all or
-nothing and exactly once, in shared memory and without locks. The daemon keeps
-the book on disk, alone or on three or five hosts.
+"casbook is a payments ledger in shared memory. Processes on one host debit and
+credit the same accounts without locks. Each payment is atomic and idempotent.
+A daemon writes the payments to disk, and can replicate them on a cluster of
+three or five hosts.
 .
-This package has the command, the service casbook@NAME and the shared library,
-which must be of one version on a host.")
+This package contains the casbook command, the systemd services of the daemon
+and the gateway, the shared library and the manual.")
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA)
 foreach(file conffiles postinst postrm prerm triggers)
   list(APPEND CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
@@ -109,6 +110,6 @@ set(CPACK_DEBIAN_LIBCASBOOK-DEV_PACKAGE_NAME libcasbook-dev)
 set(CPACK_DEBIAN_LIBCASBOOK-DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBCASBOOK-DEV_PACKAGE_DEPENDS "casbook (= ${PROJECT_VERSION})")
 set(CPACK_COMPONENT_LIBCASBOOK-DEV_DESCRIPTION
-"For building programs: headers, the static library, and what CMake and
-pkg-config need to find casbook.")
+"This package contains what you need to build programs that use casbook: the
+headers, the static library, and the files for CMake and pkg-config.")
 include(CPack)

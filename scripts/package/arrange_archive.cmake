@@ -6,7 +6,7 @@ if(CPACK_CASBOOK_LIBRAFT)  # a static one is in the programs
   file(COPY ${CPACK_CASBOOK_LIBRAFT}.0 DESTINATION ${root}/lib/casbook FOLLOW_SYMLINK_CHAIN)
 endif()
 if(NOT CPACK_CASBOOK_LIBRAFT_LICENSE)
-  message(FATAL_ERROR "The archive has to carry the licence of libraft, which was not found. "
+  message(FATAL_ERROR "The archive must contain the licence of libraft, which was not found. "
                       "Configure with -DCASBOOK_LIBRAFT_LICENSE=FILE.")
 endif()
 # Debian's file refers to the full texts, which it keeps elsewhere.

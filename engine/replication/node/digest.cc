@@ -184,7 +184,7 @@ std::string Divergence::where(const commit::Store& store) const {
   if (kind == Kind::entries) return "log entries " + number(first) + " to " + number(last);
   const Place place = find_cell(store, first, last);
   if (kind == Kind::cells)
-    return place.cell + " and on (units " + number(first) + " to " + number(last) +
+    return place.cell + " and following (units " + number(first) + " to " + number(last) +
            "), several words";
   const uint64_t at = (first - place.unit) * kUnitWords + offset;
   const std::string unit = " (unit " + number(place.unit) + ")";

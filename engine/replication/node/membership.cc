@@ -50,8 +50,8 @@ Result<Configuration> added(const MemberRequest& request, Configuration configur
   if (const Server* known = configuration.find(request.id)) {
     if (known->address == request.address) return configuration;
     return bad_argument("ID " + std::to_string(request.id) + ": " + node(request.id) +
-                        " is a member at " + known->address +
-                        "; expected another id, or remove it first");
+                        " is already a member at " + known->address +
+                        ". Choose another ID, or remove that node first");
   }
   const auto behind = std::ranges::find_if(
       configuration.servers, [&](const Server& server) { return server.id > request.id; });
@@ -80,17 +80,18 @@ Result<Configuration> changed_by(const MemberRequest& request, const Configurati
   if (request.kind == Kind::transfer) {
     if (request.id == 0 || configuration.has_voter(request.id)) return configuration;
     if (!server) return no_member(request.id, configuration);
-    return bad_argument("ID " + std::to_string(request.id) + ": expected a voter, and " +
-                        node(request.id) + " is a stand-by");
+    return bad_argument("ID " + std::to_string(request.id) + ": expected a voter, but " +
+                        node(request.id) + " is a stand-by. Run casbook cluster promote first");
   }
   if (!server) return no_member(request.id, configuration);
   if (request.kind == Kind::promote) return with_role(configuration, request.id, ServerRole::voter);
   Configuration less = configuration;
   std::erase_if(less.servers, [&](const Server& other) { return other.id == request.id; });
   if (server->is_voter() && less.voters() < raft::kVotersMin)
-    return bad_argument("ID " + std::to_string(request.id) + ": without it the cluster has " +
-                        std::to_string(less.voters()) + " voters; expected " +
-                        std::to_string(raft::kVotersMin) + " at least");
+    return bad_argument("ID " + std::to_string(request.id) + ": a cluster needs at least " +
+                        std::to_string(raft::kVotersMin) +
+                        " voters, and removing this node would leave " +
+                        std::to_string(less.voters()) + ". Add another node first");
   return less;
 }
 
@@ -98,7 +99,8 @@ Result<uint64_t> Membership::ask(const MemberRequest& request, const MembershipV
   if (!view.leads) return not_leader(view.leader);
   if (const auto sound = changed_by(request, view.configuration); !sound) return sound.error();
   if (waiting_.size() >= kRequestsWaitingMax)
-    return Error{.code = Code::backpressure, .detail = "too many requests wait for their turn"};
+    return Error{.code = Code::backpressure,
+                 .detail = "too many membership changes are waiting. Try again later"};
   waiting_.push_back({.ticket = ++tickets_, .request = request});
   return tickets_;
 }
@@ -145,26 +147,32 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
     if (is_there) return answer({}), true;
     if (view.leader)
       return answer(Error{.code = Code::wait_timeout,
-                          .detail = "the lead went to another: " + not_leader(view.leader).detail}),
+                          .detail = "a different node became the leader: " +
+                                    not_leader(view.leader).detail}),
              true;
   } else if (!view.leads) {
     const bool is_begun = asked.index != 0;
     Error error = not_leader(view.leader);
-    if (is_begun) error = {.code = Code::outcome_unknown, .detail = "the lead was lost meanwhile"};
+    if (is_begun)
+      error = {.code = Code::outcome_unknown,
+               .detail =
+                   "this host lost the leadership during the change. Check casbook cluster status"};
     return answer(error), true;
   }
   if (view.now_ns < asked.request.until_ns) return false;
   Error error{.code = Code::wait_timeout, .detail = {}};
-  if (asked.stage == Stage::begin) error.detail = "another change is under way";
+  if (asked.stage == Stage::begin) error.detail = "another membership change is still in progress";
   if (asked.stage == Stage::committing)
-    error.detail = "no majority has the change yet; it may come";
+    error.detail =
+        "a majority has not acknowledged the change yet. It may still take effect, so check "
+        "casbook cluster status";
   if (asked.stage == Stage::promoting)
     error.detail =
         node(asked.request.id) + " is a stand-by and lacks " +
         std::to_string(view.last_index - std::min(view.last_index, view.match(asked.request.id))) +
-        " entries" +
-        (asked.request.kind == Kind::add ? "; it becomes a voter when it has them" : "");
-  if (asked.stage >= Stage::transferring) error.detail = "nobody took the lead";
+        " log entries" +
+        (asked.request.kind == Kind::add ? ". It becomes a voter when it has caught up" : "");
+  if (asked.stage >= Stage::transferring) error.detail = "no other node became the leader";
   return answer(error), true;
 }
 
@@ -213,10 +221,11 @@ MembershipStep Membership::advance(Asked& asked, const MembershipView& view) {
     case Stage::transferring:
       // It was given up: that node did not take it within an election timeout.
       if (view.leads && !view.is_transferring)
-        answer(Error{.code = Code::wait_timeout,
-                     .detail = (asked.request.id ? node(asked.request.id) : std::string("nobody")) +
-                               (asked.request.id ? " did not take" : " took") +
-                               " the lead within an election timeout"});
+        answer(Error{
+            .code = Code::wait_timeout,
+            .detail = (asked.request.id ? node(asked.request.id) : std::string("no other node")) +
+                      (asked.request.id ? " did not become" : " became") +
+                      " the leader within an election timeout"});
       return {};
     case Stage::begin:
       break;
@@ -234,8 +243,8 @@ MembershipStep Membership::drain(Asked& asked, const MembershipView& view) {
   const uint64_t to = asked.request.id ? asked.request.id : fittest(view);
   if (to == 0 || !view.is_there(to)) {
     answer(Error{.code = Code::wait_timeout,
-                 .detail = to ? node(to) + " was not heard of for an election timeout"
-                              : std::string("no other voter is there")});
+                 .detail = to ? node(to) + " has not responded within an election timeout"
+                              : std::string("no other voter is reachable")});
     return {};
   }
   if (view.match(to) < view.last_index && !is_time_over) return {};

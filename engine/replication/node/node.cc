@@ -240,7 +240,8 @@ Result<void> Node::check_own_disk() {
   return Error{.code = Code::foreign_journal,
                .detail = "node " + std::to_string(by) + " knows node " +
                          std::to_string(parts_.options.self.id) +
-                         " with another disk: one that lost its disk needs a new id"};
+                         " with another disk. A host that has lost its journal needs a new node "
+                         "ID: follow 'Loss of a disk' in RUNBOOK.md"};
 }
 
 void Node::note_progress_of_disk() {

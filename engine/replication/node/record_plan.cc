@@ -26,17 +26,19 @@ Change change_at(const uint64_t* words, uint32_t index) {
 
 // Of a form that a write set takes: sorted, a word once, a cell strict or not and at one version.
 const char* fault_of(const commit::Store& store, const Change* before, const Change& change) {
-  if (change.mode() > Mode::deny) return "a mode that there is not";
+  if (change.mode() > Mode::deny) return "the change has an invalid mode";
   const bool is_whole = change.mode() == Mode::guard;
   if (!store.is_cell(change.unit(), change.word()) ||
       is_whole != (change.word() == commit::kNoWord))
     return "no such cell or word";
   if (!before || before->unit() < change.unit()) return nullptr;
-  if (before->unit() > change.unit() || before->where > change.where) return "out of order";
-  if (before->word() == change.word() && !is_whole) return "named twice";
+  if (before->unit() > change.unit() || before->where > change.where)
+    return "the changes are out of order";
+  if (before->word() == change.word() && !is_whole) return "the word is named twice";
   if (commit::is_strict(before->mode()) != commit::is_strict(change.mode()))
-    return "strict and not strict";
-  if (commit::is_strict(change.mode()) && before->prior != change.prior) return "at two versions";
+    return "the cell has both strict and non-strict changes";
+  if (commit::is_strict(change.mode()) && before->prior != change.prior)
+    return "the record expects the cell at two versions";
   return nullptr;
 }
 
@@ -87,7 +89,8 @@ std::string plan_record(const commit::Store& store, std::span<const uint64_t> wo
   }
   set.describe(static_cast<commit::Kind>(words[1] >> 32 & 0xff), static_cast<int64_t>(words[3]));
   set.note(words.last(notes_of(words.data())));
-  if (set.is_wide() && !store.has_later_room()) return "wider than this arena's format allows";
+  if (set.is_wide() && !store.has_later_room())
+    return "the record is wider than this book's format allows";
   return {};
 }
 

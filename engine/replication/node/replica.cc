@@ -113,7 +113,7 @@ Result<void> Replica::apply(const LogEntry& entry) {
   if (records.is_at_end()) return {};
   return error_of(Code::damaged, "log entry " + std::to_string(entry.index) + " of term " +
                                      std::to_string(entry.term) +
-                                     ": what it holds is not the records that it says");
+                                     ": the entry's body does not match its count of records");
 }
 
 // What is below the end has been applied before; nothing can be said of what left the ring but
@@ -126,28 +126,30 @@ Result<void> Replica::compare_held(std::span<const uint64_t> words) const {
       if (held.count == words.size() &&
           std::memcmp(held.words, words.data(), words.size_bytes()) == 0)
         return {};
-      return diverged(position, "this arena has the " + name_of(held.position()) +
-                                    " there, with other content");
+      return diverged(position, "this host's book has the " + name_of(held.position()) +
+                                    " there, with different content");
     case log::Fetch::overrun:
       if (log::standing_of(store_, position) != log::Standing::undone) return {};
-      return diverged(position, "this arena has another term there");
+      return diverged(position, "this host's book has a record of another term at that lsn");
     case log::Fetch::end:
     case log::Fetch::damaged:
       break;
   }
-  return diverged(position, "what this arena holds there cannot be read");
+  return diverged(position, "the record at that lsn in this host's book cannot be read");
 }
 
 Result<void> Replica::apply_next(std::span<const uint64_t> words) {
   const Position position{words[2]};
   if (position.lsn() != next_lsn_)
-    return diverged(position, "the next one here is lsn " + std::to_string(next_lsn_));
+    return diverged(position, "this host's book expects lsn " + std::to_string(next_lsn_));
   const uint64_t gate = gate_of(store_);
-  if (gate & 1) return diverged(position, "the gate is open, in term " + std::to_string(gate >> 1));
+  if (gate & 1)
+    return diverged(position,
+                    "this host's book still accepts commits in term " + std::to_string(gate >> 1));
   if (store_.closed_code() == Code::quarantined)
-    return error_of(Code::quarantined, name_of(position) + " is not applied");
+    return error_of(Code::quarantined, name_of(position) + " was not applied");
   if (position.term() < gate >> 1 || position.term() > kTermMax)
-    return diverged(position, "this arena is in term " + std::to_string(gate >> 1));
+    return diverged(position, "this host's book is in term " + std::to_string(gate >> 1));
   if (position.term() > gate >> 1) writer_.executor().follow_term(position.term(), position.lsn());
   return commit_next(words, position);
 }
@@ -160,16 +162,18 @@ Result<void> Replica::commit_next(std::span<const uint64_t> words, Position posi
     case Outcome::committed:
       break;
     case Outcome::backpressure:
-      return error_of(Code::backpressure, name_of(position) + " waits for a follower of this host");
+      return error_of(
+          Code::backpressure,
+          name_of(position) + " cannot be applied until a log subscriber on this host catches up");
     case Outcome::refused: {
       const commit::EntryValue& entry = set_.entries()[result.refused_entry];
       return diverged(position, "cell " + std::to_string(entry.unit()) + " word " +
-                                    std::to_string(entry.word()) + " does not allow it");
+                                    std::to_string(entry.word()) + " does not allow the change");
     }
     case Outcome::conflict:
-      return diverged(position, "a cell has another version");
+      return diverged(position, "a cell has a different version than the record expects");
     case Outcome::sealed:
-      return diverged(position, "a mark was met that is not of the log");
+      return diverged(position, "the book has an end-of-term mark that did not come from the log");
   }
   if (result.position != position.value)
     return diverged(position, "it was committed as the " + name_of({result.position}));
@@ -192,10 +196,12 @@ Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max) const {
       case log::Fetch::end:
         return entry;
       case log::Fetch::overrun:
-        return error_of(Code::overrun, "the record at lsn " + std::to_string(lsn) +
-                                           " left the ring before it was replicated");
+        return error_of(Code::overrun,
+                        "the record at lsn " + std::to_string(lsn) +
+                            " was overwritten in the record ring before it was replicated");
       case log::Fetch::damaged:
-        return error_of(Code::damaged, "the record at lsn " + std::to_string(lsn) + " of the book");
+        return error_of(Code::damaged, "the record at lsn " + std::to_string(lsn) +
+                                           " is invalid in the record ring");
       case log::Fetch::got:
         break;
     }
@@ -217,21 +223,24 @@ Result<Position> Replica::promote(uint64_t term) {
   const uint64_t gate = gate_of(store_);
   if (gate == (term << 1 | 1)) return opened();
   if (gate & 1 || gate >> 1 >= term)
-    return error_of(Code::bad_argument, "term " + std::to_string(term) + ": the gate is " +
-                                            (gate & 1 ? "open" : "shut") + " in term " +
-                                            std::to_string(gate >> 1));
+    return error_of(Code::bad_argument,
+                    "term " + std::to_string(term) + " cannot begin: the book is " +
+                        (gate & 1 ? "open" : "closed") + " in term " + std::to_string(gate >> 1));
   if (store_.closed_code() == Code::quarantined) return Code::quarantined;
-  if (term > kTermMax) return error_of(Code::book_full, "terms: go on in another book");
+  if (term > kTermMax)
+    return error_of(Code::book_full,
+                    "the book has used all of its terms. Move the accounts to a new book");
   const uint64_t lsn = writer_.executor().open(term);
   if (lsn == 0 && gate_of(store_) != (term << 1 | 1))
-    return error_of(Code::bad_argument, "term " + std::to_string(term) + " is over already");
+    return error_of(Code::bad_argument, "term " + std::to_string(term) + " has already ended");
   next_lsn_ = log::log_end(store_);
   return opened();
 }
 
 Result<Position> Replica::seal(uint64_t term) {
   if (gate_of(store_) >> 1 < term)
-    return error_of(Code::bad_argument, "term " + std::to_string(term) + " was never opened here");
+    return error_of(Code::bad_argument,
+                    "term " + std::to_string(term) + " was never opened on this host");
   const uint64_t lsn = writer_.executor().seal(term);
   next_lsn_ = log::log_end(store_);
   return lsn ? Position::of(term, lsn) : Position{};

@@ -53,7 +53,7 @@ bool take(std::span<const std::byte>& rest, uint32_t version, Server& server) {
 }
 
 Error refuse(const std::string& what) {
-  return {.code = Code::bad_argument, .detail = "configuration: " + what};
+  return {.code = Code::bad_argument, .detail = "cluster configuration: " + what};
 }
 
 bool is_address(const std::string& address) {
@@ -84,20 +84,21 @@ Result<void> check(const Configuration& configuration) {
   const auto& servers = configuration.servers;
   if (configuration.voters() == 0 || servers.size() > kServersMax)
     return refuse(std::to_string(configuration.voters()) + " voters of " +
-                  std::to_string(servers.size()) + " members; expected a voter at least, " +
-                  std::to_string(kServersMax) + " members at most");
+                  std::to_string(servers.size()) +
+                  " members; expected at least one voter and at most " +
+                  std::to_string(kServersMax) + " members");
   uint64_t last_id = 0;
   for (size_t i = 0; i < servers.size(); ++i) {
     if (servers[i].id <= last_id)
-      return refuse("server " + std::to_string(servers[i].id) + " behind " +
-                    std::to_string(last_id) + "; expected ascending ids above 0");
+      return refuse("node " + std::to_string(servers[i].id) + " follows " +
+                    std::to_string(last_id) + "; expected ascending IDs above 0");
     last_id = servers[i].id;
     if (!is_address(servers[i].address))
       return refuse("address " + base::quoted(servers[i].address) + "; expected 1 to " +
                     std::to_string(kAddressBytesMax) + " printable characters");
     for (size_t j = 0; j < i; ++j)
       if (servers[j].address == servers[i].address)
-        return refuse("address " + base::quoted(servers[i].address) + " is there twice");
+        return refuse("address " + base::quoted(servers[i].address) + " is used by two nodes");
   }
   return {};
 }
@@ -118,14 +119,16 @@ std::vector<std::byte> encode(const Configuration& configuration) {
 }
 
 Result<Configuration> decode_configuration(std::span<const std::byte> body) {
-  const Error damaged{.code = Code::damaged, .detail = "configuration: not as it is encoded"};
+  const Error damaged{.code = Code::damaged, .detail = "the cluster configuration is malformed"};
   uint32_t magic = 0, count = 0;
   if (!take(body, magic) || (magic & 0xffffff) != kMagic) return damaged;
   const uint32_t version = magic >> 24;
   if (version > kWithRoles)
     return Error{.code = Code::format_newer,
-                 .detail = "configuration: version " + std::string(1, static_cast<char>(version)) +
-                           ", this program knows " + std::string(1, char{kWithRoles})};
+                 .detail = "the cluster configuration has version " +
+                           std::string(1, static_cast<char>(version)) +
+                           ", but this release reads versions up to " +
+                           std::string(1, char{kWithRoles})};
   if (version < kAllVote || !take(body, count) || count > kServersMax) return damaged;
   Configuration configuration;
   for (uint32_t i = 0; i < count; ++i) {

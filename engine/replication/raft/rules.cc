@@ -12,18 +12,19 @@ using base::mutated;
 Error error_of(int status) {
   switch (status) {
     case kRaftShimNoMemory:
-      return {.code = Code::no_memory, .detail = "consensus"};
+      return {.code = Code::no_memory, .detail = "libraft could not allocate memory"};
     case kRaftShimNotLeader:
       return {.code = Code::not_leader, .detail = {}};
     case kRaftShimChangePending:
-      return bad_argument("change of configuration: the one before it is not committed yet");
+      return bad_argument("the previous membership change is not committed yet. Try again");
     case kRaftShimContradiction:
       return contradiction("a committed entry of this node's log differs from the leader's");
     case kRaftShimUnknownLibrary:
       return {.code = Code::io_error,
-              .detail = "this libraft manages memory in an unknown way: install release 0.22.1"};
+              .detail =
+                  "the installed libraft manages memory in an unknown way. Install libraft 0.22.1"};
     default:
-      return bad_argument("consensus refuses this");
+      return bad_argument("libraft refused the request");
   }
 }
 
@@ -53,18 +54,18 @@ Result<std::unique_ptr<Rules>> Rules::open(const Recovered& recovered,
 // Terms and changes of what was recovered, or what is wrong with it.
 Result<void> Rules::Impl::take_over(const Recovered& recovered) {
   if ((recovered.base_index == 0) != (recovered.base_term == 0))
-    return contradiction("log: its base has an index or a term, not both");
+    return contradiction("the base of the Raft log has only one of index and term");
   terms.begin(recovered.base_index, recovered.base_term);
   if (recovered.base_index) {
     if (const auto sound = check(recovered.configuration); !sound) return sound.error();
     changes.push_back({recovered.base_index, recovered.configuration});
   }
   for (const EntryPtr& entry : recovered.entries) {
-    const std::string where = "log: entry " + std::to_string(entry->index) + ": ";
+    const std::string where = "Raft log entry " + std::to_string(entry->index) + ": ";
     if (entry->index != terms.last_index() + 1)
-      return contradiction(where + "expected " + std::to_string(terms.last_index() + 1));
+      return contradiction(where + "expected index " + std::to_string(terms.last_index() + 1));
     if (entry->term == 0 || entry->term < terms.last_term())
-      return contradiction(where + "term " + std::to_string(entry->term) + " behind " +
+      return contradiction(where + "term " + std::to_string(entry->term) + " follows term " +
                            std::to_string(terms.last_term()));
     if (entry->index == 1 && !is_change(entry))
       return contradiction(where + "expected the first configuration");
@@ -87,9 +88,9 @@ Result<void> Rules::Impl::begin(const Recovered& recovered, int64_t now_ms) {
   // Nobody asks for votes in term 1, so none was given in it.
   if (start.term == 0 && terms.last_index() == 1 && terms.last_term() == 1) start.term = 1;
   if (start.term < terms.last_term() || start.term > kTermMax)
-    return contradiction("term and vote: term " + std::to_string(start.term) +
+    return contradiction("the stored term is " + std::to_string(start.term) +
                          "; expected at least " + std::to_string(terms.last_term()) +
-                         " of the last entry, at most " + std::to_string(kTermMax));
+                         ", the term of the last entry, and at most " + std::to_string(kTermMax));
   const RaftConfiguration base(recovered.configuration);
   in_raft.assign(recovered.entries);
   start.base_index = recovered.base_index;
@@ -169,13 +170,15 @@ Result<Update> Rules::submit(EntryPtr entry, int64_t now_ms) {
 // this term is committed.
 Result<void> Rules::Impl::check_change(const LogEntry& entry) const {
   const auto next = decode_configuration(entry.body);
-  if (!next) return bad_argument("change: " + next.error().detail);
+  if (!next) return bad_argument("invalid membership change: " + next.error().detail);
   if (next->voters() < std::min(configuration().voters(), kVotersMin))
-    return bad_argument("change: it leaves " + std::to_string(next->voters()) +
-                        " voters; expected " + std::to_string(kVotersMin) + " at least");
+    return bad_argument("a cluster needs at least " + std::to_string(kVotersMin) +
+                        " voters, and this change would leave " + std::to_string(next->voters()));
   const bool is_begun = terms.of(commit) == term() || mutated(Mutant::consensus_change_early);
   if (!is_begun)
-    return bad_argument("change of configuration: no entry of this term is committed yet");
+    return bad_argument(
+        "the leader has not committed an entry in its term yet, so it cannot change the "
+        "membership. Try again");
   const bool is_over = changes.back().index <= commit || mutated(Mutant::consensus_changes_overlap);
   return is_over ? Result<void>() : error_of(kRaftShimChangePending);
 }
@@ -184,7 +187,8 @@ Result<Update> Rules::transfer(uint64_t to, int64_t now_ms) {
   RaftShimUpdate update;
   const int status = raft_shim_transfer(impl_->shim, to, static_cast<uint64_t>(now_ms), &update);
   if (status == kRaftShimInvalid)
-    return bad_argument("transfer: node " + std::to_string(to) + " is no other voter");
+    return bad_argument("cannot transfer the leadership to node " + std::to_string(to) +
+                        ": expected another voter");
   Update out;
   if (const auto taken = impl_->take(status, update, {}, now_ms, out); !taken) return taken.error();
   return out;
@@ -194,8 +198,8 @@ Result<Update> Rules::compacted(uint64_t index, int64_t now_ms) {
   Impl& impl = *impl_;
   if (index <= impl.terms.base_index()) return Update{};
   if (index > std::min(impl.commit, impl.stored))
-    return bad_argument("compacted: entry " + std::to_string(index) +
-                        " is not committed and on disk");
+    return bad_argument("cannot compact the Raft log: entry " + std::to_string(index) +
+                        " is not yet both committed and on disk");
   RaftShimUpdate update;
   const int status = raft_shim_compacted(impl.shim, index, impl.terms.of(index),
                                          static_cast<uint64_t>(now_ms), &update);

@@ -23,8 +23,8 @@ inline Error contradiction(std::string what) {
 }
 inline Error no_term_left() {
   return {.code = Code::book_full,
-          .detail = "terms: " + std::to_string(kTermMax) +
-                    " is the last that positions can name; no leader can be elected"};
+          .detail = "the book has used all of its " + std::to_string(kTermMax) +
+                    " terms, so no leader can be elected. Move the accounts to a new book"};
 }
 // Of a status of raft_shim.h that is not kRaftShimOk.
 Error error_of(int status);

@@ -34,7 +34,9 @@ Error error_in(const std::string& path, Code code, const std::string& what) {
 }
 
 Result<ClusterKey> new_key() {
-  if (sodium_init() < 0) return Error{.code = Code::io_error, .detail = "no source of randomness"};
+  if (sodium_init() < 0)
+    return Error{.code = Code::io_error,
+                 .detail = "cannot generate a key: the system has no source of randomness"};
   ClusterKey key;
   randombytes_buf(key.bytes.data(), key.bytes.size());
   return key;
@@ -79,15 +81,17 @@ bool read_line(std::string_view line, ClusterKey& key) {
 
 Result<ClusterKeys> parse(std::string_view text, const std::string& path) {
   if (has_newer_format(text))
-    return error_in(path, Code::format_newer,
-                    " is of a newer program; this one knows \"" + std::string(kWord) + "1\"");
+    return error_in(
+        path, Code::format_newer,
+        " was written by a newer release. This release reads \"" + std::string(kWord) + "1\"");
   ClusterKey first, second;
   const bool has_two = text.size() == 2 * kLineBytes;
   if (!read_line(text.substr(0, kLineBytes), first) ||
       (has_two ? !read_line(text.substr(kLineBytes), second) : text.size() != kLineBytes))
     return error_in(path, Code::damaged,
-                    ": expected one or two lines \"" + std::string(kWord) + std::string(kFormat) +
-                        "\" and 64 hexadecimal digits");
+                    ": expected one or two lines, each with \"" + std::string(kWord) +
+                        std::string(kFormat) +
+                        "\" and 64 hexadecimal digits, as casbook cluster keygen writes them");
   if (!has_two) return ClusterKeys(first);
   if (id_of(first) == id_of(second))
     return error_in(path, Code::damaged, ": expected two keys that differ");
@@ -133,12 +137,12 @@ bool is_owner_trusted(uid_t owner, Use use) {
 Result<void> check_rights(const struct stat& status, const std::string& path, Use use) {
   if (!S_ISREG(status.st_mode)) return error_in(path, Code::damaged, " is not a regular file");
   if (!is_owner_trusted(status.st_uid, use))
-    return error_in(
-        path, Code::no_permission,
-        " belongs to user " + std::to_string(status.st_uid) + "; expected this user or root");
+    return error_in(path, Code::no_permission,
+                    " belongs to user " + std::to_string(status.st_uid) +
+                        ". It must belong to the user who runs the daemon, or to root");
   if (status.st_mode & (S_IRWXG | S_IRWXO))
     return error_in(path, Code::no_permission,
-                    " is open to group or others; expected mode 0600 or 0400");
+                    " is accessible to the group or to others. Change its mode to 0600 or 0400");
   return {};
 }
 
@@ -163,7 +167,8 @@ Result<ClusterKeys> changed(const ClusterKeys& keys, KeyChange change, const std
   if (all.size() != needed)
     return error_in(path, Code::bad_argument,
                     " has " + std::to_string(all.size()) + (all.size() == 1 ? " key" : " keys") +
-                        "; expected " + std::to_string(needed));
+                        "; expected " + std::to_string(needed) +
+                        ". Run --append, --swap and --drop in this order");
   if (change == KeyChange::drop) return ClusterKeys(all[0]);
   if (change == KeyChange::swap) return ClusterKeys(all[1], all[0]);
   for (;;) {  // one in 65,536 has the id of the first
@@ -184,7 +189,7 @@ Result<void> replace(const std::string& path, const struct stat& status, std::st
       done = file_error(errno, "create key file", beside);
     else if (fchown(file.fd(), status.st_uid, status.st_gid) != 0 ||
              fchmod(file.fd(), status.st_mode & 07777) != 0)
-      done = file_error(errno, "give its owner and mode to", beside);
+      done = file_error(errno, "set the owner and mode of", beside);
     else
       done = write_and_sync(file, text, beside);
   }

@@ -25,7 +25,7 @@ std::optional<uint16_t> parse_port(std::string_view text) {
 }  // namespace
 
 Result<sockaddr_in> parse_udp_address(std::string_view field, std::string_view text) {
-  constexpr const char* kWanted = "an IPv4 address and a port, as 10.0.0.1:7400";
+  constexpr const char* kWanted = "an IPv4 address and a port, such as 10.0.0.1:7400";
   const size_t colon = text.rfind(':');
   if (colon == text.npos) return expected(field, text, kWanted);
   const auto port = parse_port(text.substr(colon + 1));
@@ -45,7 +45,7 @@ Result<sockaddr_in> parse_group_address(std::string_view field, std::string_view
   if (!address) return address;
   const uint32_t host = ntohl(address->sin_addr.s_addr);
   if (host < 0xe0000100 || host > 0xefffffff)
-    return expected(field, text, "a multicast group and a port, as 239.192.7.1:7401");
+    return expected(field, text, "a multicast group and a port, such as 239.192.7.1:7401");
   return address;
 }
 

@@ -43,8 +43,9 @@ Result<void> bind_to(const OsFile& socket, const sockaddr_in& address) {
     return {};
   const int failure = errno;
   Error error = arena::os_error(failure, "bind UDP", text_of(address));
-  if (failure == EADDRINUSE) error.detail += ": another daemon, or another program's port";
-  if (failure == EADDRNOTAVAIL) error.detail += ": it is no address of this host";
+  if (failure == EADDRINUSE) error.detail += ". Another daemon or program is using this port";
+  if (failure == EADDRNOTAVAIL)
+    error.detail += ". This host does not have that address: check cluster.node and cluster.nodes";
   return error;
 }
 
@@ -302,12 +303,12 @@ void UdpNetwork::watch_buffers() {
   if (std::exchange(overflows_, overflows) != overflows) calm_from_ns_ = now + kCalmNs;
   if (now >= calm_from_ns_) return limits_.report("udp_buffer_full", {});
   limits_.report("udp_buffer_full",
-                 "datagrams overflow a receive buffer of " + std::to_string(receive_buffer_bytes_) +
-                     " bytes and have to be sent again: " +
+                 "datagrams overflow the receive buffer of " +
+                     std::to_string(receive_buffer_bytes_) + " bytes and must be retransmitted. " +
                      (receive_buffer_bytes_ < kReceiveBufferBytes
-                          ? "set the sysctls net.core.rmem_max and wmem_max to " +
-                                std::to_string(kReceiveBufferBytes) + " and restart"
-                          : "give this daemon more processor time"));
+                          ? "Set the sysctls net.core.rmem_max and net.core.wmem_max to " +
+                                std::to_string(kReceiveBufferBytes) + " and restart the daemon"
+                          : "Give the daemon more processor time"));
 }
 
 Result<uint32_t> UdpNetwork::receive(UdpBatch& batch, int64_t timeout_ns) {

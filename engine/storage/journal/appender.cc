@@ -228,10 +228,11 @@ Result<bool> Appender::collect(const commit::Store& store, uint64_t room, Buffer
       case log::Fetch::overrun:
         return Error{.code = Code::overrun,
                      .detail = "the record at lsn " + std::to_string(lsn) +
-                               " left the ring before it was journaled"};
+                               " was overwritten in the record ring before it was journaled"};
       case log::Fetch::damaged:
         return Error{.code = Code::damaged,
-                     .detail = "the record at lsn " + std::to_string(lsn) + " of the book"};
+                     .detail = "the record at lsn " + std::to_string(lsn) +
+                               " is invalid in the record ring"};
       case log::Fetch::got:
         break;
     }
@@ -300,9 +301,9 @@ Result<void> Appender::write_again(File& file, WrittenAgain& again) {
     if (entry_bytes(entry) > options_.segment_bytes - end_.offset)
       return Error{.code = Code::no_space,
                    .detail = storage_.describe() +
-                             ": what has to be written again does not fit into "
-                             "a segment of " +
-                             std::to_string(options_.segment_bytes) + " bytes"};
+                             ": the entries that must be rewritten do not fit into a segment of " +
+                             std::to_string(options_.segment_bytes) +
+                             " bytes. Increase journal.segment"};
     const uint64_t offset = end_.offset;
     buffer.begin();
     buffer.add(entry.body);

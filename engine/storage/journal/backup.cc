@@ -92,7 +92,7 @@ class Reidentified {
  private:
   static Error damaged(uint64_t offset) {
     return {.code = Code::damaged,
-            .detail = "the checkpoint's chunk at offset " + std::to_string(offset)};
+            .detail = "the checkpoint has an invalid chunk at offset " + std::to_string(offset)};
   }
   bool reseal(ChunkHeader& header, std::span<std::byte> body) {
     if (header.checksum != checksum_of(header, body, from_id_)) return false;
@@ -138,9 +138,9 @@ Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Sto
   if (!present) return present.error();
   if (!present->empty())
     return error_in(to, Code::bad_argument,
-                    "expected an empty directory, it holds " + present->front());
+                    "expected an empty directory, but it contains " + present->front());
   const auto position = checkpoint_position(name);
-  if (!position) return error_in(from, Code::bad_argument, name + " is no checkpoint");
+  if (!position) return error_in(from, Code::bad_argument, name + " is not a checkpoint");
   auto file = from.open(name, Storage::Access::read);
   if (!file) return file.error();
   auto copy = Copy::begin(to);
@@ -180,7 +180,9 @@ Result<void> expect_no_journal(const Storage& storage) {
   if (!names) return names.error();
   for (const std::string& name : *names)
     if (name == "state" || segment_number(name) || checkpoint_position(name))
-      return error_in(storage, Code::book_exists, "it holds a journal, or a part of one: " + name);
+      return error_in(
+          storage, Code::book_exists,
+          "the directory already contains the journal file " + name + ". Choose a new directory");
   return {};
 }
 
@@ -189,7 +191,10 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   if (auto free = expect_no_journal(journal); !free) return free.error();
   const auto names = list_checkpoints(backup);
   if (!names) return names.error();
-  if (names->empty()) return error_in(backup, Code::book_missing, "it holds no checkpoint");
+  if (names->empty())
+    return error_in(
+        backup, Code::book_missing,
+        "the directory contains no checkpoint. Give a directory that casbook backup wrote");
   const std::string& name = request.checkpoint.empty() ? names->front() : request.checkpoint;
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();

@@ -28,7 +28,7 @@ Error error_in(const Storage& storage, const BlockFile& file, Code code, const s
 }
 
 Error damaged_block(const Storage& storage, const BlockFile& file) {
-  return error_in(storage, file, Code::damaged, "its checksum does not fit");
+  return error_in(storage, file, Code::damaged, "the checksum does not match");
 }
 
 Result<void> read_block(const Storage& storage, const BlockFile& file, std::span<std::byte> bytes) {
@@ -37,18 +37,18 @@ Result<void> read_block(const Storage& storage, const BlockFile& file, std::span
   if (!opened) return opened.error();
   if (auto read = (*opened)->read(0, bytes); !read)
     return read.error().code == Code::truncated
-               ? error_in(storage, file, Code::damaged, "it is too short")
+               ? error_in(storage, file, Code::damaged, "the file is too short")
                : read.error();
   uint64_t magic;
   uint32_t format;
   std::memcpy(&magic, bytes.data(), sizeof magic);
   std::memcpy(&format, bytes.data() + sizeof magic, sizeof format);
   if (magic != file.magic)
-    return error_in(storage, file, Code::damaged, std::string("it is no ") + file.what);
+    return error_in(storage, file, Code::damaged, std::string("the file is not a ") + file.what);
   if (format != file.format)
-    return error_in(
-        storage, file, format > file.format ? Code::format_newer : Code::format_older,
-        "format " + std::to_string(format) + ", this program knows " + std::to_string(file.format));
+    return error_in(storage, file, format > file.format ? Code::format_newer : Code::format_older,
+                    "the file has format " + std::to_string(format) +
+                        ", but this release reads format " + std::to_string(file.format));
   return {};
 }
 

@@ -18,7 +18,7 @@ struct BlockFile {
   const char* name;
   uint64_t magic;    // seeds the checksum too
   uint32_t format;   // the only one that is known
-  const char* what;  // as in "it is no ..."
+  const char* what;  // as in "the file is not a ..."
   // The temporary file is left, allocated, so that the next one can be written on a disk that is
   // full by then.
   bool keeps_room = false;

@@ -35,18 +35,18 @@ Result<void> check(const CheckpointHeader& header) {
     return Error{.code = code, .detail = std::move(detail)};
   };
   if (header.magic != kCheckpointMagic)
-    return error(Code::foreign_file, "it does not begin as a checkpoint does");
+    return error(Code::foreign_file, "the file is not a checkpoint");
   if (const uint32_t known = checkpoint_format_for(header.shape); header.format != known)
     return error(header.format > known ? Code::format_newer : Code::format_older,
-                 "format " + std::to_string(header.format) + ", this program knows " +
-                     std::to_string(known));
+                 "the checkpoint has format " + std::to_string(header.format) +
+                     ", but this release expects format " + std::to_string(known));
   if (header.header_bytes != sizeof(CheckpointHeader) || header.checksum != checksum_of(header))
-    return error(Code::damaged, "the checksum of the checkpoint's header does not fit");
+    return error(Code::damaged, "the checksum of the checkpoint's header does not match");
   const Position position{header.position};
   if (header.journal_id == 0 || header.start_lsn == 0 ||
       (header.position != 0 && (position.term() == 0 || position.term() > kTermMax)) ||
       header.start_lsn > position.lsn() + 1)
-    return error(Code::damaged, "the checkpoint's header contradicts itself");
+    return error(Code::damaged, "the checkpoint's header is inconsistent");
   return {};
 }
 

@@ -116,7 +116,7 @@ void CheckpointReader::fail(Chunk& chunk, uint64_t in_chunk, const std::string& 
                  error_in(storage_, name_, Code::damaged,
                           "chunk " + std::to_string(chunk.header.sequence) + " at offset " +
                               std::to_string(chunk.offset) + ", byte " + std::to_string(in_chunk) +
-                              " of it: " + what));
+                              " of the chunk: " + what));
 }
 
 Result<CheckpointInfo> CheckpointReader::read(ValueSum* sum) {
@@ -146,10 +146,10 @@ bool CheckpointReader::read_next(Chunk& chunk) {
   const uint64_t bytes =
       std::min(kChunkBytesMax, file_->bytes() - std::min(offset_, file_->bytes()));
   if (bytes < sizeof(ChunkHeader)) {
-    pipeline_.fail(sequence,
-                   error_in(storage_, name_, Code::truncated,
-                            "it ends at offset " + std::to_string(offset_) + ", where chunk " +
-                                std::to_string(sequence) + " should stand"));
+    pipeline_.fail(
+        sequence, error_in(storage_, name_, Code::truncated,
+                           "the file ends at offset " + std::to_string(offset_) + ", where chunk " +
+                               std::to_string(sequence) + " should begin"));
     return false;
   }
   const auto memory = std::as_writable_bytes(std::span(chunk.memory)).first(bytes);
@@ -159,9 +159,9 @@ bool CheckpointReader::read_next(Chunk& chunk) {
   }
   std::memcpy(&chunk.header, memory.data(), sizeof chunk.header);
   const char* fault = fault_in_order(chunk.header);
-  if (!fault && chunk.header.bytes > bytes) fault = "it does not fit into the file";
+  if (!fault && chunk.header.bytes > bytes) fault = "the chunk extends past the end of the file";
   if (!fault && !is_zero(memory.subspan(chunk.header.bytes, padding_of(chunk.header, bytes))))
-    fault = "something stands between it and the next chunk";
+    fault = "the padding after the chunk is not zero";
   if (!fault && is_over_) fault = fault_of_end(chunk);
   if (fault) {
     chunk.header.sequence = sequence;
@@ -176,18 +176,18 @@ bool CheckpointReader::read_next(Chunk& chunk) {
 // Whether this chunk is the one that follows. Sets is_over_ at the end chunk.
 const char* CheckpointReader::fault_in_order(const ChunkHeader& header) {
   if (header.magic != kChunkMagic) return "no chunk begins here";
-  if (header.sequence != checksums_.size()) return "another chunk's number";
+  if (header.sequence != checksums_.size()) return "the chunk has the wrong sequence number";
   if (header.bytes < sizeof(ChunkHeader) || header.bytes > kChunkBytesMax ||
       header.bytes % sizeof(uint64_t) != 0 || header.items == 0)
-    return "its header contradicts itself";
+    return "the chunk's header is inconsistent";
   switch (static_cast<ChunkKind>(header.kind)) {
     case ChunkKind::cells:
-      if (header.first < next_unit_ || records_seen_ > 0) return "cells out of order";
+      if (header.first < next_unit_ || records_seen_ > 0) return "the cells are out of order";
       next_unit_ = header.first + 1;
       cells_seen_ += header.items;
       return nullptr;
     case ChunkKind::records:
-      if (header.first != next_lsn_) return "records that do not follow";
+      if (header.first != next_lsn_) return "the records are not consecutive";
       next_lsn_ += header.items;
       records_seen_ += header.items;
       return nullptr;
@@ -195,36 +195,36 @@ const char* CheckpointReader::fault_in_order(const ChunkHeader& header) {
       is_over_ = true;
       return nullptr;
   }
-  return "a chunk of an unknown kind";
+  return "the chunk is of an unknown kind";
 }
 
 const char* CheckpointReader::fault_of_end(const Chunk& chunk) const {
   CheckpointEnd end;
-  if (chunk.words().size_bytes() != sizeof end) return "an end chunk of the wrong length";
+  if (chunk.words().size_bytes() != sizeof end) return "the end chunk has the wrong length";
   std::memcpy(&end, chunk.words().data(), sizeof end);
-  if (end.position != header_.position) return "the end of another checkpoint";
+  if (end.position != header_.position) return "the end chunk belongs to another checkpoint";
   if (end.chunks != checksums_.size() || end.cells != cells_seen_ || end.records != records_seen_ ||
       next_lsn_ != position_.lsn() + 1)
-    return "the totals do not fit what is there";
+    return "the totals in the end chunk do not match the file";
   if (end.digest != digest_of(checksums_, header_.journal_id))
-    return "these chunks were not written together";
+    return "the chunks do not all belong to this checkpoint";
   if (file_->bytes() != chunk.offset + round_up_to_block(chunk.header.bytes))
-    return "the file goes on behind its end";
+    return "the file continues after the end chunk";
   return nullptr;
 }
 
 void CheckpointReader::take(Chunk& chunk) {
   if (checksum_of(chunk.header, std::as_bytes(chunk.words()), header_.journal_id) !=
       chunk.header.checksum)
-    return fail(chunk, 0, "its checksum does not fit");
+    return fail(chunk, 0, "the checksum does not match");
   const auto kind = static_cast<ChunkKind>(chunk.header.kind);
   if (kind == ChunkKind::cells) take_cells(chunk);
   if (kind == ChunkKind::records) take_records(chunk);
 }
 
 const char* CheckpointReader::take_cell(const CellItem& item) const {
-  if (item.words_needed() > map_.words_of(item.unit)) return "a cell that is not there";
-  if (item.version > position_.value) return "a cell that is newer than the checkpoint";
+  if (item.words_needed() > map_.words_of(item.unit)) return "the book has no such cell";
+  if (item.version > position_.value) return "the cell is newer than the checkpoint";
   if (!cells_) return nullptr;
   size_t value = 0, version = 0;
   for (uint32_t left = item.written; left != 0; left &= left - 1) {
@@ -243,14 +243,16 @@ void CheckpointReader::take_cells(Chunk& chunk) {
   uint64_t last_unit = chunk.header.first;
   for (uint32_t i = 0; i < chunk.header.items; ++i) {
     CellItem item;
-    const char* fault = parse_cell(words.subspan(at), item) ? take_cell(item) : "no cell";
+    const char* fault =
+        parse_cell(words.subspan(at), item) ? take_cell(item) : "the data is not a valid cell";
     const bool follows = i == 0 ? item.unit == last_unit : item.unit > last_unit;
-    if (!fault && !follows) fault = "a cell out of order";
+    if (!fault && !follows) fault = "the cell is out of order";
     if (fault) return fail(chunk, sizeof(ChunkHeader) + at * sizeof(uint64_t), fault);
     last_unit = item.unit;
     at += item.words();
   }
-  if (at != words.size()) fail(chunk, sizeof(ChunkHeader) + at * sizeof(uint64_t), "no cell");
+  if (at != words.size())
+    fail(chunk, sizeof(ChunkHeader) + at * sizeof(uint64_t), "the data is not a valid cell");
 }
 
 void CheckpointReader::take_records(Chunk& chunk) {
@@ -260,7 +262,7 @@ void CheckpointReader::take_records(Chunk& chunk) {
   const bool is_last = result.lsn == position_.lsn() + 1;
   if (result.last_position > position_.value ||
       (is_last && result.last_position != position_.value))
-    fail(chunk, 0, "its records end at another position than the checkpoint");
+    fail(chunk, 0, "the records do not end at the checkpoint's position");
 }
 
 bool CheckpointReader::apply_records(const Chunk& chunk) {
@@ -280,7 +282,7 @@ Result<OpenCheckpoint> open_checkpoint(const Storage& storage, const std::string
   if (!file) return file.error();
   OpenCheckpoint opened{std::move(*file), {}};
   if (opened.file->bytes() < kBlockBytes)
-    return error_in(storage, name, Code::truncated, "it ends inside its header");
+    return error_in(storage, name, Code::truncated, "the file ends inside its header");
   CheckpointHeader& header = opened.header;
   std::array<std::byte, kBlockBytes> block;
   if (auto got = opened.file->read(0, block); !got) return got.error();
@@ -288,10 +290,11 @@ Result<OpenCheckpoint> open_checkpoint(const Storage& storage, const std::string
   if (auto checked = check(header); !checked)
     return error_in(storage, name, checked.error().code, checked.error().detail);
   if (!is_zero(std::span(block).subspan(sizeof header)))
-    return error_in(storage, name, Code::damaged, "something stands behind its header");
+    return error_in(storage, name, Code::damaged, "the padding after the header is not zero");
   if (checkpoint_position(name) != Position{header.position})
     return error_in(storage, name, Code::damaged,
-                    "its header says that it is of position " + std::to_string(header.position));
+                    "the file name does not match the header, which has position " +
+                        std::to_string(header.position));
   return opened;
 }
 
@@ -324,7 +327,8 @@ Result<CheckpointInfo> load_checkpoint(const Storage& storage, const std::string
   if (!opened) return opened.error();
   const auto& tables = opened->header.shape.header.cell_tables;
   if (std::memcmp(tables, store.mapping().header().cell_tables, sizeof tables) != 0)
-    return error_in(storage, name, Code::damaged, "its book has other tables of cells");
+    return error_in(storage, name, Code::damaged,
+                    "the checkpoint's tables do not match the book's tables");
   const RebuiltCells cells(store);
   return CheckpointReader(storage, name, opened->header, std::move(opened->file), &cells).read();
 }

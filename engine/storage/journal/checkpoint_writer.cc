@@ -77,8 +77,9 @@ Result<CheckpointInfo> CheckpointWriter::write() {
   position_ = *position;
   if (newest_ > position_.value)
     return Error{.code = Code::damaged,
-                 .detail = "a cell is of position " + std::to_string(newest_) +
-                           ", the log ends at " + std::to_string(position_.value) + "; run fsck"};
+                 .detail = "a cell was written at position " + std::to_string(newest_) +
+                           ", but the log ends at " + std::to_string(position_.value) +
+                           ". Run casbook fsck"};
   if (request_.approve)
     if (auto approved = request_.approve(position_, sum_.value()); !approved)
       return approved.error();
@@ -98,7 +99,7 @@ Result<CheckpointInfo> CheckpointWriter::write() {
 Result<void> CheckpointWriter::look_around() const {
   if (chunks_.has_failed()) return {};  // finish() will tell
   if (request_.must_stop && request_.must_stop())
-    return Error{.code = Code::wait_cancelled, .detail = "checkpoint: it was to stop"};
+    return Error{.code = Code::wait_cancelled, .detail = "the checkpoint was cancelled"};
   return {};
 }
 
@@ -132,9 +133,11 @@ Result<void> CheckpointWriter::copy_table(CellTable table) {
     uint64_t* const item = chunks_.reserve(ChunkKind::cells, unit, kCellItemWordsMax + 1);
     const uint32_t count = encode_cell(store_, unit, words, item);
     if (count > kCellItemWordsMax)
-      return Error{.code = Code::damaged,
-                   .detail = "cell " + std::to_string(unit) +
-                             ": its version is not that of its newest word; run fsck"};
+      return Error{
+          .code = Code::damaged,
+          .detail =
+              "cell " + std::to_string(unit) +
+              ": the cell's version differs from the version of its newest word. Run casbook fsck"};
     if (count == 0) continue;
     newest_ = std::max(newest_, item[2]);
     if (CellItem cell; parse_cell({item, count}, cell)) sum_.add_cell(cell);
@@ -149,7 +152,7 @@ Result<void> CheckpointWriter::take_record(std::span<const uint64_t> words, uint
   const Position position{words.size() < log::kRecordHeadWords ? 0 : words[2]};
   if (position.lsn() != lsn || lsn >= end || !log::is_record(words))
     return Error{.code = Code::damaged,
-                 .detail = "journal: record " + std::to_string(lsn) + " is not where it should be"};
+                 .detail = "the journal has no valid record at lsn " + std::to_string(lsn)};
   const auto kind = static_cast<log::Kind>(words[1] >> 32 & 0xff);
   if (kind == log::Kind::open) terms_.push_back(position);
   const auto count = static_cast<uint32_t>(words.size());
@@ -172,8 +175,8 @@ Result<void> CheckpointWriter::copy_records(uint64_t end) {
   if (!taken) return taken;
   if (records_ != end - start_)
     return Error{.code = Code::damaged,
-                 .detail = "journal: records " + std::to_string(start_ + records_) + " to " +
-                           std::to_string(end - 1) + " are missing"};
+                 .detail = "the journal lacks the records from lsn " +
+                           std::to_string(start_ + records_) + " to " + std::to_string(end - 1)};
   return {};
 }
 
@@ -186,7 +189,10 @@ Result<Position> CheckpointWriter::position_before(uint64_t end) {
   Position position;
   const auto sink = [&](std::span<const uint64_t> words) { position.value = words[2]; };
   if (auto got = request_.records(end - 1, end, sink); !got) return got.error();
-  if (position.lsn() != end - 1) return Error{.code = Code::overrun, .detail = "checkpoint"};
+  if (position.lsn() != end - 1)
+    return Error{.code = Code::overrun,
+                 .detail = "the checkpoint needs the record at lsn " + std::to_string(end - 1) +
+                           ", which is in neither the record ring nor the journal"};
   return position;
 }
 

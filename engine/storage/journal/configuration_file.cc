@@ -12,7 +12,7 @@ namespace {
 constexpr BlockFile kFile{.name = kConfigurationName,
                           .magic = 0x46434b4f4f4243,  // "CBOOKCF"
                           .format = 1,
-                          .what = "configuration"};
+                          .what = "cluster configuration"};
 
 // At the beginning of the only block; the body follows.
 struct ConfigurationHead {

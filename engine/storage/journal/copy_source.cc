@@ -62,7 +62,7 @@ Result<void> CopySource::find_base(uint64_t journal_id) {
   auto segments = list_segments(storage_, journal_id, lsn);
   if (!segments && checkpoint_) segments = list_segments(storage_, journal_id, lsn + 1);
   if (!segments) return segments.error();
-  if (segments->empty()) return missing(storage_, "it has no segments");
+  if (segments->empty()) return missing(storage_, "the journal has no segments");
   const SegmentHeader& header = segments->front().header;
   if (!checkpoint_) begin_.shape = header.shape;
   // The group may have been founded behind the checkpoint.
@@ -73,12 +73,13 @@ Result<void> CopySource::find_base(uint64_t journal_id) {
   // Segments without a record may be gone before there is a checkpoint.
   if (!checkpoint_) begin_.committed_index = std::max<uint64_t>(header.first_index - 1, 1);
   if (header.next_lsn > lsn + 1)
-    return missing(storage_, "it begins with entry " + std::to_string(header.first_index) +
-                                 ", and entry " + std::to_string(begin_.committed_index) +
+    return missing(storage_, "the journal begins with entry " + std::to_string(header.first_index) +
+                                 ", but entry " + std::to_string(begin_.committed_index) +
                                  " is needed");
   if (begin_.committed_index > begin_.end_index)
-    return missing(storage_, "it is synced up to entry " + std::to_string(begin_.end_index) +
-                                 ", and its checkpoint is beyond");
+    return missing(storage_, "the journal is synced up to entry " +
+                                 std::to_string(begin_.end_index) +
+                                 ", but its checkpoint is at a later entry");
   begin_.base_index = header.first_index - 1, begin_.base_term = header.term;
   begin_.base_next_lsn = header.next_lsn;
   reader_ = std::make_unique<EntryReader>(storage_, std::move(*segments));
@@ -98,7 +99,7 @@ Result<void> CopySource::read_entry() {
   if (!entry) return entry.error();
   if (!*entry)
     return missing(storage_, "entry " + std::to_string(reader_->end().index + 1) +
-                                 " was cut off while it was to be copied");
+                                 " was removed while the journal was being copied");
   entry_ = **entry;
   return {};
 }
@@ -157,7 +158,7 @@ Result<bool> CopySource::next_entry(std::vector<std::byte>& into) {
     if (auto read = read_entry(); !read) return read.error();
   } else if (sent.term != begin_.end_term) {
     return missing(storage_, "entry " + std::to_string(sent.index) +
-                                 " was replaced while it was to be copied");
+                                 " was replaced while the journal was being copied");
   }
   return true;
 }

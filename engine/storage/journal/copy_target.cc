@@ -49,13 +49,14 @@ Result<std::unique_ptr<CopyTarget>> CopyTarget::open(Storage& storage,
 
 Error CopyTarget::unsound(const std::string& what) const {
   return {.code = Code::damaged,
-          .detail = "the copy that came for " + storage_.describe() + ": " + what};
+          .detail = "the copy of the journal received for " + storage_.describe() +
+                    " is invalid: " + what};
 }
 
 Result<void> CopyTarget::take(std::span<const std::byte> message) {
   bytes_ += message.size();
   const auto decoded = decode_copy_message(message);
-  Result<void> taken = unsound("a message that is none");
+  Result<void> taken = unsound("a message is malformed");
   if (phase_ == Phase::over) return taken;
   if (decoded) {
     if (const auto* begin = std::get_if<CopyBegin>(&*decoded)) taken = take_begin(*begin);
@@ -70,13 +71,15 @@ Result<void> CopyTarget::take(std::span<const std::byte> message) {
 }
 
 Result<void> CopyTarget::take_begin(const CopyBegin& begin) {
-  if (phase_ != Phase::begin) return unsound("it begins twice");
+  if (phase_ != Phase::begin) return unsound("the first message arrived twice");
   begin_ = begin;
   last_index_ = begin.base_index, last_term_ = begin.base_term;
   const arena::FixedHeader& book = begin.shape.header;
   if (!std::ranges::equal(book.book_name, shape_.header.book_name))
     return Error{.code = Code::foreign_journal,
-                 .detail = "book: expected the name that the group's hosts have configured"};
+                 .detail =
+                     "the copy belongs to a book with another name. Set the key book to the same "
+                     "name on all hosts"};
   if (begin.shape.is_resized() || digest_cell_layout(book) != digest_cell_layout(shape_.header))
     shape_.header = book;
   shape_.founding_digest = begin.shape.founding_digest;
@@ -93,8 +96,8 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
   if (phase_ != Phase::checkpoint || piece.offset != checkpoint_bytes_ ||
       piece.offset + piece.bytes.size() > begin_.checkpoint_bytes ||
       piece.offset % kBlockBytes != 0)
-    return unsound("a piece of the checkpoint at " + std::to_string(piece.offset) + ", expected " +
-                   std::to_string(checkpoint_bytes_));
+    return unsound("a piece of the checkpoint has offset " + std::to_string(piece.offset) +
+                   ", expected " + std::to_string(checkpoint_bytes_));
   if (auto written = write_padded(*checkpoint_, piece.offset, piece.bytes); !written)
     return written;
   checkpoint_bytes_ += piece.bytes.size();
@@ -105,7 +108,7 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
   auto header = read_checkpoint_header(received_, name);
   if (!header) return header.error();
   if (header->journal_id != begin_.journal_id || header->index != begin_.committed_index)
-    return unsound("its checkpoint is another than it says");
+    return unsound("the checkpoint is not the one that was announced");
   auto restored = restore_checkpoint(received_, name, incoming_, options_.journal_id, &shape_);
   if (!restored) return restored.error();
   if (auto removed = received_.remove(name); !removed) return removed;
@@ -114,7 +117,7 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
 
 Result<void> CopyTarget::take_configuration(const CopyConfiguration& configuration) {
   if (phase_ != Phase::entries || entries_ != 0 || configuration.bytes.empty())
-    return unsound("a configuration in the midst of it");
+    return unsound("the cluster configuration is empty or out of order");
   auto file = incoming_.create(kConfigurationName);
   if (!file) return file.error();
   if (auto written = write_padded(**file, 0, configuration.bytes); !written) return written;
@@ -135,7 +138,7 @@ Result<void> CopyTarget::begin_entries() {
 }
 
 Result<void> CopyTarget::take_entry(const CopyEntry& entry) {
-  if (phase_ != Phase::entries) return unsound("an entry before its checkpoint");
+  if (phase_ != Phase::entries) return unsound("an entry arrived before the checkpoint");
   const uint64_t next_lsn = gathered_.empty() ? appender_->end().next_lsn
                                               : gathered_.back().first_lsn + gathered_.back().count;
   if (entry.index != last_index_ + 1 || entry.term < last_term_ || entry.first_lsn != next_lsn ||
@@ -184,9 +187,9 @@ Result<void> CopyTarget::settle_entries() {
 }
 
 Result<void> CopyTarget::take_end(const CopyEnd& end) {
-  if (phase_ != Phase::entries) return unsound("it ends before its entries");
+  if (phase_ != Phase::entries) return unsound("the copy ends before its entries");
   if (end.entries != entries_ || last_index_ != begin_.end_index || last_term_ != begin_.end_term)
-    return unsound("it ends with entry " + std::to_string(last_index_) + ", expected " +
+    return unsound("the copy ends with entry " + std::to_string(last_index_) + ", expected " +
                    std::to_string(begin_.end_index));
   if (auto written = write_entries(); !written) return written;
   appender_.reset();
@@ -205,7 +208,7 @@ Result<void> CopyTarget::take_end(const CopyEnd& end) {
 Result<void> CopyTarget::read_back() {
   auto segments = list_segments(incoming_, options_.journal_id);
   if (!segments) return segments.error();
-  if (segments->empty()) return unsound("it has no segments");
+  if (segments->empty()) return unsound("the copy has no segments");
   EntryReader reader(incoming_, std::move(*segments));
   // Bounded by the entries.
   for (;;) {
@@ -215,7 +218,8 @@ Result<void> CopyTarget::read_back() {
   }
   const JournalEnd& end = reader.end();
   if (end.index != begin_.end_index || end.term != begin_.end_term)
-    return unsound("read back, it ends with entry " + std::to_string(end.index));
+    return unsound("when read back from disk, the copy ends with entry " +
+                   std::to_string(end.index));
   return {};
 }
 

@@ -131,7 +131,7 @@ Result<void> make_if_missing(const std::string& path) {
     return owner ? give_directory(path, *owner) : Result<void>();
   }
   if (errno == EEXIST) return {};
-  if (errno == ENOTDIR) return no_directory(path, "a file is in the place of one of its parents");
+  if (errno == ENOTDIR) return no_directory(path, "one of its parents is not a directory");
   if (errno != ENOENT) return disk_error(errno, "create directory", path);
   return no_directory(path, find_missing_parent(path) + " does not exist: create or mount it");
 }
@@ -153,7 +153,7 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::observe(const std::s
   if (path.empty() || failure) return no_directory(path, "expected a path");
   if (!fs::is_directory(absolute, failure))
     return no_directory(absolute,
-                        fs::exists(absolute, failure) ? "it is no directory" : "it is not there");
+                        fs::exists(absolute, failure) ? "not a directory" : "no such directory");
   return std::unique_ptr<DirectoryStorage>(new DirectoryStorage(absolute));
 }
 
@@ -197,11 +197,11 @@ bool DirectoryStorage::can_be_direct(const OsFile& file, const struct stat& stat
     alignment = std::max(more.stx_dio_offset_align, more.stx_dio_mem_align);
 #endif
   if (alignment <= kBlockBytes) return true;
-  shortage_.limits.report("direct_io_unavailable",
-                          "direct I/O in " + path_ + " needs blocks of " +
-                              std::to_string(alignment) +
-                              " bytes and the journal's have 4096, so it is written through the "
-                              "page cache and synced; journal.direct = false accepts that");
+  shortage_.limits.report(
+      "direct_io_unavailable",
+      "direct I/O in " + path_ + " needs blocks of " + std::to_string(alignment) +
+          " bytes, but the journal's blocks have 4096. The journal is written through the page "
+          "cache and synced instead. Set journal.direct = false to silence this warning");
   return false;
 }
 

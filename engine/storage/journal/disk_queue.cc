@@ -28,11 +28,11 @@ DiskQueue::DiskQueue(uint32_t depth, Shortage shortage)
   const bool is_limit = failure == ENOMEM || failure == EMFILE;
   const std::string text =
       "io_uring is refused (" + std::generic_category().message(failure) +
-      "), so the journal uses pwrite and fdatasync, which is as durable; for several writes at "
-      "once " +
+      "), so the journal uses pwrite and fdatasync, which are just as durable. To allow concurrent "
+      "writes, " +
       (is_limit ? "raise ulimit -l and ulimit -n"
-                : "allow it (seccomp profile, sysctl kernel.io_uring_disabled)") +
-      " and restart";
+                : "permit io_uring (seccomp profile, sysctl kernel.io_uring_disabled)") +
+      " and restart the daemon";
   shortage_.limits.report(kRingRefused, failure == 0 ? "" : text);
 }
 
@@ -148,9 +148,9 @@ void DiskQueue::note_result(size_t slot, bool is_of_sync, int result) {
   if (is_cancelled) {
     plain_until_ns_ = base::monotonic_ns() + kRingRetryNs;
     shortage_.limits.report(kRingRefused,
-                            "io_uring gets no thread, so the journal uses pwrite and fdatasync, "
-                            "which is as durable: raise the limit on tasks (ulimit -u, TasksMax=, "
-                            "docker --pids-limit)");
+                            "io_uring cannot start a thread, so the journal uses pwrite and "
+                            "fdatasync, which are just as durable. To use io_uring, raise the "
+                            "limit on tasks (ulimit -u, TasksMax=, docker --pids-limit)");
   } else if (plain_until_ns_ != 0 && is_of_sync && base::monotonic_ns() >= plain_until_ns_) {
     plain_until_ns_ = 0;
     shortage_.limits.report(kRingRefused, {});

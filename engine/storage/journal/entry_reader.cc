@@ -23,13 +23,14 @@ Result<Segment> read_segment(const Storage& storage, uint64_t number) {
   Segment segment{number, {}};
   if (auto read = (*file)->read(0, std::as_writable_bytes(std::span(&segment.header, 1))); !read) {
     if (read.error().code != Code::truncated) return read.error();
-    return error_in(storage, number, Code::truncated, "it ends inside its header");
+    return error_in(storage, number, Code::truncated, "the file ends inside its header");
   }
   if (auto checked = check(segment.header, (*file)->bytes()); !checked)
     return error_in(storage, number, checked.error().code, checked.error().detail);
   if (segment.header.number != number)
     return error_in(storage, number, Code::damaged,
-                    "its header says that it is number " + std::to_string(segment.header.number));
+                    "the file name does not match the header, which has segment number " +
+                        std::to_string(segment.header.number));
   return segment;
 }
 
@@ -47,11 +48,12 @@ Result<std::vector<Segment>> list_segments(const Storage& storage, uint64_t jour
     if (!segment) return segment.error();
     if (journal_id == 0) journal_id = segment->header.journal_id;
     if (segment->header.journal_id != journal_id)
-      return error_in(storage, *number, Code::foreign_journal, "it belongs to another journal");
+      return error_in(storage, *number, Code::foreign_journal,
+                      "the segment belongs to another journal");
     // A later one that begins at or below from_lsn makes all before it superfluous.
     if (segment->header.next_lsn <= from_lsn) segments.clear();
     if (!segments.empty() && segments.back().number + 1 != *number)
-      return error_in(storage, segments.back().number + 1, Code::damaged, "it is missing");
+      return error_in(storage, segments.back().number + 1, Code::damaged, "the segment is missing");
     // Of what is there this one leaves nothing, as when a removal that was under way died.
     if (!segments.empty() && segment->header.first_index <= segments.front().header.first_index)
       segments.clear();
@@ -59,9 +61,10 @@ Result<std::vector<Segment>> list_segments(const Storage& storage, uint64_t jour
   }
   if (!segments.empty() && segments.front().header.next_lsn > std::max<uint64_t>(from_lsn, 1) &&
       from_lsn != 0)
-    return error_in(storage, segments.front().number, Code::damaged,
-                    "it begins at lsn " + std::to_string(segments.front().header.next_lsn) +
-                        ", records from lsn " + std::to_string(from_lsn) + " on are missing");
+    return error_in(
+        storage, segments.front().number, Code::damaged,
+        "the oldest segment begins at lsn " + std::to_string(segments.front().header.next_lsn) +
+            ", so the records from lsn " + std::to_string(from_lsn) + " on are missing");
   return segments;
 }
 
@@ -105,7 +108,7 @@ Result<bool> EntryReader::open_next() {
     end_.term = header.term, end_.next_lsn = header.next_lsn;
   } else if (header.first_index != end_.index + 1 || header.chain != end_.chain ||
              header.next_lsn != end_.next_lsn || header.term != end_.term) {
-    return damage(0, "it does not go on where the segment before it ends (entry " +
+    return damage(0, "the segment does not continue where the previous segment ends (entry " +
                          std::to_string(end_.index) + ")");
   }
   auto file = storage_.open(segment_name(segment.number), Storage::Access::read);
@@ -164,12 +167,13 @@ Result<bool> EntryReader::is_synced_later(uint64_t offset) {
 // `why`: nothing readable stands at the end of what was read, which is no cut. In the last segment
 // a torn tail is what nobody says was synced.
 Result<void> EntryReader::end_of_segment(const char* why) {
-  const std::string what = std::string(why[0] ? why : "no entry") + ", where entry " +
-                           std::to_string(end_.index + 1) + " should stand";
+  const std::string what = std::string(why[0] ? why : "there is no entry") + ", where entry " +
+                           std::to_string(end_.index + 1) + " should begin";
   if (cut_index_[at_ - 1] != UINT64_MAX) return damage(end_.offset, what);
   auto synced = is_synced_later(end_.offset + kBlockBytes);
   if (!synced) return synced.error();
-  if (*synced) return damage(end_.offset, what + ", which a later entry says was synced");
+  if (*synced)
+    return damage(end_.offset, what + ". A later entry shows that this entry had been synced");
   was_torn_ = why[0] != 0;
   return {};
 }
@@ -212,14 +216,14 @@ const char* EntryReader::find_fault(const EntryHeader& header,
                                     std::span<const std::byte> bytes) const {
   static constexpr EntryHeader kNothing{};
   if (std::memcmp(&header, &kNothing, sizeof header) == 0) return "";
-  if (!is_entry(header, seed_)) return "no entry's header, or its checksum does not fit";
-  if (header.index != end_.index + 1) return "an entry of another index";
-  if (header.chain != end_.chain) return "an entry that does not follow the one before it";
-  if (header.first_lsn != end_.next_lsn) return "an entry whose records do not follow";
-  if (header.term < end_.term) return "an entry of an earlier term";
-  if (header.bytes > bytes.size()) return "an entry that does not fit into its segment";
+  if (!is_entry(header, seed_)) return "the header is invalid or its checksum does not match";
+  if (header.index != end_.index + 1) return "the entry has the wrong index";
+  if (header.chain != end_.chain) return "the entry is not chained to the previous entry";
+  if (header.first_lsn != end_.next_lsn) return "the entry does not begin with the next record";
+  if (header.term < end_.term) return "the entry belongs to an earlier term";
+  if (header.bytes > bytes.size()) return "the entry extends past the end of the segment";
   const auto body = bytes.subspan(sizeof header, header.bytes - sizeof header);
-  return is_body(header, body) ? nullptr : "an entry whose body does not fit its checksum";
+  return is_body(header, body) ? nullptr : "the checksum of the entry's body does not match";
 }
 
 }  // namespace casbook::journal

@@ -39,21 +39,21 @@ Result<void> check(const SegmentHeader& header, uint64_t file_bytes) {
     return Error{.code = code, .detail = std::move(detail)};
   };
   if (header.magic != kSegmentMagic)
-    return error(Code::foreign_file, "it does not begin as a segment does");
+    return error(Code::foreign_file, "the file is not a journal segment");
   if (header.format != kJournalFormat)
     return error(header.format > kJournalFormat ? Code::format_newer : Code::format_older,
-                 "format " + std::to_string(header.format) + ", this program knows " +
-                     std::to_string(kJournalFormat));
+                 "the segment has format " + std::to_string(header.format) +
+                     ", but this release reads format " + std::to_string(kJournalFormat));
   if (header.header_bytes != sizeof(SegmentHeader) ||
       header.checksum != checksum_of(header, header.journal_id))
-    return error(Code::damaged, "the checksum of the segment's header does not fit");
+    return error(Code::damaged, "the checksum of the segment's header does not match");
   if (header.journal_id == 0 || header.number == 0 || header.first_index == 0 ||
       header.next_lsn == 0 || header.bytes % kBlockBytes != 0)
-    return error(Code::damaged, "the segment's header contradicts itself");
+    return error(Code::damaged, "the segment's header is inconsistent");
   if (file_bytes != header.bytes)
-    return error(
-        file_bytes < header.bytes ? Code::truncated : Code::damaged,
-        std::to_string(file_bytes) + " bytes, its header says " + std::to_string(header.bytes));
+    return error(file_bytes < header.bytes ? Code::truncated : Code::damaged,
+                 "the file has " + std::to_string(file_bytes) +
+                     " bytes, but its header specifies " + std::to_string(header.bytes));
   return {};
 }
 

@@ -15,7 +15,7 @@ namespace {
 constexpr BlockFile kMark{.name = "install",
                           .magic = 0x4e494b4f4f4243,  // "CBOOKIN"
                           .format = 1,
-                          .what = "mark of a copy"};
+                          .what = "marker of a received copy"};
 
 struct MarkBlock {
   uint64_t magic;

@@ -23,8 +23,8 @@ struct CellDifference {
   uint64_t in_book, in_record;
 
   std::string describe(const log::Change& change) const {
-    return name_place(change) + what + " " + std::to_string(in_book) + ", the record says " +
-           std::to_string(in_record);
+    return name_place(change) + what + " " + std::to_string(in_book) +
+           " in the book, but the record expects " + std::to_string(in_record);
   }
 };
 

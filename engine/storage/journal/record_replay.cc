@@ -77,7 +77,7 @@ const char* check_places(const uint64_t* words, const CellMap& map) {
     if (change.unit() != last) last_words = map.words_of(change.unit());
     last = change.unit();
     const uint32_t word = change.mode() == Mode::guard ? 0 : change.word();
-    if (word >= last_words) return "a record that names a cell which is not there";
+    if (word >= last_words) return "the record names a cell that the book does not have";
   }
   return nullptr;
 }
@@ -97,7 +97,7 @@ std::string compare_record(const uint64_t* words, const commit::Store& store) {
 const char* take_record(const uint64_t* words, const RecordRun& run, const CellMap& map,
                         RunResult& result) {
   const Position position{words[2]};
-  if (!is_position(position, result.lsn, run.term)) return "a record of another position";
+  if (!is_position(position, result.lsn, run.term)) return "the record has the wrong position";
   if (result.lsn > run.to_lsn) return nullptr;
   result.last_position = position.value;
   if (result.lsn < run.from_lsn) return nullptr;
@@ -116,11 +116,11 @@ RunResult check_run(const RecordRun& run, const CellMap& map) {
     const uint32_t count = length_of(words);
     const bool is_whole = count != 0 && log::is_record(words.first(count));
     result.fault = is_whole ? take_record(words.data(), run, map, result)
-                            : "no record, or its checksum does not fit";
+                            : "the record is invalid or its checksum does not match";
     if (result.fault) return result;
     words = words.subspan(count);
   }
-  if (!words.empty()) result.fault = "more than the records that it should hold";
+  if (!words.empty()) result.fault = "there is extra data after the last record";
   return result;
 }
 

@@ -116,9 +116,9 @@ void Replay::fill(Batch& batch) {
     is_over_ = has_met_resize_;
     if (is_over_) return;
     if (static_cast<EntryType>(header.type) != EntryType::records)
-      fault = "an entry of a type that this program does not know";
+      fault = "the entry has a type that this release does not know";
     else if ((*entry)->body.size() % sizeof(uint64_t) != 0)
-      fault = "an entry whose body is no whole number of words";
+      fault = "the length of the entry's body is not a multiple of 8 bytes";
     if (fault) pipeline_.fail(header.index, damage((*entry)->segment, (*entry)->offset, fault));
     is_over_ = fault != nullptr;
     if (is_over_) return;
@@ -175,14 +175,14 @@ bool Replay::apply(const Batch& batch) {
 
 Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> words) {
   const Position position{words.size() < log::kRecordHeadWords ? 0 : words[2]};
-  const char* fault = "no record, or its checksum does not fit";
+  const char* fault = "the record is invalid or its checksum does not match";
   if (log::is_record(words)) {
     const RebuiltCells cells(store);
     fault = replay_record(words.data(), cells);
   }
   if (!fault) return {};
   return Error{.code = Code::damaged,
-               .detail = "record of position " + std::to_string(position.value) + ": " + fault};
+               .detail = "record at position " + std::to_string(position.value) + ": " + fault};
 }
 
 Result<Replayed> replay(const commit::Store& store, const Storage& storage, uint64_t journal_id,

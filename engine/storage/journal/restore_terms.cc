@@ -26,7 +26,7 @@ BlockFile describe_note(const std::string& name) {
   return {.name = name.c_str(),
           .magic = 0x53524b4f4f4243,  // "CBOOKRS"
           .format = 1,
-          .what = "note of restores"};
+          .what = "list of restores"};
 }
 
 }  // namespace

@@ -56,17 +56,19 @@ Result<uint64_t> read_records(const Storage& storage, uint64_t journal_id, uint6
       const uint64_t lsn = Position{words[2]}.lsn();
       if (lsn >= from && lsn < to) sink(words);
     });
-    if (!is_whole) return missing(storage, "the records of entry " + std::to_string(header.index));
+    if (!is_whole)
+      return missing(storage,
+                     "the records of entry " + std::to_string(header.index) + " are invalid");
     if (header.first_lsn + header.count >= to) return header.index;
   }
-  return missing(storage, "it ends at lsn " + std::to_string(reader.end().next_lsn) +
-                              ", records up to lsn " + std::to_string(to) + " are missing");
+  return missing(storage, "the journal ends at lsn " + std::to_string(reader.end().next_lsn) +
+                              ", so the records up to lsn " + std::to_string(to) + " are missing");
 }
 
 Result<JournalEnd> end_at(const Storage& storage, uint64_t journal_id, uint64_t lsn) {
   auto segments = list_segments(storage, journal_id, lsn + 1);
   if (!segments) return segments.error();
-  if (segments->empty()) return missing(storage, "it has no segments");
+  if (segments->empty()) return missing(storage, "the journal has no segments");
   const uint64_t last_number = segments->back().number;
   if (const SegmentHeader& first = segments->front().header; first.next_lsn == lsn + 1)
     return JournalEnd{.segment = last_number,
@@ -86,7 +88,8 @@ Result<JournalEnd> end_at(const Storage& storage, uint64_t journal_id, uint64_t 
     }
     if (!*entry || end.next_lsn > lsn + 1) break;
   }
-  return missing(storage, "no entry ends with lsn " + std::to_string(lsn) + ", which was durable");
+  return missing(storage, "no entry ends with lsn " + std::to_string(lsn) +
+                              ", although that record was durable");
 }
 
 namespace {

@@ -18,9 +18,12 @@ int Shortage::wait_out(const std::function<int()>& call) const {
   // Progress: the operator's, who lifts the limit or stops the daemon.
   for (; may_pass(failure) && limits.may_wait(); failure = call()) {
     const bool needs_room = failure == ENOSPC || failure == EDQUOT;
-    limits.report("journal_waits",
-                  arena::os_error(failure, "the journal waits in", directory).detail +
-                      (needs_room ? ": make room there; snapshots keep old blocks" : ""));
+    limits.report(
+        "journal_waits",
+        arena::os_error(failure, "the journal is waiting to write in", directory).detail +
+            (needs_room
+                 ? ". Free some disk space there. File system snapshots may be holding old blocks"
+                 : ""));
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   if (!may_pass(failure)) limits.report("journal_waits", {});

@@ -9,7 +9,7 @@ namespace {
 constexpr BlockFile kFile{.name = "state",
                           .magic = 0x54534b4f4f4243,  // "CBOOKST"
                           .format = 1,
-                          .what = "journal's state",
+                          .what = "journal state file",
                           .keeps_room = true};
 
 // One block.

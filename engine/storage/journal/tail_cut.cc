@@ -99,7 +99,8 @@ Result<void> cut_tail(Storage& storage, const TailCut& cut) {
     const std::string name = segment_name(*number);
     if (storage.open(name + ".cut", Storage::Access::read))
       return Error{.code = Code::book_exists,
-                   .detail = storage.describe() + "/" + name + ".cut: move it away first"};
+                   .detail = storage.describe() + "/" + name +
+                             ".cut already exists. Move it to another directory first"};
     if (auto done = storage.rename(name, name + ".cut"); !done) return done;
     if (auto done = storage.sync_directory(); !done) return done;
   }

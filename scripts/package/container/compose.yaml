@@ -1,4 +1,4 @@
-# Three hosts of one book, to try a group on one machine. They share its disk and its power.
+# A cluster of three hosts on one machine, for trying casbook. It does not survive the loss of that machine.
 x-casbook: &casbook
   image: casbook
   read_only: true
@@ -9,8 +9,8 @@ x-casbook: &casbook
 x-host: &host
   <<: *casbook
   depends_on: {key: {condition: service_completed_successfully}}
-  shm_size: 64m   # twice the book
-  ipc: shareable  # a payer's container says `ipc: service:host1`
+  shm_size: 64m   # twice the size of the book
+  ipc: shareable  # give a paying container `ipc: service:host1`
   tmpfs: [/tmp]
   restart: on-failure
   stop_grace_period: 2m

@@ -24,7 +24,7 @@ class Page(Scene):
     def test_it_shows_payments_refusals_tables_leases_and_events_as_they_come(self) -> None:
         host, browser = self.served_host(), self.browser
         browser.call("Page.navigate", url=host.url + "/ui")
-        browser.await_text("total", "0 in all")
+        browser.await_text("total", "0 in total")
         host.run(payment("first"))
         for _ in range(2):
             host.run("pay till --id no --debit bob --credit bank --amount 1 --ledger EUR", 1)
@@ -37,7 +37,7 @@ class Page(Scene):
         browser.await_text("leases", f"{MARKUP} </script>\\xff{'w' * 80} never 1")
         browser.await_text("events", "checkpoint_taken")
         self.assertEqual(browser.evaluate("document.querySelectorAll('main img, main b').length"), 0)
-        self.assertEqual(browser.text("total"), "1 in all")
+        self.assertEqual(browser.text("total"), "1 in total")
         self.assertRegex(browser.text("refusals"), r"insufficient_available \S+ 1 account_missing \S+ 1$")
         self.assertRegex(browser.text("tables"), r"accounts 4 2,000 [\d.]+ (min|h|d) .* holds 1 ")
 
@@ -61,7 +61,7 @@ class Page(Scene):
         browser.call("Page.navigate", url=dead.url + "/ui")
         browser.await_text("hosts", " leader ")
         dead.daemon.end()
-        browser.await_text("status", "this host does not answer; shown as of")
+        browser.await_text("status", "The daemon is not responding. Last updated at")
         group.run(payment(1))
         browser.call("Page.navigate", url=group.leader().url + "/ui")
         browser.await_text("troubles", f"node_silent node {dead.node}")

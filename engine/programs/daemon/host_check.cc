@@ -35,13 +35,13 @@ Result<void> check_journal(const Config& config) {
   const std::string& directory = config.journal.directory;
   if (const std::string missing = journal::find_missing_parent(directory); !missing.empty())
     return base::bad_argument("journal.directory: " + missing +
-                              " does not exist: create or mount it");
+                              " does not exist. Create or mount it");
   const bool is_there = access(directory.c_str(), F_OK) == 0;
   const auto written =
       (std::filesystem::path(directory) / (is_there ? "." : "..")).lexically_normal();
   if (access(written.c_str(), W_OK | X_OK) != 0)
     return base::bad_argument("journal.directory: expected " + written.string() +
-                              " to be a directory that this user may write");
+                              " to be a directory that this user can write to");
   if (!config.journal.in_memory)
     if (auto on_disk = expect_disk(directory); !on_disk) return on_disk;
   if (!is_there) return {};
@@ -65,9 +65,10 @@ Result<void> check_memory(const Config& config) {
   if (has_room(book->directory, header->file_bytes) || Book::observe(config.book, book->directory))
     return {};
   return base::error_of(Code::no_memory,
-                        "arena.directory: " + book->directory + " has no room for a book of " +
+                        "arena.directory: " + book->directory +
+                            " does not have enough free space for a book of " +
                             std::to_string((header->file_bytes >> 20) + 1) +
-                            " MiB: make room, or lower arena.accounts and arena.payments");
+                            " MiB. Free some memory, or lower arena.accounts and arena.payments");
 }
 
 // Returns the size of the book's file. A book that exists keeps its limits, whatever is configured.
@@ -121,11 +122,12 @@ Result<void> check_address_space(const Config& config) {
   const uint64_t bytes = estimate_address_bytes(config);
   if (limit.rlim_cur >= bytes) return {};
   constexpr uint64_t kSlackMiB = 4;  // the program's own size differs from start to start
-  return base::error_of(Code::no_memory,
-                        "a daemon of this book needs " + std::to_string((bytes >> 20) + kSlackMiB) +
-                            " MiB of address space, " + std::to_string(limit.rlim_cur >> 20) +
-                            " MiB are allowed: raise ulimit -v (LimitAS=), or limit memory instead "
-                            "(MemoryMax=)");
+  return base::error_of(
+      Code::no_memory,
+      "the daemon for this book needs " + std::to_string((bytes >> 20) + kSlackMiB) +
+          " MiB of address space, but the limit is " + std::to_string(limit.rlim_cur >> 20) +
+          " MiB. Raise ulimit -v (LimitAS=), or limit memory instead "
+          "(MemoryMax=)");
 }
 
 std::vector<Error> check_host(const Config& config) {

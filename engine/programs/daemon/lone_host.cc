@@ -58,7 +58,8 @@ class LoneHost {
     for (const char* name : {"add", "remove", "promote", "transfer", "move"})
       commands.add(name, [](const auto&...) -> Result<Json> {
         return base::error_of(Code::not_served,
-                              "one host keeps this book: see casbook cluster grow");
+                              "this book is served by a single host, not a cluster. To turn it "
+                              "into a cluster, see `casbook cluster grow`");
       });
     const auto path = control_path(config_.create.directory, config_.book);
     auto opened = path ? ControlSocket::open(*path, std::move(commands)) : path.error();
@@ -76,7 +77,9 @@ class LoneHost {
     if (!next) return next.error();
     {
       const std::lock_guard lock(mutex_);
-      if (growth_) return base::error_of(Code::backpressure, "the book is growing already");
+      if (growth_)
+        return base::error_of(Code::backpressure,
+                              "another `casbook cluster grow` is already in progress");
       if (auto able = expect_able_to_grow(*next, storage_, arena_); !able) return able.error();
       if (request["command"] != "grow") return Json::object();
       growth_ = next->cluster;
@@ -89,7 +92,7 @@ class LoneHost {
       const Result<void> founded = outcome.get();
       return founded ? Result<Json>(Json::object()) : founded.error();
     }
-    return base::error_of(Code::not_served, "this daemon stops: nothing is changed");
+    return base::error_of(Code::not_served, "the daemon is stopping. Nothing was changed");
   }
 
   std::optional<ClusterConfig> growth_asked() {
@@ -187,7 +190,11 @@ class LoneHost {
   Result<void> close() {
     notify_stopping();
     log_event(Severity::info, "stopping", {{"book", config_.book}});
-    if (opened_.is_adopted) return give_up({.code = Code::wait_cancelled, .detail = "adoption"});
+    if (opened_.is_adopted)
+      return give_up(
+          {.code = Code::wait_cancelled,
+           .detail =
+               "the daemon was stopped before it finished the adoption of the existing book"});
     // Once more where a quarantine was lifted meanwhile. Bounded by those who do that.
     do {
       arena_.shut();

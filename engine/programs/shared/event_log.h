@@ -3,7 +3,7 @@
 //
 //   ts=2026-11-26T10:00:00.123Z level=info event=segment_opened segment=3 bytes=67108864
 //
-// ../daemon/README.md of this folder lists the events. Names of books, paths, counts and positions appear;
+// engine/docs/monitoring.md lists the events. Names of books, paths, counts and positions appear;
 // ids of accounts and payments, amounts and what callers wrote never do.
 #pragma once
 

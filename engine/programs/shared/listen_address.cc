@@ -44,7 +44,7 @@ Result<arena::OsFile> listen_at(const std::string& text) {
       bind(file.fd(), reinterpret_cast<const sockaddr*>(&address->v6), sizeof address->v6) == 0 &&
       listen(file.fd(), SOMAXCONN) == 0)
     return file;
-  return base::error_of(Code::io_error, arena::os_error(errno, "cannot listen at", text).detail);
+  return base::error_of(Code::io_error, arena::os_error(errno, "cannot listen on", text).detail);
 }
 
 bool is_missing_address(const std::string& text) {

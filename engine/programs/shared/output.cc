@@ -59,7 +59,7 @@ bool flush_output() { return output_failure == 0 && note(std::fflush(stdout) == 
 bool finish_output() {
   flush_output();
   if (output_failure == 0 || output_failure == EPIPE) return true;
-  print_error(std::string("standard output: ") + std::strerror(output_failure));
+  print_error(std::string("cannot write to standard output: ") + std::strerror(output_failure));
   return false;
 }
 

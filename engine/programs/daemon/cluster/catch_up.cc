@@ -226,12 +226,14 @@ Result<Left> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
         return installed.error();
       return Left::to_reopen;
     }
-    raise_trouble({.name = "copy_failed",
-                   .subject = std::to_string(server.id),
-                   .severity = Severity::warn,
-                   .text = "this node waits for a copy (" + copy.error().detail +
-                           "): a host of the group has to run with the same key and cluster.id"},
-                  {{"from", server.id}, {"error", copy.error().message()}});
+    raise_trouble(
+        {.name = "copy_failed",
+         .subject = std::to_string(server.id),
+         .severity = Severity::warn,
+         .text =
+             "this node is waiting for a copy of the book (" + copy.error().detail +
+             "). Check that a member of the cluster is running, with the same key and cluster.id"},
+        {{"from", server.id}, {"error", copy.error().message()}});
     if (copy.error().code == Code::foreign_journal || is_of_own_disk(copy.error()))
       return copy.error();
     if (stop.has_come_within(kRetryNs)) return Left::stopped;

@@ -118,7 +118,7 @@ Result<CatchUpChannel> CatchUpChannel::connect(const std::string& address,
   std::array<std::byte, transport::kStreamWelcomeBytes> welcome;
   if (auto done = steps.read(welcome); !done) return done.error();
   if (!stream.take_welcome(welcome))
-    return not_believed("who answers has another key, or is another node or version");
+    return not_believed("the peer has a different key, node ID or protocol version");
   if (auto done = steps.write(stream.proof()); !done) return done.error();
   return CatchUpChannel(std::move(*opened), std::move(stream), options, name.server);
 }
@@ -138,13 +138,13 @@ Result<CatchUpChannel> CatchUpChannel::accept(OsFile socket, const transport::Cl
   if (!stream) {
     const auto version = SealedStream::version_of(hello);
     if (version && *version > transport::kStreamVersion)
-      return not_believed("the other speaks a newer version: upgrade this one");
-    return not_believed("no greeting of this cluster, for this node, by a key of it");
+      return not_believed("the peer uses a newer version of the protocol. Upgrade this host");
+    return not_believed("the peer's handshake is for a different cluster, node or key");
   }
   if (auto done = steps.write(stream->welcome()); !done) return done.error();
   std::array<std::byte, transport::kStreamProofBytes> proof;
   if (auto done = steps.read(proof); !done) return done.error();
-  if (!stream->take_proof(proof)) return not_believed("the other does not know the key");
+  if (!stream->take_proof(proof)) return not_believed("the peer does not have the cluster's key");
   const uint64_t peer = stream->client();
   return CatchUpChannel(std::move(socket), std::move(*stream), options, peer);
 }
@@ -161,11 +161,11 @@ Result<void> CatchUpChannel::receive(std::vector<std::byte>& plain, bool& is_las
   std::array<std::byte, transport::kStreamFrameHeadBytes> head;
   if (auto done = steps.read(head); !done) return done;
   const auto bytes = SealedStream::bytes_of(head);
-  if (!bytes) return not_believed("a frame of no length that there is");
+  if (!bytes) return not_believed("received a frame with an invalid length");
   frame_.resize(*bytes);
   if (auto done = steps.read(frame_); !done) return done;
   if (!stream_.open(frame_, plain, is_last))
-    return not_believed("a frame that the other did not seal, or out of its order");
+    return not_believed("received a frame that failed authentication or is out of order");
   return {};
 }
 
@@ -176,15 +176,16 @@ const char* text_of(CatchUpAnswer answer) {
     case CatchUpAnswer::yes:
       return "yes";
     case CatchUpAnswer::busy:
-      return "it is busy with others";
+      return "the sender is busy with copies for other nodes";
     case CatchUpAnswer::other_shape:
-      return "its book has another shape";
+      return "the two books differ in their limits, format or origin";
     case CatchUpAnswer::other_disk:
-      return "this node was known there with another disk: one that lost its disk needs a new id";
+      return "the requesting node was known with a different disk. A node that lost its disk needs "
+             "a new ID";
     case CatchUpAnswer::cannot:
-      return "its own journal does not give a copy";
+      return "the sender cannot read a copy from its journal";
   }
-  return "an answer that is none";
+  return "malformed reply";
 }
 
 std::array<std::byte, 32> encode(const CatchUpRequest& request) {

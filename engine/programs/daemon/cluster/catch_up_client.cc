@@ -12,7 +12,7 @@ Error refused(const CatchUpQuestion& question, std::span<const std::byte> plain)
                                                         : Code::damaged;
   return {.code = code,
           .detail = "node " + std::to_string(question.name.server) + " at " + question.address +
-                    " gives no copy: " + text_of(answer)};
+                    " refused to send a copy: " + text_of(answer)};
 }
 
 Result<CatchUpChannel> ask_for_copy(const transport::ClusterKeys& keys,
@@ -42,7 +42,7 @@ Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& qu
     if (auto taken = target.take(plain); !taken) return taken;
   }
   if (!target.is_whole())
-    return Error{.code = Code::damaged, .detail = "the copy ended before its end"};
+    return Error{.code = Code::damaged, .detail = "the copy of the book is incomplete"};
   return {};
 }
 
@@ -70,7 +70,8 @@ Result<journal::CopyBegin> peek_at_copy(const transport::ClusterKeys& keys,
       channel->receive(plain, is_last) ? journal::decode_copy_message(plain) : std::nullopt;
   if (const auto* begin = message ? std::get_if<journal::CopyBegin>(&*message) : nullptr)
     return *begin;
-  return Error{.code = Code::damaged, .detail = "the copy has no beginning"};
+  return Error{.code = Code::damaged,
+               .detail = "the first message of the copy is missing or malformed"};
 }
 
 }  // namespace casbook::daemon

@@ -14,7 +14,7 @@ Result<Json> ClusterNode::handle_resize_request(const Json& request) {
   const auto limits = read_new_limits(request);
   if (!limits) return limits.error();
   const std::unique_lock resizing(resizing_, std::try_to_lock);
-  if (!resizing) return base::error_of(Code::backpressure, "another resize is under way");
+  if (!resizing) return base::error_of(Code::backpressure, "another resize is in progress");
   std::unique_lock lock(mutex_);
   if (auto able = expect_able_to_resize(); !able) return able.error();
   lock.unlock();

@@ -14,7 +14,8 @@ namespace {
 constexpr int64_t kDiagnosisEveryNs = 250 * base::kNsPerMs;
 // A restart takes less. A peer that is refused greets six times a second.
 constexpr int64_t kSilenceNs = 2000 * base::kNsPerMs, kRefusalKeptNs = 5000 * base::kNsPerMs;
-constexpr const char* kHowToEmpty = "move its journal directory away, `casbook destroy` its book";
+constexpr const char* kHowToEmpty =
+    "move its journal directory away, run `casbook destroy` on its book";
 
 // Returns the settings of `some` that `other` does not have.
 std::string settings_beyond(const std::string& some, const std::string& other) {
@@ -84,50 +85,56 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
   };
   switch (refusal.reason) {
     case Refusal::Reason::none:
-      return raise("node_silent", peer.id, Severity::warn,
-                   peer.name() +
-                       " is not heard: start its daemon; if that runs, compare its address in "
-                       "cluster.nodes on both hosts, and let UDP and TCP pass on that port; "
-                       "if a majority of the disks is lost for good, see casbook cluster recover");
+      return raise(
+          "node_silent", peer.id, Severity::warn,
+          peer.name() +
+              " is not responding. Start its daemon. If the daemon is running, compare its address "
+              "in cluster.nodes on both hosts, and allow UDP and TCP on that port. If a majority "
+              "of the disks is permanently lost, see `casbook cluster recover`");
     case Refusal::Reason::version:
       return explain_version(peer, refusal.number);
     case Refusal::Reason::group:
-      return say("other_cluster", "has another cluster.id than this host's, " + config_.cluster.id +
-                                      ": correct it on the odd host, " + kHowToEmpty +
-                                      ", and start it again");
+      return say("other_cluster", "has a different cluster.id from this host's, which is " +
+                                      config_.cluster.id +
+                                      ". On the misconfigured host, correct cluster.id, " +
+                                      kHowToEmpty + ", and restart its daemon");
     case Refusal::Reason::key:
       return say("other_key",
-                 "seals with key " +
-                     transport::text_of(static_cast<transport::KeyId>(refusal.number)) +
-                     ", this host with " + transport::text_of(keys.sealing_id()) +
-                     ": copy the group's cluster.key_file to the odd host, and start it again");
+                 "uses key " + transport::text_of(static_cast<transport::KeyId>(refusal.number)) +
+                     ", but this host uses " + transport::text_of(keys.sealing_id()) +
+                     ". Copy the cluster's key file (cluster.key_file) to the host with the wrong "
+                     "key, and restart its daemon");
     case Refusal::Reason::deaf:
       return say("node_deaf",
-                 "is heard, but its answers do not come: correct the address of node " +
+                 "can reach this host, but does not reply to it. Check the address of node " +
                      std::to_string(config_.cluster.node) +
-                     " in its cluster.nodes, and let UDP pass both ways");
+                     " in its cluster.nodes, and allow UDP in both directions");
     case Refusal::Reason::address:
-      return say(
-          "other_address",
-          "says that its address is " + refusal.text +
-              ": make cluster.nodes equal on all hosts, and start those again that were wrong");
+      return say("other_address", "reports its address as " + refusal.text +
+                                      ". Make cluster.nodes the same on all hosts, and restart "
+                                      "each daemon whose file you changed");
     case Refusal::Reason::shape: {
       const std::string theirs = settings_beyond(refusal.text, settings_);
       return say("other_shape",
                  theirs.empty()
-                     ? std::string("has the book of another backup, or a disk from before `cluster "
-                                   "grow` or `cluster recover`: on the odd host, ") +
-                           kHowToEmpty + ", and start it with join = true"
-                     : "has " + theirs + ", this host " + settings_beyond(settings_, refusal.text) +
-                           ": correct the odd host's configuration, " + kHowToEmpty +
-                           ", and start it again; with join = true if the format differs");
+                     ? std::string("and this host were restored from different backups, or one of "
+                                   "them has a disk from before `cluster grow` or `cluster "
+                                   "recover`. On the host with the wrong data, ") +
+                           kHowToEmpty + ", and start its daemon with join = true"
+                     : "has " + theirs + ", but this host has " +
+                           settings_beyond(settings_, refusal.text) +
+                           ". On the misconfigured host, correct the configuration, " +
+                           kHowToEmpty +
+                           ", and restart its daemon. If the format differs, also set join = true");
     }
     case Refusal::Reason::disk: {
-      const std::string advice = "it lost its disk: remove it, or give it a new id";
+      const std::string advice =
+          "it has lost its disk. Remove it with `casbook cluster remove`, then add it again under "
+          "a new ID";
       const auto& [name, subject] =
           *standing_.emplace("disk_refused", std::to_string(peer.id)).first;
       return raise_trouble(
-          {name, subject, Severity::error, peer.name() + " is refused, for " + advice},
+          {name, subject, Severity::error, peer.name() + " is refused because " + advice},
           {{"node", peer.id}, {"advice", advice}});
     }
   }
@@ -137,8 +144,8 @@ void Diagnosis::compare_files(uint64_t node, const std::string& theirs) {
   const std::string differences = compare_host_settings(config_, theirs);
   if (differences.empty()) return;
   raise("config_differs", node, Severity::warn,
-        "the file of node " + std::to_string(node) + " differs from this host's: " + differences +
-            "; correct the odd one, and restart its daemon");
+        "the configuration of node " + std::to_string(node) + " differs from this host's: " +
+            differences + ". Correct the file that is wrong, and restart that host's daemon");
 }
 
 void Diagnosis::explain_version(const Peer& peer, uint64_t version) {
@@ -146,11 +153,12 @@ void Diagnosis::explain_version(const Peer& peer, uint64_t version) {
   const auto& [name, subject] =
       *standing_.emplace(is_newer ? "newer_node" : "older_node", std::to_string(peer.id)).first;
   const std::string text =
-      peer.name() + (is_newer
-                         ? " runs a later release than this host's, " CASBOOK_VERSION
-                           ", and cannot work with it: upgrade this host"
-                         : " runs release 0.1, which cannot work with this host's, " CASBOOK_VERSION
-                           ": install this release there, and start it again");
+      peer.name() +
+      (is_newer
+           ? " runs a later release, which cannot work with this host's release " CASBOOK_VERSION
+             ". Upgrade this host"
+           : " runs release 0.1, which cannot work with this host's release " CASBOOK_VERSION
+             ". Upgrade that node, and restart its daemon");
   raise_trouble({name, subject, is_newer ? Severity::error : Severity::warn, text},
                 {{"node", peer.id},
                  {"address", peer.address},
@@ -164,18 +172,20 @@ void Diagnosis::explain_disk(uint64_t node, const transport::DiskNotice& notice)
   if (notice.is_older)
     raise("older_disk", node, Severity::warn,
           name +
-              " has an older copy of its disk, and neither votes nor stands until it has caught up "
-              "with a leader: if none is elected, start the hosts that are down, or run `casbook "
-              "cluster recover`");
+              " is running on an older copy of its disk. It cannot vote or be elected until it has "
+              "caught up with a leader. If no leader is elected, start the hosts that are down, or "
+              "run `casbook cluster recover`");
   if (notice.refused_leader == 0) return;
   const std::string from =
       notice.shared.value != 0 ? "from lsn " + std::to_string(notice.shared.lsn() + 1) + " " : "";
   raise("history_forked", node, Severity::error,
         name + " has acknowledged records, " + from + "up to lsn " +
             std::to_string(notice.last.lsn()) + " of term " + std::to_string(notice.last.term()) +
-            ", that the leader lacks: an older copy of a disk elected it. That node does not "
-            "follow and keeps its disk. List the payments there by `casbook journal dump`, send "
-            "them to the leader again under their ids, then remove the node, " +
+            ", that the leader lacks, because a node with an older copy of its disk voted for that "
+            "leader. To preserve these records, " +
+            name +
+            " does not follow the leader. List its payments with `casbook journal dump`, and "
+            "resend them to the leader with the same IDs. Then remove the node, " +
             kHowToEmpty + ", and add it with join = true");
 }
 

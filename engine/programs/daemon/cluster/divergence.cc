@@ -30,9 +30,10 @@ Result<ArenaSource> plan_sound_part(const DivergentRecord& divergent) {
   ArenaSource source = divergent.source;
   source.to_lsn = Position{divergent.refusal.position}.lsn() - 1;
   if (source.to_lsn == 0 || source.to_lsn < Position{source.header.position}.lsn())
-    return base::error_of(Code::damaged,
-                          "this journal does not reach back before the divergent record: use the "
-                          "journal of another host, or a backup");
+    return base::error_of(
+        Code::damaged,
+        "this journal does not reach back to before the divergent record. Use the "
+        "journal of another host, or a backup");
   return source;
 }
 
@@ -56,7 +57,8 @@ Result<void> read_records_after(
       if (taken && Position{words[2]}.lsn() > lsn) taken = take(words);
     });
     if (!is_whole)
-      return base::error_of(Code::damaged, "the records of entry " + std::to_string(header.index));
+      return base::error_of(Code::damaged, "journal entry " + std::to_string(header.index) +
+                                               " contains malformed records");
   }
   return taken;
 }

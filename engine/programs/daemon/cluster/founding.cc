@@ -34,10 +34,11 @@ raft::Configuration founders_of(const ClusterConfig& cluster, raft::ServerRole r
 }
 
 Error superseded(const journal::Storage& storage) {
-  return base::error_of(Code::foreign_journal,
-                        "the group was recovered without " + storage.describe() +
-                            ", which may have payments that it lacks: move the directory away, "
-                            "casbook destroy the book, and start with join = true");
+  return base::error_of(
+      Code::foreign_journal,
+      "the cluster was recovered without " + storage.describe() +
+          ", which may contain payments that the cluster lacks. Move the directory away and keep "
+          "it, run `casbook destroy` on the book, and start the daemon with join = true");
 }
 
 }  // namespace
@@ -48,7 +49,8 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
   if (auto sound = raft::check(members); !sound) return sound;
   const uint64_t id = founding.state.journal_id, term = founding.entry_term();
   if (founding.state.reserved_term + 1 >= kTermMax)
-    return base::error_of(Code::book_full, "terms: go on in another book");
+    return base::error_of(Code::book_full,
+                          "the book has used up its terms. Continue in a new book");
   const journal::KeptConfiguration kept{id, founding.end.index + 1, term, encode(members)};
   journal::WrittenAgain first{.entries = {{.index = kept.index,
                                            .first_lsn = founding.end.next_lsn,
@@ -80,9 +82,10 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
 Result<void> expect_founder_on_backup(const ClusterConfig& cluster,
                                       const journal::Storage& storage) {
   if (!cluster.is_joining) return {};
-  return base::bad_argument(
-      "cluster.join: expected an empty journal.directory, " + storage.describe() +
-      " holds a restored book: empty it to join, or set join = false to found a new group");
+  return base::bad_argument("cluster.join: expected an empty journal.directory, but " +
+                            storage.describe() +
+                            " contains a restored book. Empty the directory to join a cluster, or "
+                            "set join = false to start a new cluster from that book");
 }
 
 Result<void> found_on_backup(journal::Storage& storage, const Config& config,

@@ -65,7 +65,8 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
     if (journal::digest_cell_layout(next.header()) != order.layout_digest)
       return error_of(Code::format_newer,
-                      "the leader's release lays the book out otherwise: install it here");
+                      "the leader's release uses a different layout for the book. Install the same "
+                      "release on this host");
     const auto filled =
         fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
     if (!filled) return filled.error();

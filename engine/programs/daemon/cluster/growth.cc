@@ -28,7 +28,9 @@ constexpr milliseconds kFoundingTimeout = std::chrono::minutes(10);
 
 Result<void> expect_founder(const ClusterConfig& cluster) {
   if (!cluster.is_set())
-    return bad_argument("cluster: expected the section, with id, node, nodes and key_file");
+    return bad_argument(
+        "cluster: expected a [cluster] table with id, node, nodes and key_file in the "
+        "configuration");
   if (!cluster.is_joining) return {};
   return bad_argument("cluster.join: expected false on the host that has the book, got true");
 }
@@ -89,9 +91,10 @@ Result<Json> await_vote(const std::string& socket, uint64_t node, int64_t until_
     if (answer || answer.error().code == Code::bad_argument) return answer;
     if (base::monotonic_ns() < until_ns) continue;
     return error_of(Code::wait_timeout,
-                    "the book is a group's now, but node " + std::to_string(node) +
-                        " is not known to vote (" + answer.error().detail +
-                        "): it joins by itself when it is served with join = true and no journal");
+                    "the book now belongs to a cluster, but node " + std::to_string(node) +
+                        " is not confirmed as a voter yet (" + answer.error().detail +
+                        "). It joins automatically when its daemon starts with join = true and an "
+                        "empty journal directory");
   }
 }
 
@@ -123,20 +126,23 @@ Result<void> expect_able_to_grow(const Config& next, const journal::Storage& sto
   std::error_code ignored;
   if (!std::filesystem::equivalent(next.journal.directory, storage.describe(), ignored))
     return bad_argument("journal.directory: expected " + storage.describe() +
-                        ", which keeps the book, got " + next.journal.directory);
+                        ", which contains the book's journal, got " + next.journal.directory);
   if (!log::is_journaled(arena.store()))
-    return error_of(Code::not_served, "a daemon has to finish the adoption of the book first");
+    return error_of(Code::not_served,
+                    "the book has no complete journal yet. Start its daemon, and wait until it "
+                    "logs event=serving");
   if (arena.is_quarantined()) return Code::quarantined;
   if (arena.mapping().journal().state.load_relaxed() ==  // stale: the founding fails instead
       static_cast<uint64_t>(arena::JournalState::no_space))
-    return error_of(Code::no_space, storage.describe());
+    return error_of(Code::no_space, "free some disk space for " + storage.describe() + " first");
   if (arena.mapping().geometry().records < kGroupRecordsMin)
-    return bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
-                        " in a group: casbook resize the book first");
+    return bad_argument(
+        "records: expected at least " + std::to_string(kGroupRecordsMin) +
+        " in a cluster. Enlarge the record ring with `casbook resize --records` first");
   Book book = BookAccess::wrap(arena.core());
   const auto applier = book.open_session(), promoter = book.open_session();
   if (!applier || !promoter)
-    return error_of(Code::sessions_full, "a node needs two sessions of its own");
+    return error_of(Code::sessions_full, "the daemon of a cluster node needs two free sessions");
   return try_key_and_addresses(next.cluster);
 }
 

@@ -84,7 +84,7 @@ Result<std::shared_ptr<HostedArena::Arena>> HostedArena::open_arena() {
   const uint64_t id = log::journal_of(arena->store()).id;
   if (id != state_.journal_id)
     return Error{.code = Code::foreign_journal,
-                 .detail = arena->mapping().path() + " is not kept by the journal in " +
+                 .detail = arena->mapping().path() + " does not belong to the journal in " +
                            storage_.describe()};
   return arena;
 }
@@ -279,7 +279,9 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
   else if (resized.error().code != Code::wait_cancelled)
     log_event(Severity::error, "book_not_resized",
               {{"error", resized.error().message()},
-               {"hint", "the group has resized: mend the cause, and start this daemon again"}});
+               {"hint",
+                "the cluster has resized the book, but this host could not. Fix the error, then "
+                "start this daemon again"}});
   return resized;
 }
 

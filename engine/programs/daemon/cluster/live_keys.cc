@@ -22,8 +22,8 @@ Result<ClusterKeys> read_next(const std::string& file, const ClusterKeys& now) {
     return Error{.code = Code::bad_argument,
                  .detail = "key file " + file + ": expected key " +
                            transport::text_of(now.sealing_id()) +
-                           " among its keys, which this node seals with: swap before you drop, or "
-                           "restart the daemon"};
+                           " in the file, because this node still sends with it. Reload after "
+                           "`keygen --swap` and before `keygen --drop`, or restart the daemon"};
   return keys;
 }
 

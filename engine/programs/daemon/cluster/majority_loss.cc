@@ -37,7 +37,8 @@ void note_entry(const journal::Entry& entry, OwnDisk& own) {
 }
 
 Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Storage& storage) {
-  if (!cluster.is_set()) return base::bad_argument("cluster: expected the section of this node");
+  if (!cluster.is_set())
+    return base::bad_argument("cluster: expected this node's [cluster] table in the configuration");
   const auto state = journal::read_state(storage);
   if (!state) return state.error();
   if (auto own = expect_journal_of(cluster, storage, *state); !own) return own.error();
@@ -45,7 +46,9 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
   auto segments = journal::list_segments(storage, state->journal_id);
   if (!segments) return segments.error();
   if (segments->empty())
-    return base::error_of(Code::book_missing, storage.describe() + " has no log: it never joined");
+    return base::error_of(
+        Code::book_missing,
+        storage.describe() + " contains no log, because this node never joined the cluster");
   OwnDisk own{.state = *state, .shape = segments->back().header.shape, .members = {cluster.nodes}};
   if (const auto kept = journal::read_configuration(storage))
     if (auto members = raft::decode_configuration(kept->body)) own.members = *members;
@@ -84,16 +87,18 @@ std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk&
   MemberLog most{.term = own.end.term, .index = own.end.index};
   for (const MemberLog& member : members) {
     if (member.error && !member.is_gone)
-      return "node " + std::to_string(member.server.id) + " runs, and does not show its log (" +
-             member.error->detail + "): if the group goes on there, join it; else stop that daemon";
+      return "node " + std::to_string(member.server.id) +
+             " is running but did not report its log (" + member.error->detail +
+             "). If the cluster is working there, join it. Otherwise stop that daemon";
     voters += !member.error && member.server.is_voter();
     if (std::tie(member.term, member.index) > std::tie(most.term, most.index)) most = member;
   }
   if (2 * voters > own.members.voters())
-    return "a majority of the voters is there, and goes on by itself; if one of them runs on an "
-           "empty or older disk, stop it first";
+    return "a majority of the voters is available, so the cluster can continue without a recovery. "
+           "If one of them runs on an empty or older disk, stop it first";
   if (most.server.id == 0) return {};
-  return "node " + std::to_string(most.server.id) + " has most: run this on its host";
+  return "node " + std::to_string(most.server.id) +
+         " has the most recent log. Run this command on that host";
 }
 
 Result<Survey> ask_members(const ClusterConfig& cluster, const OwnDisk& own) {

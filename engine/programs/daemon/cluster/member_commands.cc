@@ -34,7 +34,7 @@ Result<MemberRequest> request_of(Kind kind, const Json& request) {
   MemberRequest asked{.kind = kind};
   const auto id = number_in(request, "id", 0);
   if (!id || (*id == 0 && kind != Kind::transfer))
-    return bad_argument("id: expected the number of a node, 1 or more");
+    return bad_argument("id: expected a node ID of 1 or more");
   asked.id = *id;
   const auto timeout_ms = number_in(request, "timeout_ms", kTimeoutMsDefault);
   if (!timeout_ms || *timeout_ms > kTimeoutMsMax)
@@ -43,7 +43,7 @@ Result<MemberRequest> request_of(Kind kind, const Json& request) {
   if (kind != Kind::add) return asked;
   const auto address = request.find("address");
   if (address == request.end() || !address->is_string())
-    return bad_argument("address: expected one like \"10.0.0.4:7400\"");
+    return bad_argument("address: expected an address like \"10.0.0.4:7400\"");
   asked.address = address->get<std::string>();
   if (!transport::parse_udp_address("", asked.address))
     return bad_argument("ADDRESS: expected an IPv4 address with a port, like 10.0.0.4:7400, got " +
@@ -67,7 +67,10 @@ Result<Json> carry_out(Kind kind, const Json& request, const MemberDoor& door,
     }
     std::this_thread::sleep_for(kLook);
   }
-  return Error{.code = Code::outcome_unknown, .detail = "this daemon stops"};
+  return Error{.code = Code::outcome_unknown,
+               .detail =
+                   "the daemon is stopping. Check `casbook cluster status` to see whether the "
+                   "change was made"};
 }
 
 }  // namespace

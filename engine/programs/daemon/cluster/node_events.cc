@@ -18,7 +18,8 @@ void log_quarantine(const replicate::Quarantine& quarantine, const HostedArena& 
     return log_event(Severity::error, "book_quarantined",
                      {{"error", quarantine.error->message()}, {"hint", log::kDivergenceAdvice}});
   if (!quarantine.divergence)
-    return log_event(Severity::error, "book_quarantined", {{"by", "whoever asked for it"}});
+    return log_event(Severity::error, "book_quarantined",
+                     {{"by", "an operator or an attached process"}});
   const replicate::Divergence& divergence = *quarantine.divergence;
   log_event(Severity::error, "book_diverged",
             {{"position", divergence.position.value},
@@ -73,8 +74,9 @@ void NodeEvents::tell_members(const replicate::Node& node) {
   members_ = all;
   log_event(Severity::info, "members", {{"members", text_of(all)}});
   if (was_one && !all.find(self))
-    log_event(Severity::warn, "removed",
-              {{"node", self}, {"hint", "this node is no member any more: stop it"}});
+    log_event(
+        Severity::warn, "removed",
+        {{"node", self}, {"hint", "this node was removed from the cluster. Stop its daemon"}});
 }
 
 // Once that it is so, and once that nothing more is expected of the book.

@@ -76,36 +76,39 @@ class Figures {
 
 void add_activity(Figures& figures, const BookActivity& status) {
   CASBOOK_SESSION_COUNTERS(CASBOOK_COUNTER_METRIC)
-  figures.add("takeovers_total", "Dead processes whose remains were taken over", status.takeovers);
+  figures.add("takeovers_total",
+              "Dead processes whose sessions and unfinished commits were cleaned up",
+              status.takeovers);
   figures.add("clock_ahead_seconds",
               "Seconds by which the host's wall clock is ahead of the date that the book expects",
               seconds(status.clock_ahead));
   figures.add("sessions", "Sessions in use", status.sessions);
-  figures.add("leases_held", "Leases held", status.leases_held);
+  figures.add("leases_held", "Leases that are currently held", status.leases_held);
   figures.add("leases_expired",
-              "Leases that have expired or lost their owner, and are not reused yet",
+              "Leases that have expired or lost their owner but are still in the table",
               status.leases_expired);
-  figures.add("lease_waiters", "Callers that wait for a lease", status.lease_waiters);
-  figures.add("lease_wait_longest_seconds", "How long the oldest of them has waited",
+  figures.add("lease_waiters", "Callers that are waiting for a lease", status.lease_waiters);
+  figures.add("lease_wait_longest_seconds",
+              "Time for which the longest-waiting caller has been waiting for a lease",
               seconds(status.lease_wait_longest));
-  figures.add("ring_records", "Records that the ring holds", status.records_held);
-  figures.add("ring_records_max", "Records that the ring can hold", status.records_max);
+  figures.add("ring_records", "Records currently in the record ring", status.records_held);
+  figures.add("ring_records_max", "Capacity of the record ring, in records", status.records_max);
   figures.add("payments_sustained_per_second",
-              "Payments that the window takes for ever, with ids of up to 16 bytes",
+              "Payment rate that the window can sustain indefinitely, with IDs of up to 16 bytes",
               status.payments_per_second_sustained);
   figures.add("payment_window_fill_ratio",
-              "How full the window of payment ids is; from 1 on payments may be refused",
+              "Fraction of the payment ID window in use. At 1, new payments may be refused",
               status.payments_fill);
   if (status.payments_full_in)
     figures.add("payment_window_full_seconds",
-                "Until the window is full if payments go on as fast as the last did",
+                "Estimated time until the payment ID window is full, at the recent payment rate",
                 seconds(*status.payments_full_in));
   for (const FollowerStatus& follower : status.followers)
-    figures.add("follower_lag_records", "Records that a follower still has to take", follower.lag,
-                {{"follower", follower.name}});
+    figures.add("follower_lag_records", "Records that a log subscriber has not read yet",
+                follower.lag, {{"follower", follower.name}});
   for (const FollowerStatus& follower : status.followers)
-    figures.add("follower_alive", "Whether the process of a follower lives", follower.alive,
-                {{"follower", follower.name}});
+    figures.add("follower_alive", "1 if the process of a log subscriber is running, otherwise 0",
+                follower.alive, {{"follower", follower.name}});
 }
 
 // Prometheus refuses a whole page for one label that is no UTF-8.
@@ -137,18 +140,19 @@ void add_lease_holders(Figures& figures, const api::Core& core) {
                    {"value", as_label(info.value)},
                    {"token", std::to_string(info.lease.token.value)}});
   };
-  add_each("lease_holder_since_seconds", "Date of the grant",
+  add_each("lease_holder_since_seconds", "Unix time at which the lease was granted",
            [](const LeaseInfo& info) { return info.since_ms / 1000; });
-  add_each("lease_holder_remaining_seconds", "Until it ends unless it is renewed",
+  add_each("lease_holder_remaining_seconds", "Time until the lease expires unless it is renewed",
            [](const LeaseInfo& info) { return seconds(info.remaining); });
-  add_each("lease_holder_waiters", "Callers that wait for it",
+  add_each("lease_holder_waiters", "Callers that are waiting for this lease",
            [](const LeaseInfo& info) { return info.waiters; });
 }
 
 void add_limits(Figures& figures, const api::Core& core, const BookActivity& activity) {
   const auto add_fill = [&](const std::string& table, uint64_t count, uint64_t count_max) {
-    figures.add(table + "_max", "So many the book can hold (casbook resize)", count_max);
-    figures.add(table + "_fill_ratio", "Share of them in use; at 1 another is refused",
+    figures.add(table + "_max", ("Maximum number of " + table + " in the book").c_str(), count_max);
+    figures.add(table + "_fill_ratio",
+                ("Fraction of the book's capacity for " + table + " that is in use").c_str(),
                 static_cast<double>(count) / static_cast<double>(std::max<uint64_t>(count_max, 1)));
   };
   const arena::Geometry& geometry = core.mapping->geometry();
@@ -159,42 +163,46 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
   add_fill("holds", book::estimate_holds_used(core.store, core.tables), arena::holds_of(geometry));
   for (const Code code : arena::kCountedDenials)
     figures.count(arena::find_denial_count(*core.mapping, code)->load_relaxed(),
-                  "recorded_refusals_total", "Payments refused under their id", code_name(code));
+                  "recorded_refusals_total",
+                  "Refusals that were recorded under the payment ID, by reason", code_name(code));
   for (const Code code : arena::kCountedRefusals)
     figures.count(arena::find_refusal_count(*core.mapping, code)->load_relaxed(),
-                  "unrecorded_refusals_total", "Calls refused without a record", code_name(code));
+                  "unrecorded_refusals_total", "Refusals that left no record in the log, by reason",
+                  code_name(code));
 }
 
 // Terms and LSNs apart: a position as a whole has more digits than a double.
 void add_positions(Figures& figures, const BookActivity& activity) {
   const uint64_t committed = activity.position.lsn(), durable = activity.durable.lsn();
   figures.add("term", "Term of the last commit", activity.position.term());
-  figures.add("committed_lsn", "LSN of the last commit", committed);
-  figures.add("durable_lsn", "LSN up to which everything is synced", durable);
-  figures.add("durable_lag_records", "Records committed and not synced yet",
+  figures.add("committed_lsn", "Log sequence number (LSN) of the last commit", committed);
+  figures.add("durable_lsn", "LSN up to which all commits are durable", durable);
+  figures.add("durable_lag_records", "Records that are committed but not durable yet",
               committed > durable ? committed - durable : 0);
 }
 
 void add_journal(Figures& figures, const JournalStatus& status, const arena::JournalLines& lines) {
   for (const char* state : {"serving", "stopped", "no_space", "failed"})
-    figures.add("journal_state", "1 for the state that the journal is in", status.state == state,
-                {{"state", state}});
+    figures.add("journal_state", "1 for the current state of the journal, 0 for the others",
+                status.state == state, {{"state", state}});
   CASBOOK_JOURNAL_COUNTERS(CASBOOK_COUNTER_METRIC)
-  figures.add("journal_bytes", "Bytes of the segments kept", status.journal_bytes);
-  figures.add("journal_entries_total", "Entries written since the daemon was started",
+  figures.add("journal_bytes", "Total size of the journal's segments on disk",
+              status.journal_bytes);
+  figures.add("journal_entries_total", "Journal entries written since the daemon started",
               lines.entries.load_relaxed());
-  figures.add("journal_written_bytes_total", "Bytes written since the daemon was started",
+  figures.add("journal_written_bytes_total",
+              "Bytes written to the journal since the daemon started",
               lines.bytes_written.load_relaxed());
-  figures.add_durations("journal_sync_seconds", "One sync of the disk",
+  figures.add_durations("journal_sync_seconds", "Duration of one sync of the journal to disk",
                         arena::read_durations(lines.sync));
-  figures.add_durations("durable_wait_seconds", "How long a caller waited for durable",
+  figures.add_durations("durable_wait_seconds", "Time that a caller waited for the level durable",
                         arena::read_durations(lines.wait));
   if (status.checkpoint_ms == 0) return;  // none yet, so nothing has an age
-  figures.add("checkpoint_age_seconds", "Since the last checkpoint was taken",
+  figures.add("checkpoint_age_seconds", "Time since the last checkpoint was taken",
               seconds_since(status.checkpoint_ms));
   figures.add("checkpoint_lsn", "LSN of the last checkpoint", status.checkpoint.lsn());
   figures.add("checkpoint_bytes", "Size of the last checkpoint", status.checkpoint_bytes);
-  figures.add("checkpoint_duration_seconds", "How long the last checkpoint took",
+  figures.add("checkpoint_duration_seconds", "Time taken to write the last checkpoint",
               seconds(status.checkpoint_took));
 }
 
@@ -202,38 +210,42 @@ void add_cluster(Figures& figures, const ClusterStatus& status) {
   CASBOOK_NODE_COUNTERS(CASBOOK_COUNTER_METRIC)
   CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_METRIC)
   for (const char* role : {"following", "leading", "sealed", "quarantined"})
-    figures.add("cluster_role", "1 for the role that this node has", status.role == role,
-                {{"role", role}});
-  figures.add("cluster_leads", "Whether payments are accepted here", status.leads);
-  figures.add("cluster_leader", "Node that leads, 0 when none is known", status.leader);
-  figures.add("cluster_term", "Term of that leader", status.leader_term);
-  figures.add("quorum_lsn", "LSN up to which a majority has everything in memory",
+    figures.add("cluster_role", "1 for the current role of this node, 0 for the others",
+                status.role == role, {{"role", role}});
+  figures.add("cluster_leads", "1 if this node leads and accepts payments, otherwise 0",
+              status.leads);
+  figures.add("cluster_leader", "ID of the leader, or 0 if no leader is known", status.leader);
+  figures.add("cluster_term", "Term of the current leader", status.leader_term);
+  figures.add("quorum_lsn", "LSN up to which a majority has all records in memory",
               status.quorum.lsn());
-  figures.add("quorum_lag_records", "Records that a majority does not have", status.lag);
-  figures.add("cluster_diverged", "Whether this book was found to be another than the cluster's",
+  figures.add("quorum_lag_records", "Records that have not reached a majority yet", status.lag);
+  figures.add("cluster_diverged", "1 if this host's book differs from the cluster's, otherwise 0",
               status.diverged.value != 0);
-  figures.add("digest_lsn", "LSN of the last digest in which nothing differed",
+  figures.add("digest_lsn", "LSN of the last comparison between hosts that found no difference",
               status.digest.lsn());
-  figures.add("datagram_bytes", "Bytes of a datagram at most, by the narrowest path",
+  figures.add("datagram_bytes", "Largest datagram that the network paths to all nodes can carry",
               status.datagram_bytes);
-  figures.add("unicast_fallback", "Whether multicast is silent", status.unicast_fallback);
+  figures.add("unicast_fallback",
+              "1 if a node misses multicast and is sent unicast instead, otherwise 0",
+              status.unicast_fallback);
   for (const NodeStatus& node : status.nodes)
-    figures.add("node_received_lsn", "LSN up to which a node has all in memory",
+    figures.add("node_received_lsn", "LSN up to which a node has all records in memory",
                 node.received.lsn(), {{"node", std::to_string(node.id)}});
   for (const NodeStatus& node : status.nodes)
-    figures.add("node_synced_lsn", "LSN up to which a node has all on disk", node.synced.lsn(),
-                {{"node", std::to_string(node.id)}});
+    figures.add("node_synced_lsn", "LSN up to which a node has all records on disk",
+                node.synced.lsn(), {{"node", std::to_string(node.id)}});
   for (const NodeStatus& node : status.nodes)
     if (node.heard_ms != 0)
-      figures.add("node_heard_seconds", "Since a node was heard last", seconds_since(node.heard_ms),
-                  {{"node", std::to_string(node.id)}});
+      figures.add("node_heard_seconds", "Time since the last message from a node",
+                  seconds_since(node.heard_ms), {{"node", std::to_string(node.id)}});
 }
 
 void add_troubles(Figures& figures) {
   const std::vector<Trouble> troubles = standing_troubles();
-  figures.add("troubles", "Troubles that stand", troubles.size());
+  figures.add("troubles", "Number of troubles that the daemon currently reports", troubles.size());
   for (const Trouble& trouble : troubles)
-    figures.add("trouble", "1 for each of them, with reason and way out", 1,
+    figures.add("trouble",
+                "1 for each current trouble. Its text label gives the cause and the remedy", 1,
                 {{"name", trouble.name},
                  {"subject", trouble.subject},
                  {"severity", name_of(trouble.severity)},
@@ -250,7 +262,7 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   const arena::Mapping& mapping = *core->mapping;
   add_activity(figures, activity);
   figures.add_durations("payment_seconds",
-                        "One executed payment, by sample, without waiting for a level",
+                        "Time to commit a payment in memory, for a sample of payments",
                         arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
   add_lease_holders(figures, *core);
   add_limits(figures, *core, activity);
@@ -258,7 +270,7 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
   if (!activity.cluster.clustered) return figures.text();
   add_cluster(figures, activity.cluster);
-  figures.add_durations("quorum_wait_seconds", "How long a caller waited for quorum",
+  figures.add_durations("quorum_wait_seconds", "Time that a caller waited for the level quorum",
                         arena::read_durations(mapping.replication().wait));
   return figures.text();
 }

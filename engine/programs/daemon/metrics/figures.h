@@ -1,5 +1,5 @@
 // What the metrics say of a book, from one look at its arena. They have no counters of their own,
-// so nothing is slower for them. ../README.md of this folder lists the names.
+// so nothing is slower for them. engine/docs/monitoring.md lists the names.
 #pragma once
 
 #include <memory>

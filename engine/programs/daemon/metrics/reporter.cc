@@ -32,7 +32,7 @@ bool is_served_here(const api::Core& core) {
 
 // Returns null if a durable payment is answered, here or by the leader that this host follows.
 const char* why_not_ready(const api::Core& core) {
-  if (!is_served_here(core)) return "the journal is not serving";
+  if (!is_served_here(core)) return "the journal is not being written";
   const ClusterStatus cluster = api::read_cluster_status(core);
   if (!cluster.clustered)  // [gate] Only looked at.
     return core.store.control().gate.load_acquire() & 1 ? nullptr : "the book is closed";
@@ -61,12 +61,14 @@ class Reporter::Scrapes {
   }
 
   prometheus::Registry registry_;
-  prometheus::Counter& count_ = add_counter("exposer_scrapes_total", "Scrapes answered");
-  prometheus::Counter& bytes_ = add_counter("exposer_transferred_bytes_total", "Bytes of them");
+  prometheus::Counter& count_ =
+      add_counter("exposer_scrapes_total", "Requests for /metrics that the daemon has answered");
+  prometheus::Counter& bytes_ =
+      add_counter("exposer_transferred_bytes_total", "Bytes sent in responses to /metrics");
   prometheus::Summary& latency_ =
       prometheus::BuildSummary()
           .Name("exposer_request_latencies")
-          .Help("Microseconds to answer a scrape")
+          .Help("Time to build a response to /metrics, in microseconds")
           .Register(registry_)
           .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
 };
@@ -109,10 +111,11 @@ void Reporter::listen() {
   if (address_.empty() || server_.port() != 0) return;
   const auto listening = server_.listen(address_);
   if (listening) return clear_troubles("metrics_unavailable");
-  raise_trouble({.name = "metrics_unavailable",
-                 .text = listening.error().detail +
-                         "; it is tried again: free that address, or change metrics.address"},
-                {{"error", listening.error().message()}});
+  raise_trouble(
+      {.name = "metrics_unavailable",
+       .text = listening.error().detail + ". The daemon retries every second. Free that address, "
+                                          "or change metrics.address and restart the daemon"},
+      {{"error", listening.error().message()}});
 }
 
 // The net below all other troubles: whatever holds the journal up, `serving` does not stand alone.
@@ -126,9 +129,9 @@ void Reporter::watch_journal() {
   stalled_looks_ = is_stalled ? stalled_looks_ + 1 : 0;
   if (stalled_looks_ < kStalledLooks) return clear_troubles("journal_stalled");
   raise_trouble({.name = "journal_stalled",
-                 .text = std::string("commits have waited 5 s and more to be synced: look at the "
-                                     "disk of the journal (dmesg, iostat)") +
-                         (store.is_replicated() ? " and at the other hosts" : "")});
+                 .text = std::string("commits have been waiting at least 5 seconds to become "
+                                     "durable. Check the journal's disk (dmesg, iostat)") +
+                         (store.is_replicated() ? " and the other hosts" : "")});
 }
 
 Page Reporter::make_page(std::string_view path) const {

@@ -22,7 +22,7 @@ constexpr int kRetryMs = 50;
 Result<std::unique_ptr<Acceptor>> Acceptor::begin(OsFile listener, const AcceptorOptions& options,
                                                   Serve serve) {
   OsFile waker(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!waker.is_open()) return arena::os_error(errno, "open", "an event to end a server by");
+  if (!waker.is_open()) return arena::os_error(errno, "open", "eventfd");
   std::unique_ptr<Acceptor> acceptor(
       new Acceptor(std::move(listener), std::move(waker), options, std::move(serve)));
   auto threads =

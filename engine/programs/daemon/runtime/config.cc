@@ -68,7 +68,7 @@ class Section {
       if (const auto value = node->value_exact<std::string>())
         into = *value;
       else
-        fail(*node, "a text in quotes", path(key));
+        fail(*node, "a string in quotes", path(key));
     }
   }
   void flag(const char* key, bool& into) {
@@ -96,7 +96,7 @@ class Section {
   // Two keys that say one thing in different ways.
   void refuse_both(const char* key, const char* other) {
     if (table_ && table_->contains(key) && table_->contains(other))
-      note({path(key), "expected it or " + path(other) + ", not both"});
+      note({path(key), "cannot be combined with " + path(other) + ". Remove one of the two keys"});
   }
   void bytes(const char* key, uint64_t& into) {
     if (const toml::node* node = take(key)) {
@@ -112,7 +112,7 @@ class Section {
     }
   }
   void duration(const char* key, milliseconds& into) {
-    parsed(key, "a time like \"90m\", \"30s\" or \"5ms\"", base::parse_duration, into);
+    parsed(key, "a duration like \"90m\", \"30s\" or \"5ms\"", base::parse_duration, into);
   }
   // A text that `parse` makes something of, or nothing.
   template <class Parse, class Into>
@@ -149,7 +149,7 @@ class Section {
       const auto is = [key](std::string_view known) { return known == key; };
       if (std::none_of(known_.begin(), known_.end(), is) &&
           std::none_of(tables.begin(), tables.end(), is))
-        note({path(key), "no such key; expected one of " + list_known(tables)});
+        note({path(key), "unknown key, expected one of " + list_known(tables)});
     }
   }
 
@@ -308,8 +308,10 @@ MaybeFault find_out_of_range(const Config& config) {
 
 MaybeFault find_fault_of_nodes(const ClusterConfig& cluster) {
   if (cluster.is_joining && (cluster.nodes.size() < 2 || cluster.nodes.size() > 16))
-    return Fault{"cluster.nodes", "expected this node and those that it may ask, up to 16, got " +
-                                      std::to_string(cluster.nodes.size())};
+    return Fault{"cluster.nodes",
+                 "expected 2 to 16 nodes (this node and the members that it may ask for a copy of "
+                 "the book), got " +
+                     std::to_string(cluster.nodes.size())};
   if (!cluster.is_joining && cluster.nodes.size() != 3 && cluster.nodes.size() != 5)
     return Fault{"cluster.nodes",
                  "expected three or five nodes, got " + std::to_string(cluster.nodes.size())};
@@ -323,13 +325,14 @@ MaybeFault find_fault_of_nodes(const ClusterConfig& cluster) {
                        base::quoted(one.address)};
     for (size_t j = 0; j < i; ++j)
       if (cluster.nodes[j].id == one.id || cluster.nodes[j].address == one.address)
-        return Fault{"cluster.nodes", "expected ids and addresses that differ, got id " +
-                                          std::to_string(one.id) + ", address " +
-                                          base::quoted(one.address) + " twice"};
+        return Fault{"cluster.nodes", "each node needs its own ID and address, but node " +
+                                          std::to_string(one.id) + " at " +
+                                          base::quoted(one.address) +
+                                          " repeats the ID or address of an earlier node"};
   }
   if (!is_there)
-    return Fault{"cluster.node",
-                 "expected the id of one of cluster.nodes, got " + std::to_string(cluster.node)};
+    return Fault{"cluster.node", "expected the ID of one of the nodes in cluster.nodes, got " +
+                                     std::to_string(cluster.node)};
   return std::nullopt;
 }
 
@@ -339,12 +342,15 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
   if (!cluster.is_set())
     return cluster.nodes.empty() && cluster.node == 0
                ? MaybeFault{}
-               : Fault{"cluster.id", "expected the name of the cluster"};
+               : Fault{"cluster.id",
+                       "expected the name of the cluster, because cluster.node or cluster.nodes is "
+                       "set"};
   if (cluster.id.size() > 64)
     return Fault{"cluster.id", "expected up to 64 bytes, got " + std::to_string(cluster.id.size())};
   if (auto fault = find_fault_of_nodes(cluster)) return fault;
   if (cluster.key_file.empty())
-    return Fault{"cluster.key_file", "expected a file made by casbook cluster keygen"};
+    return Fault{"cluster.key_file",
+                 "expected the path of a key file. Create one with `casbook cluster keygen FILE`"};
   if (!transport::parse_group_address("", cluster.group))
     return Fault{"cluster.group",
                  "expected a multicast address with a port, like \"239.192.7.1:7401\", got " +
@@ -366,11 +372,11 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
 
 MaybeFault find_fault(const Config& config) {
   if (auto path = arena::book_path(config.create.directory, config.book); !path)
-    return Fault{"book", "expected the name of a book, got " + base::quoted(config.book) + "; " +
-                             path.error().detail};
+    return Fault{"book", "expected the name of a book, got " + base::quoted(config.book) + " (" +
+                             path.error().detail + ")"};
   if (config.create.directory.empty()) return Fault{"arena.directory", "expected a directory"};
   if (config.journal.directory.empty())
-    return Fault{"journal.directory", "expected a directory, and none is given"};
+    return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
   if (auto fault = find_out_of_range(config)) return fault;
   if (config.journal.segment_bytes % journal::kBlockBytes != 0)
     return Fault{"journal.segment", "expected a multiple of 4KiB, got " +
@@ -381,9 +387,8 @@ MaybeFault find_fault(const Config& config) {
   if (!address.empty() &&
       (!parsed || parsed->port == 0 || !(parsed->is_loopback || config.metrics.is_public)))
     return Fault{"metrics.address",
-                 "expected an address of the loopback interface with a port, like "
-                 "\"127.0.0.1:9464\", or with metrics.public = true any IP address, got " +
-                     base::quoted(address)};
+                 "expected a loopback address with a port, like \"127.0.0.1:9464\", got " +
+                     base::quoted(address) + ". Other IP addresses require metrics.public = true"};
   const std::string& level = config.log_level;
   if (level != "debug" && level != "info" && level != "warn" && level != "error")
     return Fault{"log.level", "expected debug, info, warn or error, got " + base::quoted(level)};
@@ -400,16 +405,22 @@ Error fault_in(const std::string& path, const toml::table& file, const Fault& fa
 
 Result<std::string> read_file(const std::string& path) {
   const arena::OsFile file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.is_open()) return arena::os_error(errno, "open", path);
+  if (!file.is_open() && errno == ENOENT)
+    return Error{
+        .code = Code::io_error,
+        .detail = "the configuration file " + path +
+                  " does not exist. Check the path, or create the file with `casbook init`"};
+  if (!file.is_open()) return arena::os_error(errno, "cannot open the configuration file", path);
   std::string content;
   char piece[4096];
   for (;;) {
     const ssize_t bytes = read(file.fd(), piece, sizeof piece);
-    if (bytes < 0) return arena::os_error(errno, "read", path);
+    if (bytes < 0) return arena::os_error(errno, "cannot read the configuration file", path);
     if (bytes == 0) return content;
     content.append(piece, static_cast<size_t>(bytes));
     if (content.size() > kFileBytesMax)
-      return bad_argument(path + ": expected a configuration, got more than 1 MiB");
+      return bad_argument(path +
+                          ": expected a configuration file, but this file is larger than 1 MiB");
   }
 }
 

@@ -1,4 +1,4 @@
-// The daemon's configuration: a TOML file, or defaults. ../README.md of this folder lists the keys.
+// The daemon's configuration: a TOML file, or defaults. engine/docs/configuration.md has the keys.
 #pragma once
 
 #include <chrono>

@@ -33,9 +33,11 @@ Result<sockaddr_un> address_of(const std::string& path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
-    return Error{.code = Code::bad_argument,
-                 .detail = path + ": expected a path shorter than " +
-                           std::to_string(sizeof address.sun_path) + " bytes"};
+    return Error{
+        .code = Code::bad_argument,
+        .detail = path + ": expected a path shorter than " +
+                  std::to_string(sizeof address.sun_path) +
+                  " bytes for the control socket. Use a shorter arena.directory or book name"};
   std::memcpy(address.sun_path, path.data(), path.size());
   return address;
 }
@@ -151,7 +153,7 @@ Result<OsFile> ControlSocket::listen() const {
     return arena::os_error(errno, "bind", path_);
   if (chmod(path_.c_str(), 0600) != 0) return arena::os_error(errno, "chmod", path_);
   if (::listen(listener.fd(), kConnectionsMax) != 0)
-    return arena::os_error(errno, "listen at", path_);
+    return arena::os_error(errno, "listen on", path_);
   return listener;
 }
 
@@ -181,13 +183,13 @@ Result<OsFile> connect_to(const std::string& path) {
   if (connect(socket.fd(), reinterpret_cast<const sockaddr*>(&*address), sizeof *address) == 0)
     return socket;
   if (errno == ENOENT || errno == ECONNREFUSED)
-    return Error{.code = Code::not_served, .detail = "nobody listens at " + path};
+    return Error{.code = Code::not_served, .detail = "no daemon is listening on " + path};
   return arena::os_error(errno, "connect to", path);
 }
 
 // The number says which code, so that exit codes are those of any other command.
 Error error_of(const Json& answer) {
-  Error error{.code = Code::io_error, .detail = "the daemon's answer is none"};
+  Error error{.code = Code::io_error, .detail = "malformed reply from the daemon"};
   if (!answer.is_object()) return error;
   if (const auto number = answer.find("number");
       number != answer.end() && number->is_number_unsigned())
@@ -205,11 +207,12 @@ Result<Json> ask_daemon(const std::string& path, const Json& request, int64_t ti
   if (!socket) return socket.error();
   const int64_t until = now_ms() + timeout_ms;
   if (!write_all(*socket, line_of(request), until))
-    return Error{.code = Code::io_error, .detail = "the daemon at " + path + " hung up"};
+    return Error{.code = Code::io_error,
+                 .detail = "the daemon at " + path + " closed the connection"};
   const auto line = read_line(*socket, kAnswerBytesMax, until);
   if (!line)
     return Error{.code = now_ms() < until ? Code::outcome_unknown : Code::wait_timeout,
-                 .detail = "no answer from the daemon at " + path};
+                 .detail = "no reply from the daemon at " + path};
   Json answer = Json::parse(*line, nullptr, false);
   const bool is_done = answer.is_object() && answer.value("ok", Json()) == Json(true);
   return is_done ? Result<Json>(std::move(answer)) : error_of(answer);

@@ -42,7 +42,7 @@ Result<LockFile> LockFile::hold(const arena::Mapping& mapping) {
   OsFile file(open(mapping.path().c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   if (!file.is_open()) return arena::os_error(errno, "open", mapping.path());
   if (!arena::try_lock_byte(file, arena::kDaemonLockOffset))
-    return served(mapping.path() + " is served with another journal");
+    return served(mapping.path() + " is already served by a daemon with another journal directory");
   return LockFile(std::move(file));
 }
 

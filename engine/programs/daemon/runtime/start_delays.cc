@@ -52,10 +52,11 @@ uint64_t count_start(const char* path) {
 bool await_own_address(const ClusterConfig& cluster, const StopSignal& stop) {
   for (const raft::Server& server : cluster.nodes) {
     if (server.id != cluster.node) continue;
-    const Trouble missing{.name = "address_missing",
-                          .text = "waiting for " + server.address +
-                                  ", which is no address of this host yet; if it never will be, "
-                                  "correct cluster.node or cluster.nodes and restart"};
+    const Trouble missing{
+        .name = "address_missing",
+        .text = "waiting for " + server.address +
+                ", which is not an address of this host yet. If the address is wrong, correct "
+                "cluster.node or cluster.nodes and restart the daemon"};
     // A node is ready without a leader too. Otherwise the boot would wait as long as the daemon.
     return wait_with_trouble(missing, true, stop,
                              [&] { return is_missing_address(server.address); });
@@ -68,8 +69,8 @@ bool pace_restarts(const StopSignal& stop) {
   if (!path || count_start(path) <= kImmediateStartsMax) return true;
   const Trouble looping{.name = "restarting_too_often",
                         .text =
-                            "the daemon keeps failing, so each start now waits two minutes; "
-                            "remove the cause that its log names, and restart the service"};
+                            "the daemon keeps failing, so each start is delayed by two minutes. "
+                            "Fix the error shown in its log, then restart the service"};
   const auto until = steady_clock::now() + kRestartDelay;
   return wait_with_trouble(looping, false, stop, [until] { return steady_clock::now() < until; });
 }

@@ -60,10 +60,11 @@ Result<std::thread> try_start_thread(ThreadPlan plan) {
   } catch (const std::system_error& refusal) {
     const bool is_limit = refusal.code() == std::errc::resource_unavailable_try_again;
     const std::string text =
-        std::string("the system refuses the thread ") + name + " (" + refusal.code().message() +
-        (is_limit ? "); it is tried again: raise the limit on tasks (ulimit -u, TasksMax=, docker "
-                    "--pids-limit) or on address space (ulimit -v)"
-                  : "): allow clone and clone3 in the seccomp profile");
+        std::string("cannot start the thread ") + name + " (" + refusal.code().message() +
+        (is_limit
+             ? "). The daemon will retry. Raise the limit on tasks (ulimit -u, TasksMax=, docker "
+               "--pids-limit) or on address space (ulimit -v)"
+             : "). Allow clone and clone3 in the seccomp profile");
     raise_trouble({.name = "thread_refused", .subject = name, .text = text});
     return base::error_of(is_limit ? Code::io_error : Code::no_permission, text);
   }

@@ -22,8 +22,8 @@ constexpr uint32_t kRoomLooksInSilence = 50;
 constexpr std::chrono::milliseconds kDescriptorRetry{100};
 
 std::string text_of_lack(const std::string& directory, uint64_t bytes) {
-  return directory + " has no room for a second book of " + std::to_string((bytes >> 20) + 1) +
-         " MiB";
+  return directory + " does not have enough free space for a second copy of the book (" +
+         std::to_string((bytes >> 20) + 1) + " MiB)";
 }
 
 }  // namespace
@@ -40,11 +40,12 @@ bool has_room(const std::string& directory, uint64_t bytes) {
 void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
   const uint64_t bytes = mapping.header().file_bytes;
   if (has_room(directory, bytes)) return clear_troubles("room_for_one_book");
-  raise_trouble({.name = "room_for_one_book",
-                 .severity = Severity::warn,
-                 .text = text_of_lack(directory, bytes) +
-                         ": after leading, this host has no book to read until it is rebuilt, and "
-                         "it cannot resize; give it room for two"});
+  raise_trouble(
+      {.name = "room_for_one_book",
+       .severity = Severity::warn,
+       .text = text_of_lack(directory, bytes) +
+               ". This host cannot resize the book, and after it loses the leadership it cannot "
+               "serve reads until it has rebuilt the book. Provide enough memory for two copies"});
 }
 
 Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book) {
@@ -65,10 +66,11 @@ bool await_room(const arena::CreateRequest& book, const std::function<bool()>& m
     std::this_thread::sleep_for(kRoomLook);
     if (has_room(book.directory, bytes)) break;
     if (looks == kRoomLooksInSilence)
-      raise_trouble({.name = "no_room_for_book",
-                     .text = text_of_lack(book.directory, bytes) +
-                             ", so this host votes but cannot lead: make room, or restart the "
-                             "processes that still map the old file (lsof +L1)"});
+      raise_trouble(
+          {.name = "no_room_for_book",
+           .text = text_of_lack(book.directory, bytes) +
+                   ", so this host votes but cannot lead. Free some memory, or restart the "
+                   "processes that still map the old file (lsof +L1)"});
   }
   clear_troubles("no_room_for_book");
   return !must_stop();
@@ -89,7 +91,8 @@ Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,
   // Progress: the operator's, who lifts the limit or stops the daemon.
   while (!done && lacks_descriptor(done.error())) {
     raise_trouble({.name = "no_descriptor_for_book",
-                   .text = "this host waits to build its book, and cannot lead until then: " +
+                   .text = "this host needs a file descriptor to rebuild its book, and cannot lead "
+                           "until it gets one: " +
                            done.error().detail});
     std::this_thread::sleep_for(kDescriptorRetry);
     done = must_stop() || StopSignal::is_asked() ? Result<void>(Code::wait_cancelled) : step();

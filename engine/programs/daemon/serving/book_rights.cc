@@ -36,8 +36,8 @@ Result<void> attempt(const arena::CreateRequest& trial, const char* key,
   const auto tried = arena::try_rights(trial);
   if (tried) return {};
   return Error{.code = tried.error().code,
-               .detail = std::string(key) + ": expected " + expected + ", got " + got + "; " +
-                         tried.error().detail};
+               .detail = std::string(key) + ": expected " + expected + ", got " + got + " (" +
+                         tried.error().detail + ")"};
 }
 
 }  // namespace
@@ -54,21 +54,22 @@ Result<void> try_rights(const Config& config) {
   arena::CreateRequest trial;
   trial.directory = wanted.directory;
   trial.name = config.book;
-  auto tried = attempt(trial, "arena.directory", "a directory that " + user + " may write to",
+  auto tried = attempt(trial, "arena.directory", "a directory that " + user + " can write to",
                        wanted.directory);
   if (tried && wanted.group) {
     trial.group = wanted.group;
-    tried = attempt(trial, "arena.group", "a group that " + user + " is in, or none",
+    tried = attempt(trial, "arena.group", "a group that " + user + " belongs to",
                     text_of_group(*wanted.group));
   }
   if (tried) {
     trial.mode = wanted.mode;
-    tried = attempt(trial, "arena.mode", "one that lets " + user + " read and write the book",
+    tried = attempt(trial, "arena.mode", "a mode that lets " + user + " read and write the book",
                     text_of_mode(wanted.mode));
   }
   if (tried && wanted.owner) {
     trial.owner = wanted.owner;
-    tried = attempt(trial, "arena.owner", user + ", or none", text_of_user(*wanted.owner));
+    tried = attempt(trial, "arena.owner", user + " (only root can give a book to another user)",
+                    text_of_user(*wanted.owner));
   }
   return tried;
 }

@@ -43,8 +43,9 @@ Result<Replayed> load_cells(const Storage& storage, const ArenaSource& source,
   if (source.to_lsn == kWholeJournal || replayed->has_met_resize ||
       replayed->last.lsn() == source.to_lsn)
     return replayed;
-  return damaged(storage, "the last record up to lsn " + std::to_string(source.to_lsn) +
-                              " is lsn " + std::to_string(replayed->last.lsn()));
+  return damaged(storage, "expected records up to lsn " + std::to_string(source.to_lsn) +
+                              ", but the last one is at lsn " +
+                              std::to_string(replayed->last.lsn()));
 }
 
 Result<void> open_and_journal(const commit::Store& store, const ArenaSource& source, uint64_t term,
@@ -71,8 +72,9 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
   ArenaSource source{.journal_id = journal_id, .to_lsn = to_lsn, .request = wanted};
   const auto names = journal::list_checkpoints(storage);
   if (!names) return names.error();
-  Error lack =
-      damaged(storage, "no sound checkpoint, and the journal does not begin with the book");
+  Error lack = damaged(storage,
+                       "there is no valid checkpoint, and the journal does not reach back to the "
+                       "book's first record. See 'Loss of a disk' in RUNBOOK.md");
   for (const std::string& name : *names) {
     auto header = journal::read_checkpoint_header(storage, name);
     auto verified = header ? journal::verify_checkpoint(storage, name)
@@ -87,7 +89,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
     }
     if (header->journal_id != journal_id)
       return Error{.code = Code::foreign_journal,
-                   .detail = storage.describe() + "/" + name + " is of another journal"};
+                   .detail = storage.describe() + "/" + name + " belongs to another journal"};
     if (Position{header->position}.lsn() > to_lsn) continue;
     source.checkpoint = name, source.header = *header;
     break;
@@ -106,7 +108,8 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
   if (!request) return request.error();
   if (request->name != wanted.name)
     return Error{.code = Code::foreign_journal,
-                 .detail = storage.describe() + " keeps the book " + request->name};
+                 .detail = storage.describe() + " is the journal of the book " + request->name +
+                           ", not of " + wanted.name};
   source.request = *request;
   if (auto settled = settle_rights(source.request, wanted); !settled) return settled.error();
   return source;
@@ -114,7 +117,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
 
 Result<void> expect_recoverable(const Storage& storage, const ArenaSource& source) {
   if (source.checkpoint.empty() && !source.has_segments)
-    return damaged(storage, "it holds nothing to rebuild the book from");
+    return damaged(storage, "there is no checkpoint or journal segment to rebuild the book from");
   const uint64_t from = Position{source.header.position}.lsn() + 1;
   auto segments = journal::list_segments(storage, source.journal_id, from);
   if (!segments) return segments.error();
@@ -198,7 +201,8 @@ Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
     if (!loaded) return loaded.error();
     base::fault_point(FaultPoint::recover_after_load);
     const uint64_t term = state.reserved_term + 1;
-    if (term >= kTermMax) return error_of(Code::book_full, "terms: go on in another book");
+    if (term >= kTermMax)
+      return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
     if (auto promised = promise_term(storage, state, term + 1); !promised) return promised;  // N1
     const commit::Store store(mapping);
     log::set_journal(store, {state.journal_id, state.reserved_term});

@@ -143,9 +143,9 @@ Result<uint64_t> Checkpoints::copy_records(
   log::EncodedRecord record;
   for (; from < std::min(to, begin); ++from) {
     if (log::fetch_encoded(store_, from, record) != log::Fetch::got)
-      return Error{
-          .code = Code::overrun,
-          .detail = "the record at lsn " + std::to_string(from) + ", which is not in the journal"};
+      return Error{.code = Code::overrun,
+                   .detail = "the record at lsn " + std::to_string(from) +
+                             " has left the record ring and is not in the journal"};
     sink(record.span());
   }
   // Progress: the journal's.
@@ -228,8 +228,8 @@ void Checkpoints::archive_up_to(Position last) {
   } else if (done.error().code != Code::wait_cancelled) {
     raise_trouble({.name = "archive_failed",
                    .text = done.error().message() +
-                           "; the journal grows until it is archived: that is tried again at each "
-                           "checkpoint"});
+                           ". The journal keeps growing until its records are "
+                           "archived. The daemon retries at each checkpoint"});
   }
 }
 
@@ -270,10 +270,11 @@ void Checkpoints::finish(uint64_t asked, const Result<void>& result) {
   } else {
     lines.checkpoint_failures.add_relaxed(1);
     const std::string error = result.error().message();
-    raise_trouble({.name = "checkpoint_failed",
-                   .text = error + "; the journal grows until one is taken: it is tried again each "
-                                   "minute, or by casbook checkpoint"},
-                  {{"error", error}});
+    raise_trouble(
+        {.name = "checkpoint_failed",
+         .text = error + ". The journal keeps growing until a checkpoint succeeds. The daemon "
+                         "retries every minute, or at once if you run `casbook checkpoint`"},
+        {{"error", error}});
   }
   // [checkpoint] Release: position and failures were written before the answer.
   lines.checkpoint_answered.store_release(asked);

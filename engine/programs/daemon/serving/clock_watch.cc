@@ -58,11 +58,12 @@ void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
 
 void ClockWatch::tell(int64_t ahead_ms, bool is_synchronised) {
   if (std::abs(ahead_ms) > book::kDateToleranceMs)
-    raise_trouble({.name = "clock_disagrees",
-                   .severity = Severity::warn,
-                   .text = "the wall clock is not at the date that the book expects, which evicts "
-                           "nothing: look at the time of this host (timedatectl)"},
-                  {{"ahead_ms", ahead_ms}, {"synchronised", is_synchronised ? 1 : 0}});
+    raise_trouble(
+        {.name = "clock_disagrees",
+         .severity = Severity::warn,
+         .text = "the wall clock differs from the time that the book expects. No payment ID "
+                 "expires early because of this. Check this host's clock (timedatectl)"},
+        {{"ahead_ms", ahead_ms}, {"synchronised", is_synchronised ? 1 : 0}});
   else if (clear_trouble("clock_disagrees"))
     log_event(Severity::info, "clock_agrees");
 }

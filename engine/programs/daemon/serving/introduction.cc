@@ -23,8 +23,10 @@ void count_lost_file(std::string_view book, const arena::Mapping& file) {
   log_event(Severity::error, "file_lost",
             {{"book", book},
              {"path", file.path()},
-             {"hint", "it was removed, renamed or replaced: the book is built anew"}});
-  notify_status("the book's file is lost: building it anew");
+             {"hint",
+              "the book's file was removed, renamed or replaced. The daemon is rebuilding the book "
+              "from the journal"}});
+  notify_status("rebuilding the book because its file was lost");
 }
 
 void introduce_daemon(arena::JournalLines& lines, std::string_view journal_directory) {

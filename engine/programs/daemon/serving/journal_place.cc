@@ -84,9 +84,10 @@ void warn_of_remote_disk(const std::string& directory) {
       raise_trouble(
           {.name = "journal_not_local",
            .severity = Severity::warn,
-           .text = "the journal " + directory + " is on " + mount->type +
-                   ": payments are durable only if its server honours syncs and locks "
-                   "(NFS: export sync; mount hard, without nolock); prefer a local disk"});
+           .text =
+               "the journal " + directory + " is on " + mount->type +
+               ", so payments are durable only if the file server honours syncs and locks. Prefer "
+               "a local disk. With NFS, export with sync, and mount with hard and without nolock"});
 }
 
 }  // namespace
@@ -98,22 +99,24 @@ Result<void> expect_disk(const std::string& directory) {
   const std::string memory =
       memory_under(fs::exists(path, error) ? path.string() : path.parent_path().string());
   if (memory.empty()) return {};
-  return Error{.code = Code::bad_argument,
-               .detail = "journal directory " + directory + " is on " + memory +
-                         ", which a restart of the host empties: expected a disk"};
+  return Error{
+      .code = Code::bad_argument,
+      .detail = "journal directory " + directory + " is on " + memory +
+                ", which loses its contents when the host restarts. Use a directory on a disk"};
 }
 
 Result<void> check_file_limits(const JournalConfig& config) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kDescriptorsMin)
-    return base::error_of(Code::io_error, "a daemon needs " + std::to_string(kDescriptorsMin) +
-                                              " open files, " + std::to_string(limit.rlim_cur) +
-                                              " are allowed: raise ulimit -n (LimitNOFILE=)");
+    return base::error_of(Code::io_error, "the daemon needs " + std::to_string(kDescriptorsMin) +
+                                              " open files, but the limit is " +
+                                              std::to_string(limit.rlim_cur) +
+                                              ". Raise ulimit -n (LimitNOFILE=)");
   if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < config.segment_bytes)
-    return base::error_of(Code::io_error,
-                          "journal.segment is " + std::to_string(config.segment_bytes) +
-                              " bytes, a file may have " + std::to_string(limit.rlim_cur) +
-                              ": raise ulimit -f (LimitFSIZE=), or lower journal.segment");
+    return base::error_of(
+        Code::io_error, "journal.segment is " + std::to_string(config.segment_bytes) +
+                            " bytes, but the file size limit is " + std::to_string(limit.rlim_cur) +
+                            ". Raise ulimit -f (LimitFSIZE=), or lower journal.segment");
   return {};
 }
 

@@ -136,8 +136,9 @@ void Keeper::publish() {
     log::publish_durable(store_, durable);
     base::fault_point(base::FaultPoint::serve_after_publish);
     if (!arena_.follower().is_current())
-      return fail({.code = Code::overrun,
-                   .detail = "the journal's registration as a follower was taken back"});
+      return fail(
+          {.code = Code::overrun,
+           .detail = "the journal's subscription to the log was removed (casbook unfollow)"});
     arena_.follower().release_up_to(durable.lsn() + 1);
   }
   arena::JournalLines& lines = store_.mapping().journal();
@@ -186,7 +187,8 @@ Result<void> Keeper::drain() {
       if (is_full_ && is_stuck_)
         return Error{.code = Code::no_space,
                      .detail = "records up to lsn " + std::to_string(end - 1) +
-                               " are in the arena and not in the journal"};
+                               " are in memory but could not be written to the journal. Free some "
+                               "disk space, then start the daemon"};
     }
     arena::notify(store_.own_event(arena::kDemandEvent));
     const timespec nap{0, kDrainPollNs};

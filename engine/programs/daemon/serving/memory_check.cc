@@ -74,7 +74,8 @@ Result<uint64_t> MemoryCheck::advance(const KnownSum& base, Position position,
       return read.error();
   }
   if (last != position && position.lsn() != 0)
-    return base::error_of(Code::undone, "the journal has another record at the book's position");
+    return base::error_of(Code::undone, "the journal and the book have different records at lsn " +
+                                            std::to_string(position.lsn()));
   return sum.value();
 }
 
@@ -85,7 +86,7 @@ Error MemoryCheck::report_divergence(Position since, Position position) const {
   replicate::announce_diverged(store_, position);
   log_event(Severity::error, "book_diverged",
             {{"position", position.value}, {"where", where}, {"hint", log::kDivergenceAdvice}});
-  return base::error_of(Code::damaged, where + "; " + log::kDivergenceAdvice);
+  return base::error_of(Code::damaged, where + ": " + log::kDivergenceAdvice);
 }
 
 }  // namespace casbook::daemon

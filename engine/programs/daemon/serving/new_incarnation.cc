@@ -34,7 +34,9 @@ Result<void> begin_incarnation_if_due(log::LogWriter& writer, const journal::Boo
   const uint64_t id = base::random_word() | 1;
   commit::WriteSet set;
   if (!ancestry.plan_next(set, id, find_fork(store, shape), base::wall_clock_ms()))
-    return base::error_of(Code::book_full, "the book has no room for another incarnation");
+    return base::error_of(
+        Code::book_full,
+        "the book has no space to record the incarnation that this restore or recovery begins");
   // Progress: that of the journal, which makes room in the ring.
   for (;;) {
     const commit::Outcome outcome = writer.commit(set).outcome;  // LINEARIZATION POINT

@@ -94,9 +94,10 @@ Result<void> expect_subscribers_caught_up(const commit::Store& old, Subscribers 
     if (subscriber.name == log::kJournalFollower) continue;
     if (which == Subscribers::absent && subscriber.is_alive) continue;
     if (has_only_marks_and_ticks(old, subscriber.next_lsn)) continue;
-    return base::error_of(Code::backpressure, "follower " + subscriber.name + " has " +
-                                                  std::to_string(subscriber.lag) +
-                                                  " records to read: let it, or casbook unfollow");
+    return base::error_of(
+        Code::backpressure,
+        "subscriber " + subscriber.name + " has " + std::to_string(subscriber.lag) +
+            " unread records. Let it catch up, or remove it with `casbook unfollow`");
   }
   return {};
 }

@@ -62,7 +62,9 @@ class Opening {
       return log_event(Severity::warn, "book_not_upgraded",
                        {{"book", config_.book},
                         {"error", upgraded.error().message()},
-                        {"hint", "it is served as it is; the next start tries again"}});
+                        {"hint",
+                         "the book is served in its old format. The daemon retries the upgrade at "
+                         "its next start"}});
     log_event(Severity::info, "book_upgraded",
               {{"book", config_.book},
                {"former_format", uint64_t{arena::kFormatVersionOldest}},
@@ -95,8 +97,9 @@ class Opening {
     if (!segments) return segments.error();
     for (const std::string& name : *segments)
       if (!has_journal_ && (journal::segment_number(name) || journal::checkpoint_position(name)))
-        return error_of(Code::damaged, storage_.describe() + " holds " + name +
-                                           ", but not the file 'state' that says whose it is");
+        return error_of(Code::damaged,
+                        storage_.describe() + " contains " + name +
+                            ", but the file 'state', which identifies the journal, is missing");
     auto attached = attach();
     if (attached || attached.error().code == Code::book_missing) return {};
     const Code code = attached.error().code;
@@ -119,15 +122,18 @@ class Opening {
     if (id == 0) return adopt();
     if (!has_journal_)
       return error_of(Code::foreign_journal, served().mapping().path() +
-                                                 " is kept by a journal that is not in " +
-                                                 storage_.describe());
+                                                 " belongs to a journal, but there is none in " +
+                                                 storage_.describe() + ". Check journal.directory");
     if (id != opened_.state.journal_id)
-      return error_of(Code::foreign_journal, served().mapping().path() +
-                                                 " is kept by another journal than that in " +
-                                                 storage_.describe());
+      return error_of(Code::foreign_journal,
+                      served().mapping().path() +
+                          " belongs to a different journal from the one in " + storage_.describe() +
+                          ". Check journal.directory");
     if (served().store().replication().cluster.load_relaxed() != 0)  // under the file's lock
-      return error_of(Code::foreign_journal, served().mapping().path() + " has become a group's; " +
-                                                 storage_.describe() + " is a copy from before");
+      return error_of(Code::foreign_journal,
+                      served().mapping().path() + " belongs to a cluster, but " +
+                          storage_.describe() +
+                          " is a copy of its journal from before `casbook cluster grow`");
     replicate::announce_role(served().store(), arena::ReplicaRole::none);  // G1 of growth.h
     if (was_left_by_resize()) return recover_retired();
     if (auto sound = check(); !sound) {
@@ -152,7 +158,8 @@ class Opening {
     if (is_older_copy(store, storage_))
       return error_of(
           Code::damaged,
-          served().mapping().path() + " is an older copy: the journal has records that it has not");
+          served().mapping().path() +
+              " is an older copy of the book: it lacks records that are in the journal");
     return {};
   }
 
@@ -249,7 +256,7 @@ class Opening {
     if (!is_ours)
       return error_of(Code::foreign_journal, served().mapping().path() +
                                                  " is not the book that the journal in " +
-                                                 storage_.describe() + " keeps");
+                                                 storage_.describe() + " belongs to");
     log_event(Severity::warn, "adoption_begun_anew", {{"segments", segments->size()}});
     for (const std::string& name : *checkpoints)
       if (auto removed = storage_.remove(name); !removed) return removed;
@@ -280,7 +287,8 @@ class Opening {
     }
     if (is_to_upgrade()) return {};
     if (served().core()->has_retired())
-      return error_of(Code::book_moved, "a resize of the book was interrupted: run it again");
+      return error_of(Code::book_moved,
+                      "a resize of the book was interrupted. Run `casbook resize` again");
     const commit::Store& store = served().store();
     opened_.state = {.journal_id = random_number(), .reserved_term = 0};
     if (auto promised = promise_term(storage_, opened_.state, served().term() + 1); !promised)
@@ -306,13 +314,13 @@ class Opening {
     auto end = journal::end_at(storage_, opened_.state.journal_id, durable.lsn());
     if (!end) return end.error();
     if (end->position() != durable)
-      return error_of(Code::damaged, storage_.describe() + ": the record at lsn " +
-                                         std::to_string(durable.lsn()) +
-                                         " is of another term than the one that was durable");
+      return error_of(Code::damaged,
+                      storage_.describe() + ": the record at lsn " + std::to_string(durable.lsn()) +
+                          " has a different term from the record that was acknowledged as durable");
     if (served().follower().next_lsn() > durable.lsn() + 1)
-      return error_of(Code::damaged, "the ring holds records from lsn " +
+      return error_of(Code::damaged, "records are missing: the record ring begins at lsn " +
                                          std::to_string(served().follower().next_lsn()) +
-                                         " on, durable are those up to lsn " +
+                                         ", but the journal is durable only up to lsn " +
                                          std::to_string(durable.lsn()));
     if (auto ready = open_appender(*end); !ready) return ready;
     if (is_to_upgrade()) return {};
@@ -347,22 +355,24 @@ Result<void> expect_journal_of(const ClusterConfig& cluster, const journal::Stor
     return error_of(Code::foreign_journal, storage.describe() + " is the journal of " + whose);
   };
   const std::string node = "node " + std::to_string(state.node);
-  if (number == 0) return refuse(node + " of a cluster: its configuration needs [cluster]");
+  if (number == 0)
+    return refuse(node + " of a cluster. Add the [cluster] table to the configuration");
   const std::string wanted = ", not of node " + std::to_string(cluster.node) + " of " + cluster.id;
   if (state.cluster == 0)
     return refuse("a book without a cluster" + wanted +
-                  ": casbook cluster grow CONFIG makes it one");
+                  ". To turn the book into a cluster, run `casbook cluster grow CONFIG`");
   return refuse((state.cluster == number ? node : "another cluster") + wanted);
 }
 
 Result<LockedJournal> lock_own_journal(const std::string& directory) {
   const std::string path = directory + "/state";
   struct stat status {};
-  if (stat(path.c_str(), &status) != 0) return arena::os_error(errno, "stat", path);
+  if (stat(path.c_str(), &status) != 0)
+    return arena::os_error(errno, "cannot find the journal's state file", path);
   if (status.st_uid != geteuid() && geteuid() != 0)
-    return error_of(Code::no_permission, directory + " is written by user " +
+    return error_of(Code::no_permission, directory + " belongs to user " +
                                              std::to_string(status.st_uid) +
-                                             ": run this as that user or as root");
+                                             ". Run this command as that user or as root");
   auto storage = journal::DirectoryStorage::open(directory);
   if (!storage) return storage.error();
   auto lock = LockFile::hold(directory);
@@ -379,7 +389,8 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened) {
   };
   const uint64_t epoch = opened.arena->term();
   const uint64_t term = is_shut() ? epoch + 1 : epoch;
-  if (term >= kTermMax) return error_of(Code::book_full, "terms: go on in another book");
+  if (term >= kTermMax)
+    return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
   if (auto promised = promise_term(storage, opened.state, term + 1); !promised) return promised;
   log::set_journal(store, {opened.state.journal_id, opened.state.reserved_term});
   if (is_shut() && term > epoch) commit::Executor(store).open(term);

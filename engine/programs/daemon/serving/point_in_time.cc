@@ -47,7 +47,7 @@ Result<void> checkpoint_at(const journal::Storage& from, const HistoryCut& cut,
     if (loaded->has_met_resize)
       return base::bad_argument("--until: expected a time before the resize at lsn " +
                                 std::to_string(loaded->last.lsn() + 1) +
-                                ", which this disk has not carried out");
+                                ", because this journal has no checkpoint from after that resize");
     return checkpoint_next_file(commit::Store(mapping), to,
                                 {.journal_id = source.journal_id, .shape = source.header.shape},
                                 loaded->last, cut.index);
@@ -66,7 +66,7 @@ Result<std::vector<journal::CheckpointHeader>> list_starts(const journal::Storag
     starts.push_back(
         {.journal_id = all->front().header.journal_id, .shape = all->front().header.shape});
   if (!starts.empty()) return starts;
-  return base::error_of(Code::book_missing, from.describe() + ": it holds no checkpoint");
+  return base::error_of(Code::book_missing, from.describe() + " contains no checkpoint");
 }
 
 Result<arena::CreateRequest> plan_scratch_book(const journal::BookShape& shape,
@@ -88,7 +88,9 @@ Result<RestoredUntil> restore_until(const journal::Storage& from, journal::Stora
   const auto start = std::ranges::find_if(*starts, [&](const journal::CheckpointHeader& header) {
     return static_cast<int64_t>(header.created_ms) <= time_ms;
   });
-  if (start == starts->end()) return base::bad_argument("--until: expected a later time");
+  if (start == starts->end())
+    return base::bad_argument(
+        "--until: expected a later time, because the journal does not reach back that far");
   auto cut = find_cut(from, *start, time_ms);
   if (!cut) return cut.error();
   if (cut->lsn == 0 || (start->position == 0 && cut->restored.last_time_ms == 0))

@@ -37,7 +37,7 @@ class Resize {
 
   Result<void> run(journal::Storage* storage) {
     if ((gate() >> 1) + 1 >= kTermMax)
-      return error_of(Code::book_full, "terms: go on in another book");
+      return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
     if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
     if (!log::is_journaled(old_)) return resize_in_memory(storage);
     CASBOOK_ASSERT(storage != nullptr);
@@ -56,8 +56,10 @@ class Resize {
       kept = past::update_archive(directory, old_, log::durable_position(old_));
     if (kept) kept = past::archive_ring(directory, old_, log::log_end(old_));
     if (kept || past::is_archive_active(directory)) return kept;
-    return error_of(kept.error().code, "the history could not be kept: " + kept.error().detail +
-                                           "; --drop-history continues without it");
+    return error_of(
+        kept.error().code,
+        "the history could not be archived: " + kept.error().detail +
+            ". Fix the cause, or pass --drop-history to delete the history and continue");
   }
 
   Result<void> resize_in_memory(const journal::Storage* adopter) {
@@ -103,7 +105,9 @@ class Resize {
     // above. It fails where somebody came first.
     if (!old_.control().gate.cas_acq_rel(shut, shut)) {
       unretire();
-      return error_of(Code::quarantined, "the quarantine was lifted meanwhile: nothing is changed");
+      return error_of(
+          Code::quarantined,
+          "the quarantine was lifted while the book was being copied. Nothing was changed");
     }
     replicate::announce_retired(old_);
     return {};
@@ -118,11 +122,14 @@ class Resize {
     if (gate() & 1 || core_->has_retired() ||
         log::last_position(old_) != log::durable_position(old_))
       return error_of(Code::book_closed,
-                      "its daemon, or a resize, was killed: start the daemon, and stop it");
+                      "the book's daemon or an earlier resize did not finish cleanly. Start the "
+                      "daemon, stop it, and run this command again");
     if (old_.closed_code() == Code::quarantined) return Code::quarantined;
-    const std::string way_out = "; its daemon builds it anew: start that, and stop it";
+    const std::string way_out =
+        ". Start the daemon so that it rebuilds the book, stop it, and run this command again";
     if (is_older_copy(old_, storage))
-      return error_of(Code::damaged, old_.mapping().path() + " is an older copy" + way_out);
+      return error_of(Code::damaged,
+                      old_.mapping().path() + " is an older copy of the book" + way_out);
     if (const CheckReport report = BookAccess::wrap(core_).check(); !report.problems.empty())
       return error_of(Code::damaged, report.problems.front() + way_out);
     return MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
@@ -193,7 +200,7 @@ Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
   const auto locked = lock_own_journal(directory);
   if (!locked) return locked.error();
   if (locked->state.journal_id != log::journal_of(core->store).id)
-    return error_of(Code::foreign_journal, directory);
+    return error_of(Code::foreign_journal, directory + " is not the journal of " + request.name);
   return resize_locked(core, request, locked->storage.get(), history);
 }
 

@@ -41,10 +41,13 @@ Result<void> await_order(const std::string& directory, const std::string& book, 
     const log::Standing standing = log::standing_of((*core)->store, order);
     if (standing == log::Standing::held) return {};
     if (standing == log::Standing::unknown) break;
-    return error_of(Code::not_leader, "the lead was lost meanwhile: nothing is changed");
+    return error_of(Code::not_leader,
+                    "this host lost the leadership during the resize. Nothing was changed. Run the "
+                    "command again on the leader");
   }
   return error_of(Code::outcome_unknown,
-                  "the resize is ordered, and not done on this host: see its daemon's events");
+                  "the resize was requested but has not finished on this host. Check the daemon's "
+                  "log and `casbook status`");
 }
 
 }  // namespace
@@ -62,7 +65,7 @@ Result<void> ask_group_to_resize(const std::string& directory, const std::string
   if (answer.error().code != Code::not_served) return answer.error();
   return error_of(
       Code::not_served,
-      "a group keeps this book: start its daemons, and run this on the host that leads");
+      "this book belongs to a cluster. Start its daemons, then run this command on the leader");
 }
 
 Result<NewLimits> read_new_limits(const Json& request) {
@@ -76,10 +79,10 @@ Result<NewLimits> read_new_limits(const Json& request) {
     limits.window = std::chrono::milliseconds(request.value("window_ms", int64_t{0}));
   if (limits.sessions && *limits.sessions < kGroupSessionsMin)
     return base::bad_argument("sessions: expected at least " + std::to_string(kGroupSessionsMin) +
-                              " in a group");
+                              " in a cluster, got " + std::to_string(*limits.sessions));
   if (limits.records && *limits.records < kGroupRecordsMin)
     return base::bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
-                              " in a group");
+                              " in a cluster, got " + std::to_string(*limits.records));
   return limits;
 }
 

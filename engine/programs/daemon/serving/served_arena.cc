@@ -23,11 +23,12 @@ void report_journal_space(const Result<void>& prepared, const ServedArena* arena
     arena->publish_state(prepared ? arena::JournalState::serving : arena::JournalState::no_space,
                          prepared ? Code{} : prepared.error().code);
   if (!prepared)
-    return raise_trouble(
-        {.name = "no_next_segment",
-         .severity = Severity::error,
-         .text = "the journal has no room for its next segment: " + prepared.error().detail},
-        {{"error", prepared.error().message()}});
+    return raise_trouble({.name = "no_next_segment",
+                          .severity = Severity::error,
+                          .text = "the journal cannot create its next segment, so durable payments "
+                                  "will wait until there is free space: " +
+                                  prepared.error().detail},
+                         {{"error", prepared.error().message()}});
   clear_troubles("no_next_segment");
   log_event(Severity::info, "next_segment_ready");
 }

@@ -15,8 +15,8 @@ void WindowWatch::look(const commit::Store& store, int64_t now_ns) {
   if (fill.share < kWarnFrom) return;
   raise_trouble({.name = "payment_window_filling",
                  .severity = Severity::warn,
-                 .text = "the window of payment ids is nearly full, and new payments are refused "
-                         "when it is: give the book more payments (casbook resize)"},
+                 .text = "the payment ID window is nearly full. When it is full, new payments are "
+                         "refused. Enlarge it with `casbook resize --payments`"},
                 {{"percent", static_cast<uint64_t>(100 * fill.share)},
                  {"payments", store.mapping().geometry().payments},
                  {"full_in", fill.full_in ? base::format_duration(*fill.full_in) : "never"}});

@@ -1,5 +1,6 @@
 #include "cli/answers.h"
 
+#include "base/quote.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -39,17 +40,35 @@ void add_refusal(Json& object, const Error& error) {
   if (error.time_ms != 0) object["time"] = format_time(error.time_ms);
 }
 
-ExitCode refuse(const Common& common, const Error& error, Json subject) {
+static ExitCode report_refusal(const Common& common, const Error& error, const std::string& names,
+                               Json subject) {
   std::string message = message_of(error);
-  if (subject.contains("account")) message += ": account " + subject["account"].get<std::string>();
+  if (!names.empty()) message += ": " + names;
   if (is_of_one_commit(error)) message += ", at position " + std::to_string(error.position);
-  if (error.replayed) message += ", answered again";
+  if (error.replayed) message += ". This is the stored result of an earlier attempt";
   print_error(message);
   if (common.json) {
     add_refusal(subject, error);
     print(json_line(subject));
   }
   return exit_code_of(error.code);
+}
+
+ExitCode refuse(const Common& common, const Error& error, Json subject) {
+  std::string names;
+  if (subject.contains("account")) names = "account " + subject["account"].get<std::string>();
+  // With the last two codes, what is missing has another ID, which the detail names.
+  if (subject.contains("id") && error.code != Code::bad_argument &&
+      error.code != Code::payment_missing && error.code != Code::hold_missing)
+    names += (names.empty() ? "payment ID " : ", payment ID ") + subject["id"].get<std::string>();
+  return report_refusal(common, error, names, std::move(subject));
+}
+
+ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,
+                      const std::string& name) {
+  const bool is_named = error.detail.find(base::quoted(name)) != std::string::npos;
+  const bool needs_name = exit_code_of(error.code) == ExitCode::refused && !is_named;
+  return report_refusal(common, error, needs_name ? kind + " " + name : "", Json::object());
 }
 
 ExitCode refuse_usage(const Common& common, std::string detail) {

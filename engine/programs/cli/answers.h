@@ -16,8 +16,12 @@ std::string message_of(const Error& error);
 // Says it on stderr, whether trying again can help included, and with --json as an object on
 // stdout too: outcome, final, retry (now, after_change, never), detail, and of what the book judged
 // position (Error), recorded, replayed, and time; `posting` where one was the cause. What `subject`
-// holds stands before them, its `account` in the message too.
+// holds stands before them, its `account` and `id` in the message too.
 ExitCode refuse(const Common& common, const Error& error, Json subject = Json::object());
+// As refuse(). If the book refused, the message on stderr names what the request was about, such as
+// "lease settlement", unless the error already does.
+ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,
+                      const std::string& name);
 ExitCode refuse_usage(const Common& common, std::string detail);
 void add_refusal(Json& object, const Error& error);
 

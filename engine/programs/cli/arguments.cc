@@ -34,7 +34,7 @@ std::string check_whole_number(const std::string& text) {
 std::string check_duration(const std::string& text) {
   return base::parse_duration(text)
              ? ""
-             : expected("a whole number with ms, s, m, h or d, like 90m", text);
+             : expected("a whole number with the unit ms, s, m, h or d, like 90m", text);
 }
 
 // Scale 18 accepts every form of amount; the ledger's own scale is compared later.
@@ -67,7 +67,7 @@ void add_on_book(Menu& menu, const CommandText& text,
 }
 
 void add_csv(CLI::App& command, bool& as_csv) {
-  command.add_flag("--csv", as_csv, "Comma-separated, with a header")->excludes("--json");
+  command.add_flag("--csv", as_csv, "Print CSV with a header row")->excludes("--json");
 }
 
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,

@@ -27,8 +27,8 @@ std::optional<Position> parse_position(const std::string& text) {
 
 void warn_of_tail(const past::Past& past, uint64_t last_lsn) {
   if (past.has_undurable_tail() && last_lsn >= past.end().lsn())
-    print_error("the records behind position " + std::to_string(past.end().value) +
-                " are left out: they are not durable yet");
+    print_error("warning: the records after position " + std::to_string(past.end().value) +
+                " are omitted because they are not durable yet");
 }
 
 Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
@@ -50,8 +50,8 @@ void add_period(CLI::App& command, AskedPeriod& period) {
   const auto to = [&period](const std::string& text) {
     period.to_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 0);
   };
-  add("--from", from, "The first day or moment; UTC unless it has a zone");
-  add("--to", to, "The last day, or the first moment that is left out");
+  add("--from", from, "First day or time to include (UTC unless it has an offset)");
+  add("--to", to, "Last day to include, or first time to exclude");
 }
 
 Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
@@ -60,7 +60,7 @@ Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
   auto period = past.find_period(asked.from_ms, asked.to_ms);
   if (!period) return explain_past(past, period.error());
   if (!asked.from_ms && period->after != 0)
-    print_error("this begins behind a gap: " + describe_gaps(past));
+    print_error("warning: the output begins after a gap in the history: " + describe_gaps(past));
   warn_of_tail(past, period->until);
   return period;
 }
@@ -78,8 +78,8 @@ CLI::Option* add_moment(CLI::App& command, AskedMoment& moment) {
            base::quoted(text);
   };
   return command
-      .add_option_function<std::string>("--at", store,
-                                        "As of a position, a time, or the end of a day (UTC)")
+      .add_option_function<std::string>(
+          "--at", store, "Show the state at a position, a time or the end of a day (UTC)")
       ->type_name("POSITION|DATE")
       ->check(check, "", "");
 }
@@ -102,15 +102,18 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const Common& c
 std::string describe_gaps(past::Past& past) {
   std::string text;
   for (const past::Gap& gap : past.list_gaps()) {
-    text += text.empty() ? "missing are the records " : ", and ";
+    text += text.empty() ? "this host is missing the records " : ", and ";
     text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
     if (gap.before_ms) text += " from " + format_time(gap.before_ms);
     if (gap.behind_ms) text += " until " + format_time(gap.behind_ms + 1);
   }
   if (text.empty()) return text;
   if (past.book().activity().cluster.clustered)
-    return text + "; ask another host, or copy the files of its archive (journal.archive) here";
-  return text + "; a daemon with an archive keeps all records (casbook serve --archive)";
+    return text +
+           ". Run the command on another host, or copy the files of that host's archive "
+           "(journal.archive) to this one";
+  return text +
+         ". To keep all future records, set journal.archive = true or use casbook serve --archive";
 }
 
 Error explain_past(past::Past& past, Error error) {

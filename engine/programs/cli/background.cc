@@ -26,8 +26,9 @@ Error read_failure(const std::string& log, int status) {
   for (std::string line; std::getline(lines, line);) last = line;
   const bool is_usage =
       WIFEXITED(status) && WEXITSTATUS(status) == static_cast<int>(ExitCode::usage);
-  return base::error_of(is_usage ? Code::bad_argument : Code::io_error,
-                        "the daemon has ended; " + log + " says: " + last);
+  return base::error_of(
+      is_usage ? Code::bad_argument : Code::io_error,
+      "the daemon exited during startup. The last line of " + log + " is: " + last);
 }
 
 [[noreturn]] void become_daemon(const arena::OsFile& log, const std::function<int()>& serve) {
@@ -42,7 +43,7 @@ Error read_failure(const std::string& log, int status) {
 
 Result<pid_t> start_in_background(const std::string& log, const std::function<int()>& serve) {
   if (const std::string missing = journal::find_missing_parent(log); !missing.empty())
-    return base::bad_argument(missing + " does not exist: create or mount it");
+    return base::bad_argument(missing + " does not exist. Create or mount it");
   const arena::OsFile file(
       open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0640));
   if (!file.is_open()) return journal::creation_error(errno, log);
@@ -62,7 +63,7 @@ Result<pid_t> start_in_background(const std::string& log, const std::function<in
   pollfd report{.fd = reader.fd(), .events = POLLIN};
   if (poll(&report, 1, kReadyTimeoutMs) != 1)
     return base::error_of(Code::wait_timeout, "the daemon, process " + std::to_string(child) +
-                                                  ", is still starting; see " + log);
+                                                  ", is still starting. See " + log);
   if (report.revents & POLLIN) return child;
   int status = 0;
   waitpid(child, &status, 0);

@@ -13,8 +13,8 @@ std::string payments_text(const BookStatus& status) {
   char rate[64];
   std::snprintf(rate, sizeof rate, "%.3g", status.payments_per_second_sustained);
   return std::to_string(status.payments_max) + " in " + base::format_duration(status.window) +
-         ", " + rate + " per second; with ids of more than 16 bytes " +
-         std::to_string(status.payments_max_long_ids);
+         ", " + rate + " per second, or " + std::to_string(status.payments_max_long_ids) +
+         " with IDs of more than 16 bytes";
 }
 
 Json limits_of(const BookStatus& status, bool as_json) {

@@ -39,8 +39,8 @@ std::string node_text(const NodeStatus& node) {
   const std::string role = node.role == "voter" ? "" : node.role + ", ";
   return role + "received lsn " + std::to_string(node.received.lsn()) + ", synced lsn " +
          std::to_string(node.synced.lsn()) +
-         (node.heard_ms ? ", heard " + format_time(node.heard_ms) : "") +
-         (node.is_leader ? ", leads" : "") + (node.is_self ? ", this one" : "");
+         (node.heard_ms ? ", last heard " + format_time(node.heard_ms) : "") +
+         (node.is_leader ? ", leads" : "") + (node.is_self ? ", this host" : "");
 }
 
 }  // namespace
@@ -68,18 +68,21 @@ Json cluster_json(const ClusterStatus& status) {
 
 void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {
   if (!cluster.clustered) {
-    object["cluster"] = "none: this host alone keeps the book";
+    object["cluster"] = "none: the book is on this host only";
     return;
   }
-  object["cluster"] = "node " + std::to_string(cluster.node) + ", " + cluster.role +
-                      (cluster.role == "leading" && !cluster.leads ? ", not confirmed now" : "");
+  object["cluster"] =
+      "node " + std::to_string(cluster.node) + ", " + cluster.role +
+      (cluster.role == "leading" && !cluster.leads ? ", not currently confirmed by a majority"
+                                                   : "");
   object["leader"] = leader_text(cluster);
   object["quorum"] =
       position_text(cluster.quorum) + ", " + std::to_string(cluster.lag) + " records behind";
   object["on_disks"] = position_text(cluster.durable);
   if (cluster.diverged.value != 0)
-    object["diverged"] = "seen at " + position_text(cluster.diverged) +
-                         ": this book is another than the cluster's; see event book_diverged";
+    object["diverged"] =
+        "seen at " + position_text(cluster.diverged) +
+        ": this host's book differs from the cluster's. See the event book_diverged";
   else if (cluster.digest.value != 0)
     object["compared"] = "up to " + position_text(cluster.digest);
   for (const NodeStatus& node : cluster.nodes)

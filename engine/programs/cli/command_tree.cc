@@ -15,6 +15,25 @@ std::vector<const CLI::App*> list_commands(const CLI::App& root) {
   return all;
 }
 
+std::vector<TaskGroup> list_task_groups(const CLI::App& root) {
+  std::vector<TaskGroup> tasks;
+  const auto add = [&](const char* title, std::initializer_list<std::string> names) {
+    tasks.push_back({.title = title, .commands = {}});
+    for (const std::string& name : names)
+      tasks.back().commands.push_back(root.get_subcommand(name));
+  };
+  add("Set up a book", {"init", "create", "ledger", "account", "config"});
+  add("Move money", {"pay", "refund", "hold", "apply", "lease"});
+  add("Read balances and history", {"balance", "payment", "history", "statement", "log"});
+  add("Run services", {"serve", "gateway", "feed"});
+  add("Monitor", {"list", "status", "health", "top", "sessions"});
+  add("Back up and maintain", {"backup", "restore", "checkpoint", "resize", "upgrade", "destroy"});
+  add("Check and repair", {"audit", "fsck", "journal", "quarantine", "unfollow"});
+  add("Replicate and shard", {"cluster", "groups"});
+  add("Learn about casbook", {"demo", "help", "version", "completion"});
+  return tasks;
+}
+
 std::vector<const CLI::Option*> list_options(const CLI::App& command) {
   return command.get_options([](const CLI::Option* option) {
     return option->nonpositional() && !option->get_group().empty();

@@ -17,16 +17,16 @@ std::string name_of_level(Level level) {
 }  // namespace
 
 void add_level_flags(CLI::App& command, LevelOptions& options) {
-  CLI::Option* durable = command.add_flag("--durable", options.is_durable,
-                                          "Fail unless the answer is on disk, refusals too");
+  CLI::Option* durable = command.add_flag(
+      "--durable", options.is_durable, "Fail unless the result, even a refusal, is synced to disk");
   CLI::Option* quorum =
       command
           .add_flag("--quorum", options.is_quorum,
-                    "Fail unless a majority of the cluster has the answer in memory")
+                    "Fail unless a majority of the cluster has the result in memory")
           ->excludes(durable);
   command
       .add_flag("--memory", options.is_memory,
-                "Do not wait for the book's best level; a crash of the host may lose the answer")
+                "Do not wait for the disk, so a crash can lose the result")
       ->excludes(durable)
       ->excludes(quorum);
 }
@@ -62,14 +62,15 @@ Result<std::string> LevelWait::finish(const Book& book, Position position) const
   if (reached) return name_of_level(best);
   const Error& why = reached.error();
   if (why.code == Code::undone)
-    return Error{.code = Code::undone,
-                 .position = position.value,
-                 .detail = "a recovery or failover dropped the answer: send the same id again"};
+    return Error{
+        .code = Code::undone,
+        .position = position.value,
+        .detail = "a recovery or failover dropped the result. Retry with the same payment ID"};
   const Level level = book.wait(position, Level::quorum, {}) ? Level::quorum : Level::memory;
   print_error(
       "warning: the level reached is " + name_of_level(level) + ", not " + name_of_level(best) +
       " (" + (why.detail.empty() ? code_text(why.code) : why.detail) +
-      "). A crash can still undo this answer: repeat the command with --durable to be sure");
+      "). A crash can still undo this result. To confirm it, repeat the command with --durable");
   return name_of_level(level);
 }
 

@@ -25,7 +25,9 @@ int main(int argc, char** argv) {
   signal(SIGXFSZ, SIG_IGN);  // likewise EFBIG, beyond `ulimit -f`
   // As a kill, which every command and the daemon survive; but with the reason.
   std::set_new_handler([] {
-    print_error("no_memory: the heap cannot grow: free memory, or raise ulimit -v (LimitAS=)");
+    print_error(
+        "no_memory: the process is out of memory. Free some memory, or raise ulimit -v (LimitAS= "
+        "in systemd)");
     std::abort();
   });
   Menu menu;

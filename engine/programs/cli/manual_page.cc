@@ -1,6 +1,7 @@
 #include "cli/manual_page.h"
 
 #include <algorithm>
+#include <cctype>
 #include <string_view>
 
 #include "cli/command_tree.h"
@@ -11,9 +12,10 @@ namespace {
 
 constexpr const char* kFiles =
     ".SH FILES\n"
-    ".TP\n.I /dev/shm/casbook.BOOK\nThe book itself, in memory.\n"
-    ".TP\n.I /etc/casbook/NAME.toml\nWhat the service casbook@NAME serves; see casbook.toml(5).\n"
-    ".TP\n.I /var/lib/casbook\nJournals and checkpoints of the service.\n"
+    ".TP\n.I /dev/shm/casbook.BOOK\nThe book, in shared memory.\n"
+    ".TP\n.I /etc/casbook/NAME.toml\nThe configuration of the service casbook@NAME. See "
+    "casbook.toml(5).\n"
+    ".TP\n.I /var/lib/casbook\nThe journals and checkpoints that the service writes.\n"
     ".SH SEE ALSO\n.BR casbook.toml (5)\n";
 
 // Text of one line: nothing in it is a macro or an escape.
@@ -50,6 +52,25 @@ std::string format_text(std::string_view text) {
   return page;
 }
 
+std::string format_section_title(std::string_view title) {
+  std::string line = ".SH ";
+  for (const unsigned char c : title) line += static_cast<char>(std::toupper(c));
+  return line + "\n";
+}
+
+// Makes a section of each paragraph. Its first line is the title, and ends with a colon.
+std::string format_sections(std::string_view text) {
+  std::string page;
+  while (!text.empty()) {
+    const std::string_view paragraph = text.substr(0, text.find("\n\n"));
+    text.remove_prefix(std::min(paragraph.size() + 2, text.size()));
+    const size_t colon = paragraph.find(":\n");
+    page += format_section_title(paragraph.substr(0, colon));
+    page += format_text(paragraph.substr(colon + 2));
+  }
+  return page;
+}
+
 std::string format_options(const std::vector<const CLI::Option*>& options,
                            const CLI::Option* left_out = nullptr) {
   const CLI::Formatter help;  // names and defaults as there
@@ -81,14 +102,14 @@ std::string make_manual_page(const CLI::App& root) {
                      "\" \"User Commands\"\n.SH NAME\n" +
                      name + " \\- " + escape(purpose.substr(purpose.find(' ') + 1)) +
                      "\n.SH SYNOPSIS\n.B casbook\n.I SUBCOMMAND\n[\\fIOPTIONS\\fR]\n.SH OPTIONS\n" +
-                     format_options(list_options(root)) + ".SH SUBCOMMANDS\n";
-  for (const CLI::App* command : list_commands(root))
-    if (command != &root && list_subcommands(*command).empty()) page += format_command(*command);
-  const std::string more = root.get_footer();
-  const size_t example = std::min(more.find("\n\nExample:\n"), more.size());
-  page += ".SH EXIT STATUS\n" + format_text(more.substr(0, example));
-  if (example < more.size()) page += ".SH EXAMPLE\n" + format_text(more.substr(example + 11));
-  return page + kFiles;
+                     format_options(list_options(root));
+  for (const TaskGroup& task : list_task_groups(root)) {
+    page += format_section_title(task.title);
+    for (const CLI::App* top : task.commands)
+      for (const CLI::App* command : list_commands(*top))
+        if (list_subcommands(*command).empty()) page += format_command(*command);
+  }
+  return page + format_sections(root.get_footer()) + kFiles;
 }
 
 }  // namespace casbook::cli

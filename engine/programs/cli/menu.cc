@@ -11,19 +11,40 @@ namespace casbook::cli {
 
 namespace {
 
+// The manual page makes a section of each paragraph, with the first line as its title.
 constexpr const char* kRootFooter =
-    "Exit codes: 0 done or replayed, 1 refused by the book, 2 bad usage, 3 environment,\n"
-    "4 outcome unknown (send the same id again).\n"
-    "CASBOOK_DIR is the directory of the books where no --dir says it; never that of a journal.\n"
+    "Exit status:\n"
+    "  0  The command succeeded, or repeated an earlier success.\n"
+    "  1  The book refused the request, or a check found a problem.\n"
+    "  2  An argument or an input file is invalid.\n"
+    "  3  The environment failed, as with a missing book or a full disk.\n"
+    "  4  The outcome is unknown. Retry with the same payment ID.\n"
+    "\n"
+    "Environment:\n"
+    "  CASBOOK_DIR  The directory that contains the books, instead of /dev/shm.\n"
+    "               It never sets the directory of a journal.\n"
     "\n"
     "Example:\n"
-    "  casbook create demo --accounts 1000 --payments 100000 --leases 16 --window 24h\n"
+    "  casbook init demo       # then run the command that it prints as \"next\"\n"
     "  casbook ledger open demo CZK --scale 2\n"
     "  casbook account open demo bank --ledger CZK\n"
     "  casbook account open demo alice --ledger CZK --min-available 0\n"
-    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50\n"
-    "  casbook balance demo alice\n"
-    "  casbook audit demo";
+    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50 --durable\n"
+    "  casbook balance demo alice";
+
+// Lists the top-level commands under their tasks.
+class TaskFormatter : public CLI::Formatter {
+ public:
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
+    if (app->get_parent()) return Formatter::make_subcommands(app, mode);
+    std::string text;
+    for (const TaskGroup& task : list_task_groups(*app)) {
+      text += "\n" + task.title + ":\n";
+      for (const CLI::App* command : task.commands) text += make_subcommand(command);
+    }
+    return text;
+  }
+};
 
 // The subcommand that was named, for its help and its usage line.
 const CLI::App* innermost(const CLI::App* app) {
@@ -41,8 +62,8 @@ void tell_of_former_format(const CLI::App& command, const Common& common) {
   const auto format = daemon::format_of(common.directory, book);
   if (!format || format->old_format == format->format) return;
   print_error("book " + book + " is in format " + std::to_string(format->old_format) +
-              ", of an earlier release; for format " + std::to_string(format->format) +
-              " run: casbook upgrade " + book +
+              ", from an earlier release. To convert it to format " +
+              std::to_string(format->format) + ", run: casbook upgrade " + book +
               (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
 }
 
@@ -66,16 +87,17 @@ ExitCode print_help(const CLI::App& root, const std::vector<std::string>& words)
 
 bool is_bracketed(std::string_view word) { return word.starts_with('[') && word.ends_with(']'); }
 
-Menu::Menu() : app_("casbook: payments in a shared-memory book, exactly once", "casbook") {
+Menu::Menu() : app_("casbook: a payments ledger in shared memory", "casbook") {
   if (const char* directory = std::getenv("CASBOOK_DIR"); directory && *directory)
     common_.directory = directory;
   app_.require_subcommand(1);
-  app_.add_flag("--json", common_.json, "One JSON object per line");
+  app_.add_flag("--json", common_.json, "Print one JSON object per line");
   app_.footer(kRootFooter);
   app_.set_version_flag("--version", CASBOOK_VERSION);
-  app_.add_option("--dir", common_.directory, "Directory of the books")
+  app_.add_option("--dir", common_.directory, "Shared-memory directory that contains the books")
       ->type_name("DIR")
       ->capture_default_str();
+  app_.formatter(std::make_shared<TaskFormatter>());
   app_.get_formatter()->column_width(34);
 }
 
@@ -89,7 +111,7 @@ CLI::App& Menu::group(const char* name, const char* purpose) {
 
 CLI::App& Menu::command(CLI::App& parent, const CommandText& text, Action action) {
   CLI::App& added = plain_command(parent, text, std::move(action));
-  added.add_option("--dir", common_.directory, "Directory of the books")
+  added.add_option("--dir", common_.directory, "Shared-memory directory that contains the books")
       ->type_name("DIR")
       ->capture_default_str();
   return added;
@@ -98,7 +120,7 @@ CLI::App& Menu::command(CLI::App& parent, const CommandText& text, Action action
 CLI::App& Menu::plain_command(CLI::App& parent, const CommandText& text, Action action) {
   CLI::App* added = parent.add_subcommand(text.name, text.purpose);
   added->footer(text.more);
-  added->add_flag("--json", common_.json, "One JSON object per line");
+  added->add_flag("--json", common_.json, "Print one JSON object per line");
   added->callback([this, action = std::move(action)] { chosen_ = action; });
   return *added;
 }
@@ -133,10 +155,12 @@ ExitCode Menu::run(int argc, const char* const* argv) {
 }
 
 void add_help_commands(Menu& menu) {
-  constexpr CommandText kVersion{"version", "The release of this program",
-                                 "Example:\n  casbook version --json"};
-  constexpr CommandText kHelp{"help", "What a subcommand does",
-                              "Example:\n  casbook help account open"};
+  constexpr CommandText kVersion{"version", "Print the version of casbook",
+                                 "Example:\n"
+                                 "  casbook version --json"};
+  constexpr CommandText kHelp{"help", "Show the help for a subcommand",
+                              "Example:\n"
+                              "  casbook help account open"};
   menu.plain_command(menu.root(), kVersion, [](const Common& common) {
     print(common.json ? json_line({{"version", CASBOOK_VERSION}}) : CASBOOK_VERSION "\n");
     return ExitCode::done;
@@ -144,7 +168,7 @@ void add_help_commands(Menu& menu) {
   auto words = std::make_shared<std::vector<std::string>>();
   menu.plain_command(menu.root(), kHelp,
                      [&menu, words](const Common&) { return print_help(menu.root(), *words); })
-      .add_option("SUBCOMMAND", *words, "Its words")
+      .add_option("SUBCOMMAND", *words, "Name of the subcommand, such as: account open")
       ->type_name("");
 }
 

@@ -42,6 +42,12 @@ class NearestWord {
   size_t typos_;
 };
 
+// A user who types "casbook transfer" more likely wants to move money than to change the leader.
+std::string format_suggestion(const CLI::App& typed_at, const CLI::App& nearest) {
+  if (typed_at.get_parent() || nearest.get_name() != "transfer") return full_name(nearest);
+  return "casbook pay (to transfer money) or " + full_name(nearest) + " (to change the leader)";
+}
+
 }  // namespace
 
 std::string explain_unknown_word(const CLI::App& command, const std::string& word) {
@@ -52,11 +58,11 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
       for (const std::string& name : known->get_lnames()) nearest.offer(name, "--" + name);
     return base::quoted(option) + ": no such option" + nearest.hint();
   }
-  if (list_subcommands(command).empty()) return base::quoted(word) + ": an argument too many";
+  if (list_subcommands(command).empty()) return base::quoted(word) + ": unexpected extra argument";
   NearestWord nearest(word);
   for (const auto& commands : {list_subcommands(command), list_commands(command)})
     for (const CLI::App* known : commands)
-      if (known != &command) nearest.offer(known->get_name(), full_name(*known));
+      if (known != &command) nearest.offer(known->get_name(), format_suggestion(command, *known));
   return base::quoted(word) + ": expected a subcommand" + nearest.hint();
 }
 

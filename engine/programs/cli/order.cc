@@ -43,7 +43,7 @@ Result<void> parse_user_data(const OrderText& text, Order& order) {
   if (!text.time.empty() || bar == words.npos ||
       !try_parse_number(words.substr(0, bar), order.user_data[0]) ||
       !try_parse_number(words.substr(bar + 1), order.user_data[1]))
-    return wrong("user data", "two whole numbers like 7_0, and no time beside them", words);
+    return wrong("user data", "two whole numbers like 7_0, in a row without a time", words);
   return {};
 }
 
@@ -60,14 +60,15 @@ Result<void> parse_kind(const OrderText& text, Order& order) {
     if (!ttl) return wrong("hold ttl", "a time like 7d or 30m, or forever", text.hold_ttl);
     order.ttl = *ttl;
   } else if (!text.hold_ttl.empty()) {
-    return wrong("hold ttl", "none unless the payment kind is hold", text.hold_ttl);
+    return wrong("hold ttl", "no value unless the payment kind is hold", text.hold_ttl);
   }
   if (order.kind != PaymentKind::payment && !text.link_id.empty())
-    return wrong("link id", "none unless the payment kind is payment", text.link_id);
+    return wrong("link id", "no value unless the payment kind is payment", text.link_id);
   if (order.kind == PaymentKind::capture || order.kind == PaymentKind::refund)
     return parse_id("related id", text.related_id, order.related.value);
   if (text.related_id.empty()) return {};
-  return wrong("related id", "none unless the payment kind is capture or refund", text.related_id);
+  return wrong("related id", "no value unless the payment kind is capture or refund",
+               text.related_id);
 }
 
 Result<void> parse_accounts(const OrderText& text, Order& order) {
@@ -79,14 +80,13 @@ Result<void> parse_accounts(const OrderText& text, Order& order) {
       return read;
   if (is_one_sided && has_debit) {
     if (text.credit_account.empty()) return {};
-    return wrong("credit account", "none in a hold, or in a posting that debits",
-                 text.credit_account);
+    return wrong("credit account", "no value in a hold or in a debit posting", text.credit_account);
   }
   if (auto read = parse_id("credit account", text.credit_account, order.credit.emplace().value);
       !read)
     return read;
   if (order.debit != order.credit) return {};
-  return base::bad_argument("credit account: expected another account than the one debited");
+  return base::bad_argument("credit account: expected a different account from the debit account");
 }
 
 }  // namespace
@@ -105,11 +105,11 @@ Result<Order> parse_order_head(const OrderText& text) {
   if (!text.postings.empty() &&
       (!try_parse_number(text.postings, order.postings) || order.postings < 2 ||
        order.postings > kPaymentPostingsMax || order.kind >= PaymentKind::hold))
-    return wrong("postings", "2 to 8, and none in a hold", text.postings);
+    return wrong("postings", "2 to 8, or no value in a hold", text.postings);
   order.reference = text.reference;
   if (text.reference.size() > kReferenceBytesMax ||
       text.reference.find('\0') != text.reference.npos)
-    return wrong("reference", "at most 140 bytes, none of them zero", text.reference);
+    return wrong("reference", "at most 140 bytes without a NUL byte", text.reference);
   return order;
 }
 

@@ -26,9 +26,9 @@ ExitCode become_program(const std::string& name, std::vector<std::string> words)
     print_error(program + ": " + std::strerror(errno));
     return ExitCode::environment;
   }
-  print_error("the " + name + " is a program of its own, " + file + ", and it is neither in " +
+  print_error("casbook " + name + " needs the program " + file + ", which is neither in " +
               built.string() + " nor in " + installed.string() +
-              ": install it with the command, or build the target casbook_" + name);
+              ". Install it, or build the target casbook_" + name);
   return ExitCode::environment;
 }
 

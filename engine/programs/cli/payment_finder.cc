@@ -41,8 +41,9 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
   auto known = find_in_window(id);
   if (known || known.error().code != Code::payment_missing) return known;
   Error missing = known.error();
+  missing.detail = "payment " + base::quoted(id.value.text());
   if (auto opened = open_past(); !opened) {
-    missing.detail = "the journal was not searched: " + opened.error().message();
+    missing.detail += ". The journal was not searched: " + opened.error().message();
     return missing;
   }
   const auto found = past_->find_last(
@@ -50,7 +51,7 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
   if (found && *found) return FoundPayment{*past::find_use(**found, id), (*found)->guards};
   if (!found && found.error().code != Code::past_missing) return found.error();
   if (const std::string gaps = describe_gaps(*past_); !gaps.empty())
-    missing.detail = "an older one may lie in a gap: " + gaps;
+    missing.detail += " may be in a gap of the history: " + gaps;
   return missing;
 }
 

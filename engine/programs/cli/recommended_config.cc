@@ -14,18 +14,18 @@ std::string toml_string(const std::string& text) { return Json(text).dump(); }
 
 void format_arena(const HostPlan& plan, std::ostream& out) {
   out << R"(
-# The book in shared memory. The limits apply when the book is created.
-# casbook resize changes them later.
+# The book in shared memory. These limits apply when the book is created.
+# To change them later, use casbook resize.
 [arena]
 directory = )"
       << toml_string(plan.arena_directory) << R"(
 accounts = 10000
 payments_per_day = 100000  # size it for the busiest day: a full book refuses payments
-window = "24h"             # how long a payment id, the idempotency key, is remembered
+window = "24h"             # how long a payment ID, the idempotency key, is remembered
 )";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"
-group = "casbook"          # the members of this group can move all money in the book
+group = "casbook"          # the members of this Unix group can move all money in the book
 mode = "0660"
 )";
 }
@@ -34,14 +34,14 @@ void format_cluster(const HostPlan& plan, std::ostream& out) {
   CASBOOK_ASSERT(plan.node >= 1 && plan.node <= plan.nodes.size());
   out << R"(
 # The hosts that replicate the book. Only "node" differs between their files.
-# They need each other's port for both UDP and TCP.
+# The hosts must reach each other's port over both UDP and TCP.
 [cluster]
 id = )"
       << toml_string(plan.book) << "\nnode = " << plan.node << "\nnodes = [\n";
   for (size_t i = 0; i < plan.nodes.size(); ++i)
     out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
   out << "]\nkey_file = " << toml_string(plan.files + ".key") << R"(
-mode = "unicast"           # works on every network; "multicast" sends each entry once
+mode = "unicast"           # works on every network, while "multicast" sends each entry only once
 )";
 }
 
@@ -49,7 +49,7 @@ mode = "unicast"           # works on every network; "multicast" sends each entr
 
 std::string format_config(const HostPlan& plan) {
   std::ostringstream out;
-  out << "# Written by casbook init. man casbook.toml lists further keys.\nbook = "
+  out << "# Written by casbook init. For more keys, see man casbook.toml.\nbook = "
       << toml_string(plan.book) << '\n';
   format_arena(plan, out);
   out << R"(
@@ -61,7 +61,7 @@ archive = true             # keeps all records, compressed, for statements and l
 )";
   if (!plan.nodes.empty()) format_cluster(plan, out);
   out << R"(
-# The live page /ui, and /metrics, /healthz and /readyz. They have no password.
+# Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
 [metrics]
 address = "127.0.0.1:)"
       << plan.metrics_port << R"("
@@ -70,7 +70,7 @@ address = "127.0.0.1:)"
 # address of this host to "listen", and set tls_certificate and tls_key.
 )";
   if (!plan.nodes.empty())
-    out << "# In a cluster every host needs that: followers redirect to the leader's address.\n";
+    out << "# In a cluster, do this on every host: followers redirect clients to the leader.\n";
   out << R"([gateway]
 listen = ["127.0.0.1:)"
       << plan.gateway_port << "\"]\nusers = " << toml_string(plan.files + ".users") << '\n';

@@ -45,7 +45,9 @@ Error Sender::explain(Error error, const Payment& payment) {
     if (const std::string field = find_difference(payment, first->payment); !field.empty())
       error.detail = "differs in: " + field;
   } else if (error.detail.empty()) {
-    error.detail = "its record is no longer kept: accounts, amount, code, time or reference differ";
+    error.detail =
+        "the accounts, amount, code, time or reference differ from the first payment, whose record "
+        "is no longer kept";
   }
   return error;
 }

@@ -11,44 +11,54 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kOpenText{
-    "open", "Open an account",
-    "An id of 1 to 38 digits without a leading zero is a number, a UUID is a UUID, anything\n"
-    "else up to 40 bytes is text. Opening an account again with the same properties changes\n"
-    "nothing. Of several accounts none is opened if one exists with other properties.\n"
+    "open", "Open one or more accounts",
+    "An account ID is a number (1 to 38 digits without a leading zero), a UUID, or\n"
+    "any other text of up to 40 bytes. Without --min-available, the balance can\n"
+    "become negative.\n"
+    "\n"
+    "Opening an account again with the same properties changes nothing. If one of the\n"
+    "accounts already exists with other properties, the command fails and opens no\n"
+    "account.\n"
     "\n"
     "Examples:\n"
     "  casbook account open demo bank fees --ledger CZK\n"
     "  casbook account open demo alice --ledger CZK --min-available 0\n"
     "  casbook account open demo bob --ledger CZK --min-available -500.00 --max-available 10000"};
 
-constexpr CommandText kShowText{"show", "Everything about one account",
+constexpr CommandText kShowText{"show", "Show the balance, limits and state of an account",
                                 "Example:\n"
                                 "  casbook account show demo alice"};
 
-constexpr CommandText kSetText{"set", "Change the limits or the code of an account",
-                               "What is not given stays. Its id and its ledger cannot be changed.\n"
-                               "\n"
-                               "Examples:\n"
-                               "  casbook account set demo alice --min-available -500 --code 7\n"
-                               "  casbook account set demo alice --max-available none"};
+constexpr CommandText kSetText{
+    "set", "Change the limits or the code of an account",
+    "Properties that you do not specify keep their values. The ID and the ledger of\n"
+    "an account cannot be changed.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook account set demo alice --min-available -500 --code 7\n"
+    "  casbook account set demo alice --max-available none"};
 
 constexpr CommandText kFreezeText{
-    "freeze", "Refuse the debits of an account, its credits, or both",
-    "Both, unless one is named. Its open holds can still be captured and voided.\n"
+    "freeze", "Block debits from an account, credits to it, or both",
+    "Without --debits or --credits, both directions are blocked. Open holds on the\n"
+    "account can still be captured and voided.\n"
     "\n"
     "Example:\n"
     "  casbook account freeze demo alice --debits"};
 
 constexpr CommandText kUnfreezeText{
-    "unfreeze", "Take the debits of an account again, its credits, or both",
-    "A payment that was refused meanwhile keeps that answer: send it under a new id.\n"
+    "unfreeze", "Allow debits, credits or both on a frozen account again",
+    "Without --debits or --credits, both directions are allowed again. A payment that\n"
+    "was refused while the account was frozen stays refused under its ID. Send it\n"
+    "again with a new payment ID.\n"
     "\n"
     "Example:\n"
     "  casbook account unfreeze demo alice"};
 
 constexpr CommandText kCloseText{
-    "close", "Close an account that is empty",
-    "Nothing can be paid from it or to it any more. Closing it again changes nothing.\n"
+    "close", "Close an empty account",
+    "A closed account can no longer be debited or credited. Closing it again changes\n"
+    "nothing.\n"
     "\n"
     "Example:\n"
     "  casbook account close demo alice"};
@@ -63,7 +73,9 @@ struct OpenArguments {
 ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   std::vector<std::string> ids = arguments.more_accounts;
   if (!ids.empty() && common.bracketed_words > (is_bracketed(arguments.account) ? 1 : 0))
-    return refuse_usage(common, "MORE_ACCOUNTS: an id in square brackets has to be the first account");
+    return refuse_usage(common,
+                        "MORE_ACCOUNTS: an ID in square brackets must be the first account. Open "
+                        "each such account with its own command");
   ids.insert(ids.begin(), arguments.account);
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
@@ -71,7 +83,8 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   if (!ledger) return refuse(common, asked_to_write(writer->book, ledger.error()));
   auto limits = parse_limits(arguments.limits, ledger->scale);
   if (!limits) return refuse(common, limits.error());
-  if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
+  if (arguments.code > UINT32_MAX)
+    return refuse_usage(common, "--code: expected a number less than 2^32");
   const AccountOptions options{
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
   // Those that exist come first, so that a conflict with one of them changes nothing.
@@ -80,10 +93,11 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   });
   for (const std::string& id : ids) {
     auto account = writer->session.open_account(account_id(id), options);
-    if (!account && &id != &ids.back()) print_error("only the accounts that are listed were opened");
+    if (!account && &id != &ids.back())
+      print_error("only the accounts listed in the output were opened");
     if (!account && ids.size() > 1)
       return refuse(common, account.error(), {{"account", id}});
-    if (!account) return refuse(common, account.error());
+    if (!account) return refuse_about(common, account.error(), "account", id);
     print_object({{"account", id}, {"ledger", arguments.ledger}}, common.json);
   }
   return ExitCode::done;
@@ -140,13 +154,14 @@ ExitCode change_account(const AccountArguments& arguments, const Common& common,
   const auto change = info ? plan(*info) : info.error();
   if (!change) return refuse(common, change.error());
   if (auto changed = writer->session.change_account(*account, *change); !changed)
-    return refuse(common, changed.error());
+    return refuse_about(common, changed.error(), "account", arguments.account);
   return show_account(arguments, common);
 }
 
 ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
   const std::string &min = arguments.limits.min_available, &max = arguments.limits.max_available;
-  if (arguments.code > UINT32_MAX) return refuse_usage(common, "--code: expected less than 2^32");
+  if (arguments.code > UINT32_MAX)
+    return refuse_usage(common, "--code: expected a number less than 2^32");
   if (!arguments.code && min.empty() && max.empty())
     return refuse_usage(common, "expected --min-available, --max-available or --code");
   return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
@@ -180,7 +195,7 @@ ExitCode close_account(const AccountArguments& arguments, const Common& common) 
   auto account = writer->book.find_account(account_id(arguments.account));
   if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
   if (auto closed = writer->session.close_account(*account); !closed)
-    return refuse(common, closed.error());
+    return refuse_about(common, closed.error(), "account", arguments.account);
   print_object({{"closed", arguments.account}}, common.json);
   return ExitCode::done;
 }
@@ -191,16 +206,20 @@ void add_open(Menu& menu, CLI::App& group) {
     return open_account(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
-  add_ids(command, "MORE_ACCOUNTS", arguments->more_accounts, "Further accounts with the same properties");
-  command.add_option("--ledger", arguments->ledger, "Its ledger, which must be open")
+  add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
+  add_ids(command, "MORE_ACCOUNTS", arguments->more_accounts,
+          "IDs of more accounts to open with the same properties");
+  command
+      .add_option("--ledger", arguments->ledger,
+                  "Ledger of the account, which must already be open")
       ->required()
       ->type_name("LEDGER");
   add_amount(command, "--min-available", arguments->limits.min_available,
-             "Debits go no lower; may be negative (no limit unless given)");
+             "Lowest available balance, may be negative (default: no limit)");
   add_amount(command, "--max-available", arguments->limits.max_available,
-             "Credits go no higher (no limit unless given)");
-  add_whole_number(command, "--code", arguments->code, "For reconciliation: stored and shown");
+             "Highest available balance (default: no limit)");
+  add_whole_number(command, "--code", arguments->code,
+                   "Your own category number, stored for reconciliation");
 }
 
 template <class Run>
@@ -209,34 +228,36 @@ void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run ru
   CLI::App& command = menu.command(
       group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
   add_book(command, arguments->book);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
 }
 
 void add_changes(Menu& menu, CLI::App& group) {
   auto arguments = std::make_shared<ChangeArguments>();
   const auto add = [&](const CommandText& text, auto run) {
     CLI::App& command = add_with_book(menu, group, text, arguments, run);
-    add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+    add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
     return &command;
   };
   CLI::App& set = *add(kSetText, set_account);
-  set.add_option("--min-available", arguments->limits.min_available, "Debits go no lower")
+  set.add_option("--min-available", arguments->limits.min_available,
+                 "Lowest available balance, or none for no limit")
       ->type_name("AMOUNT|none");
-  set.add_option("--max-available", arguments->limits.max_available, "Credits go no higher")
+  set.add_option("--max-available", arguments->limits.max_available,
+                 "Highest available balance, or none for no limit")
       ->type_name("AMOUNT|none");
-  add_whole_number(set, "--code", arguments->code, "For reconciliation: stored and shown");
+  add_whole_number(set, "--code", arguments->code,
+                   "Your own category number, stored for reconciliation");
   for (CLI::App* command :
        {add(kFreezeText, freeze_account), add(kUnfreezeText, unfreeze_account)}) {
-    command->add_flag("--debits", arguments->debits, "Payments from it");
-    command->add_flag("--credits", arguments->credits, "Payments to it");
+    command->add_flag("--debits", arguments->debits, "Apply to payments from the account");
+    command->add_flag("--credits", arguments->credits, "Apply to payments to the account");
   }
 }
 
 }  // namespace
 
 void add_account_commands(Menu& menu) {
-  CLI::App& group =
-      menu.group("account", "Accounts: open, show, list, set, freeze, unfreeze, close");
+  CLI::App& group = menu.group("account", "Open, list, change, freeze and close accounts");
   add_open(menu, group);
   add_on_account(menu, group, kShowText, show_account);
   add_account_list(menu, group);

@@ -11,10 +11,13 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kListAccountsText{
-    "list", "All accounts at one position",
-    "The balances belong together: no payment is seen by half, while others go on paying. With\n"
-    "--at, --code means today's code, and closed and frozen accounts are not marked.\n"
-    "In JSON an open account with the code 0 has only the fields of casbook balance.\n"
+    "list", "List accounts and their balances",
+    "The balances are a consistent snapshot at one position, even while other\n"
+    "processes make payments.\n"
+    "\n"
+    "With --at, the option --code compares the current code of each account, and\n"
+    "closed or frozen accounts are not marked. With --json, an open account whose\n"
+    "code is 0 has only the fields that casbook balance prints.\n"
     "\n"
     "Examples:\n"
     "  casbook account list demo\n"
@@ -121,12 +124,15 @@ void add_account_list(Menu& menu, CLI::App& account_group) {
   CLI::App& command =
       add_with_book(menu, account_group, kListAccountsText, arguments, list_accounts);
   add_moment(command, arguments->at);
-  command.add_option("--ledger", arguments->ledger, "Only those of this ledger")
+  command.add_option("--ledger", arguments->ledger, "List only accounts in this ledger")
       ->type_name("LEDGER");
-  add_whole_number(command, "--code", arguments->code, "Only those with this code");
-  command.add_option("--prefix", arguments->prefix, "Only those whose id begins so")
+  add_whole_number(command, "--code", arguments->code, "List only accounts with this code");
+  command
+      .add_option("--prefix", arguments->prefix,
+                  "List only accounts whose ID starts with this text")
       ->type_name("TEXT");
-  command.add_flag("--sum", arguments->as_sums, "Their number and sums in each ledger");
+  command.add_flag("--sum", arguments->as_sums,
+                   "Print the number of accounts and their totals for each ledger");
   add_csv(command, arguments->as_csv);
 }
 

@@ -19,36 +19,48 @@ using journal::DirectoryStorage;
 using std::chrono::milliseconds;
 
 constexpr CommandText kCheckpointText{
-    "checkpoint", "Have the daemon take a checkpoint now",
-    "Recovery begins at the last one, and segments before it are removed. Payments go on. Ends\n"
-    "when it is on disk.\n"
+    "checkpoint", "Ask the daemon to write a checkpoint now",
+    "A checkpoint is a snapshot of the book on disk. Recovery starts from the latest\n"
+    "checkpoint, and the daemon removes journal segments that it no longer needs.\n"
+    "Payments continue meanwhile. The command returns when the checkpoint is on disk.\n"
     "\n"
     "Example:\n"
     "  casbook checkpoint demo"};
 
 constexpr CommandText kBackupText{
-    "backup", "Copy a whole book, as it is now, while it is served",
-    "Takes a checkpoint, copies it to DIR, which must be new or empty, and reads the copy whole.\n"
-    "An archive goes with it, and comes back with casbook restore. Missing parents of DIR are\n"
-    "created. Root gives the backup to the owner of the journal.\n"
+    "backup", "Back up a book while its daemon is running",
+    "Writes a checkpoint, copies it to the directory TARGET, and verifies the copy.\n"
+    "If the journal has an archive, the backup includes it. Payments continue\n"
+    "meanwhile.\n"
+    "\n"
+    "TARGET must be new or empty. Missing parent directories are created. If root\n"
+    "runs the command, the backup belongs to the owner of the journal.\n"
     "\n"
     "Examples:\n"
     "  casbook backup demo /backup/demo-2026-11-26\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo"};
 
 constexpr CommandText kRestoreText{
-    "restore", "Make a journal from a backup",
-    "DIR must hold no journal. The book that is served from it has the state of the backup, and\n"
-    "begins a new incarnation: positions of the commits that the restore dropped are refused.\n"
-    "Remove or rename what is left of the former book in /dev/shm before it is served, or give\n"
-    "the restored one another name.\n"
-    "For a group, restore the same backup on every host, and serve with [cluster].\n"
-    "With --until, BACKUP is the directory of a journal, or a copy of it; the book is built in\n"
-    "memory for that. The DIR that it makes is a backup for further hosts.\n"
-    "--before-divergence does the same with the records that casbook journal divergence does not\n"
-    "list.\n"
-    "Missing parents of DIR are created. Root gives the journal to --owner, else to the owner of\n"
-    "DIR or of its parent if that is not root, else to the user casbook if that user exists.\n"
+    "restore", "Create a journal from a backup",
+    "The restored book has the state of the backup. Every payment made after the\n"
+    "restored position is missing from it, even if it was acknowledged as durable.\n"
+    "The book begins a new incarnation, in which the positions of those payments are\n"
+    "invalid.\n"
+    "\n"
+    "--dir names the directory of the new journal, and must not contain a journal\n"
+    "yet. Before you start the daemon, remove the previous book with casbook destroy,\n"
+    "or give the restored book another name with --book. To restore a cluster,\n"
+    "restore the same backup on every host, and start each daemon with its [cluster]\n"
+    "section.\n"
+    "\n"
+    "With --until or --before-divergence, BACKUP is a journal directory or a copy of\n"
+    "one. The command replays it, which needs enough memory for the book. The result\n"
+    "can serve as the backup for other hosts. --before-divergence drops the records\n"
+    "that casbook journal divergence lists.\n"
+    "\n"
+    "Missing parent directories are created. If root runs the command, the journal\n"
+    "belongs to the first of these that applies: --owner, the owner of the directory\n"
+    "or of its parent (unless that is root), or the user casbook.\n"
     "\n"
     "Examples:\n"
     "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
@@ -79,8 +91,9 @@ Result<void> bring_archive(const std::string& from, const std::string& to, Posit
     print_error("warning: the history in " + from + " was not copied: " + copied.error().message());
     return {};
   }
-  return base::error_of(copied.error().code, "the book is whole in " + to +
-                                                 ", its archive is not: " + copied.error().detail);
+  return base::error_of(copied.error().code,
+                        "the book was copied completely to " + to +
+                            ", but its archive was not: " + copied.error().detail);
 }
 
 ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common) {
@@ -109,8 +122,10 @@ void warn_of_gaps(const std::string& backup, Position last) {
   if (!archive)
     print_error("warning: the archive of the backup cannot be read: " + archive.error().message());
   else if (!archive->gaps.empty())
-    print_error("warning: the book is whole, but its history has gaps, so old payments may be missing "
-                "from statements and refunds; in a cluster, another host may have them");
+    print_error(
+        "warning: the backup has the complete book, but its history has gaps. Old payments may be "
+        "missing from statements, and refunds of them may fail. In a cluster, another host may "
+        "have the missing records");
 }
 
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
@@ -156,8 +171,9 @@ Result<journal::CheckpointInfo> restore_sound_part(const journal::Storage& from,
   const auto divergent = daemon::find_divergent_record(from, shm);
   if (!divergent) return divergent.error();
   if (*divergent) return daemon::restore_before(from, to, request, **divergent);
-  return base::bad_argument("--before-divergence: expected a journal with a divergent record; " +
-                            from.describe() + " has none");
+  return base::bad_argument(
+      "--before-divergence: expected a journal with a divergent record, but " + from.describe() +
+      " has none");
 }
 
 Result<int64_t> read_until(const std::string& text, const journal::Storage& from) {
@@ -168,14 +184,14 @@ Result<int64_t> read_until(const std::string& text, const journal::Storage& from
   const auto earliest_ms = daemon::find_earliest_time(from);
   if (!earliest_ms) return earliest_ms.error();
   if (*time_ms >= *earliest_ms) return *time_ms;
-  return base::bad_argument("--until: expected " + format_time(*earliest_ms) + " or later, where " +
-                            from.describe() + " begins");
+  return base::bad_argument("--until: expected " + format_time(*earliest_ms) +
+                            " or later, because " + from.describe() + " has no earlier state");
 }
 
 void warn_of_missing_note(const Error& error) {
   print_error(
-      "warning: this restore could not be noted beside --dir, so another restore of the "
-      "book may repeat its positions and fencing tokens: " +
+      "warning: this restore could not be recorded in the parent directory of --dir, so another "
+      "restore of the book may repeat its positions and fencing tokens: " +
       error.message());
 }
 
@@ -229,24 +245,25 @@ void add_restore(Menu& menu) {
   CLI::App& command = menu.plain_command(
       menu.root(), kRestoreText,
       [arguments](const Common& common) { return restore_backup(*arguments, common); });
-  command.add_option("BACKUP", arguments->backup, "Directory of the backup, or the file in it")
+  command.add_option("BACKUP", arguments->backup, "Backup directory, or the checkpoint file in it")
       ->required()
       ->type_name("");
-  command.add_option("--dir", arguments->directory, "Directory of the journal to be made")
+  command.add_option("--dir", arguments->directory, "Directory in which to create the journal")
       ->required()
       ->type_name("DIR");
-  command.add_option("--book", arguments->book, "Another name for the book")->type_name("NAME");
+  command.add_option("--book", arguments->book, "Restore the book under this name")
+      ->type_name("NAME");
   command
       .add_option_function<std::string>(
           "--until", [arguments](const std::string& text) { arguments->until = text; },
-          "The book as it was then; UTC unless it has an offset")
+          "Restore the state at this time (UTC unless it has an offset)")
       ->type_name("TIME");
   command
       .add_flag("--before-divergence", arguments->is_before_divergence,
-                "The book as it was before the first record that was made from faulty memory")
+                "Restore the state before the first record from faulty memory")
       ->excludes("--until");
   command
-      .add_option("--shm", arguments->shm, "Where --until and --before-divergence build the book")
+      .add_option("--shm", arguments->shm, "Directory in which to build the book during a replay")
       ->type_name("DIR")
       ->default_str("/dev/shm");
   add_owner_option(command, arguments->owner, "Owner of the new journal");
@@ -274,7 +291,8 @@ void add_backup_commands(Menu& menu) {
       ->required()
       ->type_name("");
   add_timeout(backup, *arguments);
-  backup.add_flag("--without-archive", arguments->without_archive, "The book alone, not its past");
+  backup.add_flag("--without-archive", arguments->without_archive,
+                  "Do not copy the archive of past records");
   add_restore(menu);
 }
 

@@ -8,11 +8,13 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kBalanceText{
-    "balance", "What an account holds",
-    "The position is the last commit that changed the account, or the one asked for with --at.\n"
-    "With --linearizable it is one that no acknowledged payment is behind, on whatever host it "
-    "was\n"
-    "made, and that is never undone: a majority of the cluster is asked who leads.\n"
+    "balance", "Show the balance of an account",
+    "The printed position is the last commit that changed the account, or the\n"
+    "position that --at selects.\n"
+    "\n"
+    "With --linearizable, a majority of the cluster first confirms that this host is\n"
+    "the leader. The balance then includes every payment that any host has\n"
+    "acknowledged, and a failover cannot undo it.\n"
     "\n"
     "Examples:\n"
     "  casbook balance demo alice\n"
@@ -89,12 +91,12 @@ void add_balance_command(Menu& menu) {
     return show_balance(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
   CLI::Option* at = add_moment(command, arguments->at);
   CLI::Option* linearizable =
       command
           .add_flag("--linearizable", arguments->is_linearizable,
-                    "Confirmed by a majority of the cluster, on the leader's host")
+                    "Confirm the balance with a majority (run this on the leader)")
           ->excludes(at);
   add_duration(command, "--timeout", arguments->timeout, "How long to wait for the majority")
       ->default_str("5s")

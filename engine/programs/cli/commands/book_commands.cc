@@ -20,13 +20,17 @@ struct CreateArguments {
 };
 
 constexpr CommandText kCreateText{
-    "create", "Create a book",
-    "Everything is allocated at once, and compared with the memory that is available. A payment\n"
-    "id is kept for the window; once that is full, payments are refused until ids have left it. "
-    "So\n"
-    "size it for the busiest day: with --payments-per-day whatever the ids are (960 bytes for\n"
-    "each), or with --payments if all are numbers, UUIDs, ULIDs or texts of up to 16 bytes (191\n"
-    "bytes each). casbook resize changes it later.\n"
+    "create", "Create a book in shared memory, without a journal",
+    "The book is not durable until a daemon serves it. To set up a durable book,\n"
+    "start with casbook init instead. All memory is allocated at once, and the\n"
+    "command fails if too little is available.\n"
+    "\n"
+    "The book remembers each payment ID for the time given by --window. When it has\n"
+    "no space for another ID, it refuses payments until older IDs expire, so size it\n"
+    "for your busiest day. --payments-per-day works for any kind of ID, and takes 960\n"
+    "bytes for each payment. --payments takes 191 bytes for each, and assumes that\n"
+    "the IDs are numbers, UUIDs, ULIDs or texts of up to 16 bytes. You can change the\n"
+    "limits later with casbook resize.\n"
     "\n"
     "Examples:\n"
     "  casbook create demo --payments-per-day 100000\n"
@@ -34,11 +38,13 @@ constexpr CommandText kCreateText{
     "  casbook create demo --accounts 500 --payments 10000 --group staff --mode 0660"};
 
 constexpr CommandText kDestroyText{
-    "destroy", "Remove a book",
-    "The book is shut first: who has it open is answered book_moved, and no payment is executed\n"
-    "any more. A book that a daemon serves is refused: stop the daemon first. What a journal\n"
-    "keeps of it stays there, and casbook serve builds the book anew from that.\n"
-    "On a terminal it asks first, unless --yes is given.\n"
+    "destroy", "Remove a book from shared memory",
+    "Unless the book has a journal, its accounts and payments are lost. A journal is\n"
+    "not deleted, and casbook serve can rebuild the book from it. Calls from\n"
+    "processes that are still attached fail with book_moved.\n"
+    "\n"
+    "The command refuses a book whose daemon is running, so stop the daemon first. On\n"
+    "a terminal, it asks for confirmation unless you pass --yes.\n"
     "\n"
     "Example:\n"
     "  casbook destroy demo"};
@@ -95,8 +101,9 @@ bool confirm_destroy(const std::string& name, const Common& common) {
   const JournalStatus journal = book ? book->status().journal : JournalStatus{};
   if (journal.state == "serving" || journal.state == "no_space") return true;
   std::cerr << "Destroy the book " << name << "? "
-            << (journal.directory.empty() ? "No journal is known for it, so its money may be lost."
-                                          : "Only what its journal has can be rebuilt.")
+            << (journal.directory.empty()
+                    ? "It has no known journal, so its accounts and payments may be lost for good."
+                    : "Only the records in its journal can be recovered.")
             << " [y/N] ";
   std::string answer;
   std::getline(std::cin, answer);
@@ -125,22 +132,28 @@ void add_create(Menu& menu) {
     return add_whole_number(command, name, limit, purpose)->default_str(std::to_string(limit));
   };
   add_book(command, arguments->book);
-  add_limit("--accounts", options.accounts, "Accounts it can hold");
+  add_limit("--accounts", options.accounts, "Maximum number of accounts");
   CLI::Option* payments = add_limit("--payments", options.payments,
-                                    "Payments within the window, with ids of up to 16 bytes");
+                                    "Maximum payments in the window, with IDs of up to 16 bytes");
   add_whole_number(command, "--payments-per-day", options.payments_per_day,
-                   "In place of --payments: so many a day, with ids of any kind")
+                   "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);
-  add_duration(command, "--window", options.window, "How long a payment id keeps its answer")
+  add_duration(command, "--window", options.window, "How long the book remembers a payment ID")
       ->default_str("24h");
-  add_limit("--leases", options.leases, "Leases held at one time");
-  add_limit("--holds", options.holds, "Holds and refunded payments; 0: one for 40 payments");
-  add_limit("--sessions", arguments->sessions, "Sessions at one time, over all processes");
-  add_limit("--records", options.records, "Records kept in the ring, at least");
-  add_limit("--ledgers", options.ledgers, "Ledgers it can hold");
-  command.add_option("--owner", arguments->owner, "Owner of the file")->type_name("USER");
-  command.add_option("--group", arguments->group, "Group of the file")->type_name("GROUP");
-  command.add_option("--mode", arguments->mode, "Mode of the file")
+  add_limit("--leases", options.leases, "Maximum number of leases held at the same time");
+  add_limit("--holds", options.holds,
+            "Maximum holds and refunded payments (0: one per 40 payments)");
+  add_limit("--sessions", arguments->sessions,
+            "Maximum number of open sessions across all processes");
+  add_limit("--records", options.records, "Minimum number of recent records to keep in memory");
+  add_limit("--ledgers", options.ledgers, "Maximum number of ledgers");
+  command.add_option("--owner", arguments->owner, "User that owns the book's file")
+      ->type_name("USER");
+  command.add_option("--group", arguments->group, "Unix group that owns the book's file")
+      ->type_name("GROUP");
+  command
+      .add_option("--mode", arguments->mode,
+                  "File permissions (every writer can move all the money)")
       ->type_name("OCTAL")
       ->default_str("0600");
 }

@@ -9,43 +9,54 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kAuditText{
-    "audit", "Prove that no money appeared or vanished",
-    "Adds up all accounts at one position and follows the chain of the records. Exit code 1 when\n"
-    "there is a problem. A note is none: it names accounts that an earlier release opened under\n"
-    "two forms of one id.\n"
+    "audit", "Check that no money has appeared or vanished",
+    "Adds up all accounts at one position, and checks the chain of records in the\n"
+    "log. The exit status is 1 if the audit finds a problem.\n"
+    "\n"
+    "An entry under \"notes\" is not a problem. It names accounts that an earlier\n"
+    "release opened under two spellings of the same ID.\n"
     "\n"
     "Examples:\n"
     "  casbook audit demo\n"
     "  casbook audit demo --json"};
 
 constexpr CommandText kFsckText{
-    "fsck", "Find damage in a book and name it",
-    "Looks at every cell, descriptor, log slot, record, block, account, payment id and lease, and\n"
-    "audits. Writes nothing; the book may be in use meanwhile. Exit code 1 when there is damage:\n"
-    "quarantine the book then, and rebuild it elsewhere.\n"
+    "fsck", "Check the data structures of a book for damage",
+    "Checks every cell, descriptor, log slot, record, block, account, payment ID and\n"
+    "lease, and runs an audit. It writes nothing, so the book can be in use\n"
+    "meanwhile.\n"
+    "\n"
+    "The exit status is 1 if the book is damaged. In that case, stop all writes with\n"
+    "casbook quarantine, and rebuild the book from its journal or from a backup.\n"
     "\n"
     "Examples:\n"
     "  casbook fsck demo\n"
     "  casbook fsck demo --json"};
 
 constexpr CommandText kQuarantineText{
-    "quarantine", "Refuse all writing to a book, or allow it again",
-    "With on, no payment commits once the command is back; whoever tries is told quarantined, and\n"
-    "the same id may be sent again later. Reading goes on.\n"
+    "quarantine", "Stop all writes to a book, or allow them again",
+    "After casbook quarantine BOOK on has returned, no payment can commit. Payments\n"
+    "fail with the code quarantined, and can be retried later with the same payment\n"
+    "ID. Reads still work. In a cluster, a quarantine cannot be turned off, and the\n"
+    "book on that host has to be rebuilt.\n"
     "\n"
     "Examples:\n"
     "  casbook quarantine demo on\n"
     "  casbook quarantine demo off"};
 
 constexpr CommandText kUnfollowText{
-    "unfollow", "Take a follower's registration back",
-    "The record ring does not wait for it any more, so payments refused with backpressure go\n"
-    "through; what it had not read is overwritten in time. Refused while its process lives, "
-    "unless\n"
-    "--force is given: it is told overrun then. That of a journal is never taken back.\n"
+    "unfollow", "Remove a log subscriber",
+    "A subscriber is a registered reader of the log. casbook status lists subscribers\n"
+    "under \"followers\". A subscriber that falls too far behind can make payments fail\n"
+    "with backpressure. Removing it lets payments continue, but the records that it\n"
+    "has not read will be overwritten.\n"
+    "\n"
+    "The command refuses a subscriber whose process is running, unless you pass\n"
+    "--force. That process then gets the error overrun. The subscriber that writes\n"
+    "the journal cannot be removed.\n"
     "\n"
     "Examples:\n"
-    "  casbook status demo              # its followers, their lag, whether they live\n"
+    "  casbook status demo              # lists the subscribers and their lag\n"
     "  casbook unfollow demo auditor"};
 
 // Under which the daemon that keeps the journal follows.
@@ -96,12 +107,15 @@ ExitCode unfollow(const std::string& name, const std::string& follower, bool is_
   const auto found = std::find_if(status.followers.begin(), status.followers.end(),
                                   [&](const FollowerStatus& f) { return f.name == follower; });
   const auto bad = [&](const char* what) {
-    return refuse(common, Error{Code::bad_argument, false, 0, 0, "follower " + follower + what});
+    return refuse(common, Error{Code::bad_argument, false, 0, 0, "subscriber " + follower + what});
   };
-  if (found == status.followers.end()) return bad(": not registered here");
+  if (found == status.followers.end())
+    return bad(" is not registered on this host. casbook status lists the subscribers");
   if (follower == kJournalFollower && status.journal.journaled)
-    return bad(": the journal needs every record; serve the book, or rebuild it from a backup");
-  if (found->alive && !is_forced) return bad(": its process lives; end it, or use --force");
+    return bad(
+        " cannot be removed, because the journal needs every record. Start the daemon (systemctl "
+        "start casbook@NAME, or casbook serve), or restore the book from a backup");
+  if (found->alive && !is_forced) return bad(" is still running. Stop its process, or use --force");
   auto resumed = book->follow(follower, found->policy);
   if (!resumed) return refuse(common, resumed.error());
   resumed->remove();
@@ -119,8 +133,9 @@ void add_unfollow(Menu& menu) {
     return unfollow(arguments->book, arguments->follower, arguments->is_forced, common);
   });
   add_book(command, arguments->book);
-  command.add_option("NAME", arguments->follower, "The follower's name")->required();
-  command.add_flag("--force", arguments->is_forced, "Also while its process lives");
+  command.add_option("NAME", arguments->follower, "Name of the subscriber")->required();
+  command.add_flag("--force", arguments->is_forced,
+                   "Remove the subscriber even if its process is running");
 }
 
 }  // namespace
@@ -136,7 +151,8 @@ void add_care_commands(Menu& menu) {
     return quarantine(arguments->book, arguments->state == "on", common);
   });
   add_book(command, arguments->book);
-  command.add_option("STATE", arguments->state, "on or off")
+  command
+      .add_option("STATE", arguments->state, "Use on to stop writes, and off to allow them again")
       ->required()
       ->check(CLI::IsMember({"on", "off"}));
   add_unfollow(menu);

@@ -16,17 +16,19 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kKeygenText{
-    "keygen", "Make a key file for a cluster, or change the keys in it",
-    "A new file of mode 0600 with 32 random bytes as text; one that is there is left alone. Copy "
-    "it\n"
-    "to every host of the cluster, over a channel that you trust, and name it as key_file in\n"
-    "[cluster]. Whoever has it can be a member; the daemon refuses a file that others may open.\n"
-    "Root gives the new file to the user casbook, if that user exists.\n"
+    "keygen", "Create the key file of a cluster, or rotate its key",
+    "Writes 32 random bytes as text to a new file with mode 0600. An existing file is\n"
+    "not overwritten. If root runs the command and the user casbook exists, the file\n"
+    "belongs to that user.\n"
     "\n"
-    "Another key without a gap: --append makes a second one in the same file, --swap has the\n"
-    "daemons seal with it, --drop removes the old. After each step copy the file to all hosts and\n"
-    "send their daemons SIGHUP (systemctl reload casbook@NAME), before the next. Each says in its\n"
-    "log keys_reloaded, with the ids that this command prints.\n"
+    "Copy the file to every host over a secure channel, and set key_file in the\n"
+    "[cluster] section to its path. Any host that has the key can act as a member.\n"
+    "The daemon refuses a key file that other users can open.\n"
+    "\n"
+    "To rotate the key without downtime, run --append, then --swap, then --drop.\n"
+    "After each step, copy the file to all hosts and send SIGHUP to each daemon\n"
+    "(systemctl reload casbook@NAME). Before the next step, check that each daemon\n"
+    "has logged keys_reloaded with the key IDs that this command printed.\n"
     "\n"
     "Examples:\n"
     "  casbook cluster keygen /etc/casbook/cluster.key\n"
@@ -61,10 +63,13 @@ ExitCode keygen(const KeygenArguments& arguments, const Common& common) {
 }
 
 constexpr CommandText kClusterStatusText{
-    "status", "Who leads, how far each node is, what the network did",
-    "As the daemon of this host knows it: of the other nodes' positions the leader knows most.\n"
-    "It maps the book read-only and delays nobody. With --watch again and again, until SIGINT;\n"
-    "then it follows the book where its daemon moves it.\n"
+    "status", "Show the leader, the progress of each node, and network counters",
+    "Shows the cluster as this host's daemon sees it. The leader has the most recent\n"
+    "information about the other nodes. The command only reads the book, and does not\n"
+    "delay payments.\n"
+    "\n"
+    "With --watch, it repeats until it receives SIGINT, even if the daemon rebuilds\n"
+    "the book meanwhile.\n"
     "\n"
     "Examples:\n"
     "  casbook cluster status demo\n"
@@ -83,25 +88,27 @@ Json for_people(const ClusterStatus& cluster) {
   object["wait"] = "p50 " + std::to_string(cluster.wait_p50_us) + " us, p99 " +
                    std::to_string(cluster.wait_p99_us) + " us, max " +
                    std::to_string(cluster.wait_max_us) + " us";
-  object["elections"] = std::to_string(cluster.elections) + ", " +
-                        std::to_string(cluster.step_downs) + " times stepped down";
-  object["sent"] = std::to_string(cluster.datagrams_sent) + " datagrams, " +
-                   std::to_string(cluster.bytes_sent >> 20) + " MiB, of entries " +
-                   std::to_string(cluster.payload_sent >> 20) + " MiB" +
-                   (cluster.unicast_fallback ? "; multicast is silent" : "");
+  object["elections"] =
+      std::to_string(cluster.elections) + ", " + std::to_string(cluster.step_downs) + " step-downs";
+  object["sent"] =
+      std::to_string(cluster.datagrams_sent) + " datagrams, " +
+      std::to_string(cluster.bytes_sent >> 20) + " MiB, including log entries of " +
+      std::to_string(cluster.payload_sent >> 20) + " MiB" +
+      (cluster.unicast_fallback ? ". Multicast is not arriving, so unicast is used" : "");
   object["received"] = std::to_string(cluster.datagrams_received) + " datagrams, " +
                        std::to_string(cluster.bytes_received >> 20) + " MiB";
-  object["repairs"] = std::to_string(cluster.repairs_asked) + " asked for, " +
+  object["repairs"] = std::to_string(cluster.repairs_asked) + " requested, " +
                       std::to_string(cluster.repairs_sent) + " sent, " +
                       std::to_string(cluster.repair_bytes >> 10) + " KiB";
   object["dropped"] = std::to_string(cluster.dropped_forged) + " forged, " +
                       std::to_string(cluster.dropped_replayed) + " replayed, " +
                       std::to_string(cluster.dropped_foreign) + " foreign, " +
                       std::to_string(cluster.dropped_malformed) + " malformed, " +
-                      std::to_string(cluster.dropped_newer) + " of a newer version" +
+                      std::to_string(cluster.dropped_newer) + " from a newer version" +
                       (cluster.dropped_newer ? ": upgrade this host" : "");
-  object["refused"] = std::to_string(cluster.refused_disks) + " answers of other disks" +
-                      (cluster.refused_disks ? ": a host that lost its disk needs a new id" : "");
+  object["refused"] =
+      std::to_string(cluster.refused_disks) + " replies from nodes with an unexpected disk" +
+      (cluster.refused_disks ? ": a host that lost its disk needs a new node ID" : "");
   return object;
 }
 
@@ -137,8 +144,8 @@ void add_status(Menu& menu, CLI::App& group) {
     return show_cluster_status(*arguments, common);
   });
   add_book(command, arguments->book);
-  CLI::Option* watch = command.add_flag("--watch", arguments->must_watch, "Again and again");
-  add_duration(command, "--interval", arguments->interval, "Between two looks")
+  CLI::Option* watch = command.add_flag("--watch", arguments->must_watch, "Repeat until SIGINT");
+  add_duration(command, "--interval", arguments->interval, "Time between updates")
       ->default_str("1s")
       ->needs(watch);
 }
@@ -147,20 +154,24 @@ void add_keygen(Menu& menu, CLI::App& group) {
   auto arguments = std::make_shared<KeygenArguments>();
   CLI::App& command = menu.plain_command(
       group, kKeygenText, [arguments](const Common& common) { return keygen(*arguments, common); });
-  command.add_option("FILE", arguments->file, "Where to write it")->required()->type_name("");
-  CLI::Option* append = command.add_flag("--append", arguments->must_append, "A new second key");
-  CLI::Option* swap =
-      command.add_flag("--swap", arguments->must_swap, "The second key first")->excludes(append);
-  command.add_flag("--drop", arguments->must_drop, "The second key away")
+  command.add_option("FILE", arguments->file, "Path of the key file")->required()->type_name("");
+  CLI::Option* append =
+      command.add_flag("--append", arguments->must_append,
+                       "Rotation step 1: add a new key, which the daemons accept");
+  CLI::Option* swap = command
+                          .add_flag("--swap", arguments->must_swap,
+                                    "Rotation step 2: make the daemons send with the new key")
+                          ->excludes(append);
+  command.add_flag("--drop", arguments->must_drop, "Rotation step 3: remove the old key")
       ->excludes(append)
       ->excludes(swap);
-  add_owner_option(command, arguments->owner, "Owner of a new file; as root, default casbook");
+  add_owner_option(command, arguments->owner, "Owner of a new file (default for root: casbook)");
 }
 
 }  // namespace
 
 void add_cluster_commands(Menu& menu) {
-  CLI::App& group = menu.group("cluster", "Several hosts that hold one book: their key, status, members");
+  CLI::App& group = menu.group("cluster", "Manage the hosts that replicate a book");
   add_keygen(menu, group);
   add_status(menu, group);
   add_member_commands(menu, group);

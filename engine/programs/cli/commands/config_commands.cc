@@ -11,36 +11,43 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr CommandText kConfigShowText{"show", "The settings that are in force",
+constexpr CommandText kConfigShowText{"show", "List the current settings",
                                       "Example:\n"
                                       "  casbook config show demo"};
 
 constexpr CommandText kConfigGetText{
-    "get", "The value of one setting, for scripts",
-    "Exit code 1 where it is not set. With --json also the position for --if-position.\n"
+    "get", "Print the value of one setting",
+    "The exit status is 1 if the key is not set. With --json, the output includes\n"
+    "settings_position, which you can pass to config set as --if-position.\n"
     "\n"
     "Example:\n"
     "  casbook config get demo rate.EUR.CZK"};
 
 constexpr CommandText kConfigSetText{
-    "set", "Change up to 16 settings by one commit",
-    "On the host that leads; ends when the change is as safe as the book can make it.\n"
-    "  rate.NAME                            a decimal number, for applications\n"
-    "  lease.ttl, lease.wait, lease.grace   times: the defaults of --ttl, --wait and --grace\n"
-    "  app.NAME                             any line of text\n"
-    "  gateway.user.NAME                    password and rights of a user of the gateway\n"
-    "Key and value have up to 232 bytes together.\n"
+    "set", "Change up to 16 settings in one commit",
+    "In a cluster, run this on the leader. If a daemon serves the book, the command\n"
+    "returns when the change is durable. A key and its value can have up to 232 bytes\n"
+    "together.\n"
+    "\n"
+    "Keys:\n"
+    "  rate.NAME           A decimal number, for use by your applications\n"
+    "  lease.ttl           The default of --ttl for leases, such as 30s\n"
+    "  lease.wait          The default of --wait for leases\n"
+    "  lease.grace         The default of --grace for casbook lease revoke\n"
+    "  gateway.user.NAME   The password hash and permissions of a gateway user\n"
+    "  app.NAME            Any line of text, for use by your applications\n"
     "\n"
     "Example:\n"
     "  casbook config set demo rate.EUR.CZK=24.315 rate.CZK.EUR=0.0411 lease.ttl=30s"};
 
-constexpr CommandText kConfigUnsetText{"unset", "Remove settings, or users of the gateway",
+constexpr CommandText kConfigUnsetText{"unset", "Remove settings, including gateway users",
                                        "Example:\n"
                                        "  casbook config unset demo lease.ttl gateway.user.shop"};
 
 constexpr CommandText kConfigHistoryText{
-    "history", "The changes of settings, oldest first",
-    "The book keeps as many as its table has room for; --all adds those of journal and archive.\n"
+    "history", "List the changes to settings, oldest first",
+    "The book keeps as many recent changes as fit in its table of settings. With\n"
+    "--all, the command also reads older changes from the journal and its archive.\n"
     "\n"
     "Example:\n"
     "  casbook config history demo rate.EUR.CZK"};
@@ -146,7 +153,8 @@ ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
       writer->session.configure(changes, {writer->book.best_level(), arguments.timeout}, expected);
   if (!position) return refuse(common, position.error());
   print_object({{"position", std::to_string(position->value)}}, common.json);
-  if (*position == before) print_error("nothing has changed: the settings were so already");
+  if (*position == before)
+    print_error("nothing has changed: the settings already had these values");
   return ExitCode::done;
 }
 
@@ -175,24 +183,28 @@ ExitCode unset_settings(const ConfigArguments& arguments, const Common& common) 
 
 void add_config_commands(Menu& menu) {
   auto arguments = std::make_shared<ConfigArguments>();
-  CLI::App& group = menu.group("config", "Settings in the book: rates, defaults of leases, users");
+  CLI::App& group =
+      menu.group("config", "Manage settings: rates, lease defaults and gateway users");
   add_with_book(menu, group, kConfigShowText, arguments, show_settings);
   CLI::App& get = add_with_book(menu, group, kConfigGetText, arguments, get_setting);
-  get.add_option("KEY", arguments->key, "Its key")->required()->type_name("");
+  get.add_option("KEY", arguments->key, "Key of the setting")->required()->type_name("");
   CLI::App& set = add_with_book(menu, group, kConfigSetText, arguments, set_settings);
-  set.add_option("SETTING", arguments->words, "KEY=VALUE")->required()->type_name("");
+  set.add_option("SETTING", arguments->words, "One or more changes, each written as KEY=VALUE")
+      ->required()
+      ->type_name("");
   CLI::App& unset = add_with_book(menu, group, kConfigUnsetText, arguments, unset_settings);
-  unset.add_option("KEY", arguments->words, "Its key")->required()->type_name("");
+  unset.add_option("KEY", arguments->words, "Key of the setting")->required()->type_name("");
   for (CLI::App* const command : {&set, &unset}) {
     add_whole_number(*command, "--if-position", arguments->if_position,
-                     "Only if the last change of any setting is at this position");
-    add_duration(*command, "--timeout", arguments->timeout, "To become durable")
+                     "Fail unless the last change to any setting is at this position");
+    add_duration(*command, "--timeout", arguments->timeout,
+                 "How long to wait for the change to become durable")
         ->default_str("10s");
   }
   CLI::App& history =
       add_with_book(menu, group, kConfigHistoryText, arguments, show_setting_history);
-  history.add_option("KEY", arguments->key, "Only of this key")->type_name("");
-  history.add_flag("--all", arguments->reads_past, "Read the whole past of the book too");
+  history.add_option("KEY", arguments->key, "List only the changes to this key")->type_name("");
+  history.add_flag("--all", arguments->reads_past, "Also read the journal and its archive");
 }
 
 }  // namespace casbook::cli

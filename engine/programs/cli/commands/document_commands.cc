@@ -9,8 +9,9 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kCompletionText{
-    "completion", "Print what a shell needs to complete this command's words",
-    "The packages install it. Elsewhere, for the shell that runs:\n"
+    "completion", "Print a completion script for bash, zsh or fish",
+    "The packages install these scripts. Without a package, load the script into your\n"
+    "current shell as the examples show.\n"
     "\n"
     "Examples:\n"
     "  source <(casbook completion bash)\n"
@@ -41,7 +42,7 @@ void add_document_commands(Menu& menu) {
                         : *shell == "zsh" ? complete_in_zsh(root)
                                           : complete_in_fish(root);
                })
-      .add_option("SHELL", *shell, "bash, zsh or fish")
+      .add_option("SHELL", *shell, "Name of the shell: bash, zsh or fish")
       ->required()
       ->type_name("")
       ->check(CLI::IsMember({"bash", "zsh", "fish"}).description(""));

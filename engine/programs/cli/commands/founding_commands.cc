@@ -1,4 +1,6 @@
 // cluster grow, recover: a group founded on the book that this host has.
+#include <filesystem>
+
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
@@ -11,33 +13,47 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kGrowText{
-    "grow", "Make the book of one host a group's, while it is served",
-    "To be run on the host that has the book. CONFIG is its daemon's file, with [cluster] added.\n"
-    "The other hosts are served with join = true and an empty directory; each gets a copy, then\n"
-    "a vote. Sessions stay open, and answer not_leader for about as long as in an election.\n"
-    "From then on an answer of level memory ends with the leader's daemon. There is no way back\n"
-    "but a backup. Where no daemon runs, the next one starts as the group's first node.\n"
+    "grow", "Turn a single host into a cluster while it serves the book",
+    "Run this on the host that has the book. CONFIG is the configuration file of its\n"
+    "daemon, with a [cluster] section added. Start the other hosts with join = true\n"
+    "and an empty journal directory. Each receives a copy of the book, and then\n"
+    "becomes a voter. If this host's daemon is not running, it becomes the first node\n"
+    "of the cluster at its next start.\n"
     "\n"
-    "Ends with 0 when all hosts vote; with 1 when the time is over first: then it goes on.\n"
+    "Sessions stay open. Their calls fail with not_leader for about as long as an\n"
+    "election takes.\n"
+    "\n"
+    "In a cluster, a payment acknowledged at the level memory can be lost if the\n"
+    "leader's daemon crashes. The only way back to a single host is to restore a\n"
+    "backup.\n"
+    "\n"
+    "The exit status is 0 when all hosts are voters. It is 1 if the timeout expires\n"
+    "first, and the hosts then continue to join in the background.\n"
     "\n"
     "Example:\n"
     "  casbook cluster grow /etc/casbook/demo.toml"};
 
 constexpr CommandText kRecoverText{
-    "recover", "Go on after a majority of the hosts is lost for good",
-    "Asks the members how far their logs are, says which has most and what is lost, and changes\n"
-    "nothing. With --yes, as root or the daemon's user, and with this host's daemon stopped, it\n"
-    "founds the group again on this disk. The other nodes of CONFIG join with join = true and an\n"
-    "empty directory. Payments that only the lost hosts had are gone, durable ones too. Hosts that "
-    "are\n"
-    "only cut off go on paying until they hear this one: make sure that they are off.\n"
+    "recover", "Restart a cluster that has permanently lost a majority of hosts",
+    "Without --yes, the command changes nothing. It compares the logs of the members\n"
+    "that it can reach, and prints the last position on this host's disk.\n"
+    "\n"
+    "With --yes, it creates the cluster again from this host's disk. Every payment\n"
+    "made after the printed position is lost, even if it was acknowledged as durable.\n"
+    "Stop this host's daemon first, and run the command as root or as the daemon's\n"
+    "user. Then start the other nodes with join = true and an empty journal\n"
+    "directory.\n"
+    "\n"
+    "Make sure that the lost hosts are switched off. If they are only disconnected,\n"
+    "they continue to accept payments until they hear from this host.\n"
     "\n"
     "Examples:\n"
     "  casbook cluster recover /etc/casbook/demo.toml\n"
     "  casbook cluster recover /etc/casbook/demo.toml --yes"};
 
 constexpr const char* kMemoryInAGroup =
-    "an answer of level memory now ends with the leader's daemon: ask for quorum or durable";
+    "in a cluster, a payment acknowledged at the level memory can be lost if the leader's daemon "
+    "crashes. Use quorum or durable";
 
 struct FoundingArguments {
   std::string file;
@@ -45,13 +61,18 @@ struct FoundingArguments {
   bool is_sure = false;
 };
 
+std::string advise_daemon_start(const std::string& file) {
+  return "start the daemon (systemctl start casbook@" +
+         std::filesystem::path(file).stem().string() + ", or casbook serve " + file + ")";
+}
+
 ExitCode grow_book(const FoundingArguments& arguments, const Common& common) {
   const auto answer = daemon::grow(arguments.file, arguments.timeout);
   if (!answer) {
     if (answer.error().code == Code::wait_timeout) print_error(kMemoryInAGroup);
     return refuse(common, answer.error());
   }
-  Json said{{"next", "casbook serve " + arguments.file}};
+  Json said{{"next", advise_daemon_start(arguments.file)}};
   if (!answer->is_null()) said = members_answer(*answer, common.json);
   said["note"] = kMemoryInAGroup;
   print_object(said, common.json);
@@ -69,9 +90,11 @@ Json member_log_json(const daemon::MemberLog& member) {
 std::string next_step(const daemon::Survey& survey, const FoundingArguments& arguments) {
   if (!survey.objection.empty()) return survey.objection;
   if (arguments.is_sure)
-    return "casbook serve " + arguments.file + "; the others with join = true and no journal";
-  return "this disk has most of those that answer. Start the daemon of any other that is left, and "
-         "look again; or stop this one, then casbook cluster recover " +
+    return advise_daemon_start(arguments.file) +
+           ". Then start the other hosts with join = true and an empty journal directory";
+  return "no reachable node has a more complete log than this one. If another host still has its "
+         "disk, start its daemon and repeat this command. Otherwise stop this host's daemon and "
+         "run: casbook cluster recover " +
          arguments.file + " --yes";
 }
 
@@ -82,7 +105,9 @@ ExitCode recover_book(const FoundingArguments& arguments, const Common& common) 
   if (!survey) return refuse(common, survey.error());
   Json said{{"position", std::to_string(survey->last.value)},
             {"time", survey->last_time_ms ? Json(format_time(survey->last_time_ms)) : Json()},
-            {"lost", "going on from this disk loses every answer behind that position, if any"},
+            {"lost",
+             "recovering from this disk loses every payment made after this position, even if it "
+             "was acknowledged as durable"},
             {"recovered", arguments.is_sure},
             {"next", next_step(*survey, arguments)}};
   Table table({{"node"}, {"address"}, {"last_term"}, {"last_entry"}, {"error"}}, false);
@@ -102,15 +127,17 @@ void add_founding_commands(Menu& menu, CLI::App& group) {
   const auto add = [&](const CommandText& text, auto run) -> CLI::App& {
     CLI::App& command = menu.plain_command(
         group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
-    command.add_option("CONFIG", arguments->file, "The configuration file of this host")
+    command.add_option("CONFIG", arguments->file, "Configuration file of this host's daemon")
         ->required()
         ->type_name("");
     return command;
   };
   add_duration(add(kGrowText, grow_book), "--timeout", arguments->timeout,
-               "Wait so long for the other hosts")
+               "How long to wait for the other hosts")
       ->default_str("60s");
-  add(kRecoverText, recover_book).add_flag("--yes", arguments->is_sure, "Really go on from here");
+  add(kRecoverText, recover_book)
+      .add_flag("--yes", arguments->is_sure,
+                "Recover from this disk, and accept the loss of later payments");
 }
 
 }  // namespace casbook::cli

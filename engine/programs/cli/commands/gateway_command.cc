@@ -8,11 +8,15 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kGatewayText{
-    "gateway", "Serve locks and payments to Redis clients, in any language",
-    "Attaches to the book as any payer does, and may be killed at any time. An answer leaves when\n"
-    "it has the book's best level. In a group, run one on each host. CONFIG is the daemon's file;\n"
-    "its [gateway] has these options, with underscores. SIGHUP reads users and certificates "
-    "again.\n"
+    "gateway", "Serve payments and locks to Redis clients",
+    "The gateway attaches to the book like any other process, and can be killed at\n"
+    "any time without harm to the book. By default, it replies when a result has\n"
+    "reached the highest level that the book offers. In a cluster, run one gateway on\n"
+    "each host.\n"
+    "\n"
+    "Instead of a book name, you can pass the daemon's configuration file. Its\n"
+    "[gateway] section accepts these options as keys, with underscores instead of\n"
+    "hyphens. SIGHUP reloads the users and the certificates.\n"
     "\n"
     "Examples:\n"
     "  casbook gateway demo\n"
@@ -40,11 +44,13 @@ void add_gateway_command(Menu& menu) {
   CLI::App& command = menu.command(menu.root(), kGatewayText, [arguments](const Common& common) {
     return start_gateway(*arguments, common);
   });
-  CLI::Option* target =
-      command.add_option("BOOK", arguments->target, "The book, or CONFIG.toml")->type_name("");
+  CLI::Option* target = command
+                            .add_option("BOOK", arguments->target,
+                                        "Name of the book, or path of a .toml configuration file")
+                            ->type_name("");
   command
       .add_flag("--hash-password", arguments->hashes_password,
-                "Serve nothing: hash a line of standard input, for the file of users")
+                "Hash a password from standard input for the users file, and exit")
       ->excludes(target);
   for (const gateway::ConfigKey& key : gateway::kConfigKeys)
     add_key_option(command, key, arguments->keys_and_values);

@@ -8,17 +8,22 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kGroupsAddText{
-    "add", "Make a book a group of the cluster, or give a group other gateways",
-    "Group 1 founds the cluster: it has all slots, and may have accounts. Any other begins empty,\n"
-    "and gets slots by casbook groups apply. Its gateways have to run, with the same --etcd.\n"
+    "add", "Add a group to a sharded deployment, or change its gateways",
+    "Adding group 1 creates the sharded deployment. Group 1 starts with all slots,\n"
+    "and its book may already have accounts. Any other group must be empty, and\n"
+    "receives slots when you run casbook groups apply. The gateways of the group must\n"
+    "be running with the same --etcd.\n"
     "\n"
     "Examples:\n"
     "  casbook groups add 1 10.0.1.1:7379 10.0.1.2:7379 10.0.1.3:7379 --etcd http://10.0.0.9:2379"};
 constexpr CommandText kGroupsAdmitText{
     "admit", "Put a restored or recovered book into service as its group",
-    "Until then it does not talk to other groups, and its gateways only answer reads. This audits\n"
-    "the book together with all other groups, and ends with 1 if it does not fit. Afterwards the\n"
-    "other groups refuse the book that it replaces. Name all restored groups in one command.\n"
+    "Until it is admitted, a restored book does not communicate with other groups,\n"
+    "and its gateways serve only reads. This command audits the book together with\n"
+    "all other groups, and exits with status 1 if they are inconsistent. Once the\n"
+    "book is admitted, the other groups refuse the book that it replaces.\n"
+    "\n"
+    "If you have restored several groups, name all of them in one command.\n"
     "\n"
     "Examples:\n"
     "  casbook groups admit 2 10.0.4.1:7379 --check --config /etc/casbook/demo.toml\n"
@@ -27,28 +32,32 @@ constexpr CommandText kGroupsShowText{"show", "Show the groups, their slots and 
                                       "Examples:\n"
                                       "  casbook groups show --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsPlanText{
-    "plan", "Show a balanced map of slots, and change nothing",
-    "A slot's load is its part of all accounts and of all payments in the window.\n"
+    "plan", "Show a balanced slot map without changing anything",
+    "The load of a slot is its share of all accounts and of all payments in the\n"
+    "window.\n"
     "\n"
     "Examples:\n"
     "  casbook groups plan --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsApplyText{
-    "apply", "Move slots as the plan has it, while payments flow",
-    "Writes the map to etcd, and waits until the groups have moved the slots. They go on if it is\n"
-    "interrupted, or ends with 4 because the time is over.\n"
+    "apply", "Move slots between groups to balance the load",
+    "Writes the map that casbook groups plan shows to etcd, and waits until the\n"
+    "groups have moved the slots. Payments continue meanwhile. The exit status is 4\n"
+    "if the timeout expires. The moves continue even if the command times out or is\n"
+    "interrupted.\n"
     "\n"
     "Examples:\n"
     "  casbook groups apply --config /etc/casbook/demo.toml\n"
     "  casbook groups apply --config /etc/casbook/demo.toml --drain 2"};
 constexpr CommandText kGroupsAuditText{
-    "audit", "Prove that all groups together sum to zero",
-    "Payments go on. Moves of slots wait for it, payments across groups for some milliseconds.\n"
-    "Ends with 1 where it finds a problem.\n"
+    "audit", "Check that the balances of all groups sum to zero",
+    "Payments within a group continue during the audit. Payments across groups pause\n"
+    "for a few milliseconds, and slot moves wait until the audit ends. The exit\n"
+    "status is 1 if the audit finds a problem.\n"
     "\n"
     "Examples:\n"
     "  casbook groups audit --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsWhereText{
-    "where", "Show the slot and the group of accounts",
+    "where", "Show the slot and the group of each account",
     "Examples:\n"
     "  casbook groups where alice '{shop-7}fees' --config /etc/casbook/demo.toml"};
 
@@ -78,7 +87,8 @@ void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
     else
       command.add_flag_callback(std::string("--") + key.name, set, key.purpose);
   }
-  add_key_option(command, {"config", "FILE", "A gateway's configuration, for the options below"},
+  add_key_option(command,
+                 {"config", "FILE", "Read the options below from a gateway's configuration file"},
                  words);
   for (const gateway::ConfigKey& key : gateway::kConfigKeys)
     if (key.is_of_groups) add_key_option(command, key, words);
@@ -87,22 +97,23 @@ void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
 }  // namespace
 
 void add_groups_commands(Menu& menu) {
-  constexpr gateway::ConfigKey kDrain{"drain", "GROUP", "Take all slots from this group", true};
-  constexpr gateway::ConfigKey kTimeout{"timeout", "TIME", "How long to wait; default 10m"};
-  CLI::App& group = menu.group("groups", "Spread accounts over several groups");
+  constexpr gateway::ConfigKey kDrain{"drain", "GROUP", "Move all slots away from this group",
+                                      true};
+  constexpr gateway::ConfigKey kTimeout{"timeout", "TIME", "How long to wait (default: 10m)"};
+  CLI::App& group = menu.group("groups", "Shard accounts across several groups");
   add_groups_command(menu, group, kGroupsAddText, {}, "GROUP_AND_GATEWAYS",
-                     "Its number, 1 to 32; then HOST:PORT of each gateway, as clients reach it");
+                     "Group number (1 to 32), then each gateway's HOST:PORT for clients");
   add_groups_command(
       menu, group, kGroupsAdmitText,
-      {{"check", nullptr, "Report what does not fit, and change nothing"},
-       {"accept-differences", nullptr, "Admit it although payments across groups were lost"},
-       {"timeout", "TIME", "How long to wait for moves of slots to end; default 30s"}},
+      {{"check", nullptr, "Report inconsistencies without changing anything"},
+       {"accept-differences", nullptr, "Admit the book even if payments across groups were lost"},
+       {"timeout", "TIME", "How long to wait for slot moves to finish (default: 30s)"}},
       "GROUP_AND_GATEWAYS", "For each restored group: its number, then HOST:PORT of each gateway");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});
   add_groups_command(menu, group, kGroupsAuditText, {kTimeout});
-  add_groups_command(menu, group, kGroupsWhereText, {}, "ACCOUNT", "Ids of accounts");
+  add_groups_command(menu, group, kGroupsWhereText, {}, "ACCOUNT", "IDs of the accounts");
 }
 
 }  // namespace casbook::cli

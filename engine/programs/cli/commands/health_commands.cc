@@ -12,17 +12,23 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr CommandText kListBooksText{"list", "The books of this host",
-                                     "Those in --dir, CASBOOK_DIR or /dev/shm.\n"
-                                     "\n"
-                                     "Example:\n"
-                                     "  casbook list --json"};
+constexpr CommandText kListBooksText{
+    "list", "List the books on this host",
+    "Lists the books in --dir, which defaults to CASBOOK_DIR or /dev/shm.\n"
+    "\n"
+    "Example:\n"
+    "  casbook list --json"};
 
 constexpr CommandText kHealthText{
-    "health", "Whether a book works, as an exit code for scripts and probes",
-    "0: it takes payments, or follows a leader that does; warnings are named. 1: it does not, its\n"
-    "journal is not written, or its daemon reports an error. 3: it cannot be opened. This does\n"
-    "not look for damage: casbook fsck does.\n"
+    "health", "Check whether a book is working, for scripts and probes",
+    "This command does not look for damaged data. Use casbook fsck for that.\n"
+    "\n"
+    "Exit status:\n"
+    "  0  The book accepts payments, or this host follows a leader. Warnings are\n"
+    "     printed, but do not change the status.\n"
+    "  1  The book does not accept payments, its journal is not being written, or its\n"
+    "     daemon reports an error.\n"
+    "  3  The book cannot be opened.\n"
     "\n"
     "Example:\n"
     "  casbook health demo"};
@@ -40,9 +46,10 @@ void judge_service(const BookStatus& status, Health& health) {
   else if (!cluster.clustered && !status.open)
     health.problems.emplace_back("the book is closed");
   if (cluster.clustered && !cluster.leads && !follows)
-    health.problems.emplace_back("this host neither leads nor follows a leader");
+    health.problems.emplace_back("this host is not the leader and is not following a leader");
   if (status.journal.journaled && status.journal.state != "serving")
-    health.problems.push_back("the journal is not written (daemon: " + status.journal.state + ")");
+    health.problems.push_back("the journal is not being written (daemon: " + status.journal.state +
+                              ")");
 }
 
 void judge_room(const BookStatus& status, Health& health) {
@@ -51,20 +58,28 @@ void judge_room(const BookStatus& status, Health& health) {
     return room != 0 && static_cast<double>(used) >= kNearlyFull * static_cast<double>(room);
   };
   if (status.payments_fill >= 1)
-    health.problems.emplace_back("the window of payment ids is full: casbook resize");
+    health.problems.emplace_back(
+        "the window of payment IDs is full, so new payments can be refused. Enlarge it with "
+        "casbook resize");
   else if (status.payments_fill >= kNearlyFull)
-    health.warnings.emplace_back("the window of payment ids is nearly full: casbook resize");
+    health.warnings.emplace_back(
+        "the window of payment IDs is nearly full. Enlarge it with casbook resize");
   if (is_nearly_full(status.accounts, status.accounts_max))
-    health.warnings.emplace_back("little room is left for accounts: casbook resize");
+    health.warnings.emplace_back(
+        "the table of accounts is nearly full. Enlarge it with casbook resize --accounts");
   if (is_nearly_full(status.holds_used, status.holds_max))
-    health.warnings.emplace_back("little room is left for holds and refunds: casbook resize");
+    health.warnings.emplace_back(
+        "the table of holds and refunds is nearly full. Enlarge it with casbook resize --holds");
   for (const FollowerStatus& follower : status.followers) {
     if (follower.policy != FullPolicy::refuse_payments) continue;
     if (follower.lag * 2 >= status.records_max)
       (follower.alive ? health.warnings : health.problems)
-          .push_back("follower " + follower.name + " holds most of the record ring");
+          .push_back(
+              "subscriber " + follower.name +
+              " is behind by at least half of the record ring. Payments fail if the ring fills up");
     else if (!follower.alive && health.problems.empty())
-      health.warnings.push_back("follower " + follower.name + " is gone: casbook unfollow");
+      health.warnings.push_back("subscriber " + follower.name +
+                                " is not running. Restart it, or remove it with casbook unfollow");
   }
 }
 
@@ -99,7 +114,8 @@ ExitCode show_health(const std::string& name, const Common& common) {
   const BookStatus status = book->status();
   Health health = judge_health(status, common);
   if (health.problems.empty() && is_journal_stalled(*book, status))
-    health.problems.emplace_back("the journal is stalled");
+    health.problems.emplace_back(
+        "the journal is stalled. Check whether the daemon is paused or its disk hangs");
   print_object({{"book", name},
                 {"healthy", health.problems.empty()},
                 {"problems", health.problems},

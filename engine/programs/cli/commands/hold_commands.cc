@@ -12,42 +12,50 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kPlaceHoldText{
-    "place", "Keep money back for a payment to come",
-    "The amount goes from available to held, under the limits and guards of a payment. Its\n"
-    "payment id names the hold. It ends once: captured, voided or expired.\n"
+    "place", "Place a hold on money for a later payment",
+    "Moves the amount from the available balance of the account to its held balance.\n"
+    "The same limits and lease checks apply as for a payment. The value of --id\n"
+    "identifies the hold in later commands. A hold ends when it is captured, is\n"
+    "voided or expires.\n"
     "\n"
     "Example:\n"
     "  casbook hold place demo --id auth-1 --debit alice --amount 80 --ledger CZK --ttl 7d"};
 
 constexpr CommandText kCaptureText{
-    "capture", "Pay all or a part of a hold, and end it",
-    "What is not captured is available again. The capture is a payment with an id of its own.\n"
+    "capture", "Pay all or part of a hold, and end the hold",
+    "A capture is a payment with its own payment ID. Any part of the hold that is not\n"
+    "captured becomes available again.\n"
     "\n"
     "Examples:\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop --amount 62.50\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop=60 --credit fees=2.50"};
 
-constexpr CommandText kVoidText{"void", "Make all of a hold available again",
-                                "Voiding it again changes nothing. A captured hold is refused.\n"
-                                "\n"
-                                "Example:\n"
-                                "  casbook hold void demo auth-1"};
+constexpr CommandText kVoidText{
+    "void", "End a hold and make its money available again",
+    "Voiding a hold again changes nothing. A hold that was captured cannot be voided.\n"
+    "\n"
+    "Example:\n"
+    "  casbook hold void demo auth-1"};
 
-constexpr CommandText kShowHoldText{"show", "A hold that is open, or ended within the window",
-                                    "casbook payment search --id finds older ones.\n"
-                                    "\n"
-                                    "Example:\n"
-                                    "  casbook hold show demo auth-1"};
+constexpr CommandText kShowHoldText{
+    "show", "Show a hold",
+    "Shows a hold that is open, or that ended within the window. To find an older\n"
+    "hold, use casbook payment search --id.\n"
+    "\n"
+    "Example:\n"
+    "  casbook hold show demo auth-1"};
 
-constexpr CommandText kListHoldsText{"list", "The open holds, oldest first",
+constexpr CommandText kListHoldsText{"list", "List the open holds, oldest first",
                                      "Examples:\n"
                                      "  casbook hold list demo --account alice\n"
                                      "  casbook hold list demo --sum"};
 
 constexpr CommandText kExpireText{
-    "expire", "End all holds that are due",
-    "No payment depends on it: a payer that needs the money of such a hold ends it itself.\n"
+    "expire", "End all holds whose TTL has passed",
+    "Holds expire lazily, so a hold can still count as held after its TTL. This\n"
+    "command brings the balances up to date. Payments do not depend on it, because a\n"
+    "payment that needs the money ends such a hold itself.\n"
     "\n"
     "Example:\n"
     "  casbook hold expire demo"};
@@ -141,6 +149,9 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   const LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto hold =
       writer->session.void_hold(payment_id(arguments.related), arguments.level.required());
+  if (!hold && hold.error().code == Code::hold_ended)
+    return refuse_at_level(common, book, wait,
+                           name_in_detail(hold.error(), "hold", arguments.related));
   if (!hold) return refuse_at_level(common, book, wait, hold.error());
   const auto level = wait.finish(book, hold->ended);
   if (!level) return refuse(common, level.error());
@@ -228,30 +239,35 @@ ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
 
 void add_hold_commands(Menu& menu) {
   auto arguments = std::make_shared<HoldArguments>();
-  CLI::App& group = menu.group("hold", "Holds: place, capture, void, show, list, expire");
+  CLI::App& group = menu.group("hold", "Place, capture, void and list holds");
   const auto add_on_hold = [&](const CommandText& text, auto run) -> CLI::App& {
     CLI::App& command = add_with_book(menu, group, text, arguments, run);
-    add_id(command, "HOLD", arguments->related, "Id of the hold")->required();
+    add_id(command, "HOLD", arguments->related, "ID of the hold")->required();
     return command;
   };
   CLI::App& place = add_with_book(menu, group, kPlaceHoldText, arguments, place_hold);
-  add_id(place, "--debit", arguments->account, "Account whose money is held")->required();
-  add_amount(place, "--amount", arguments->amount, "The most that can be captured")->required();
-  place.add_option("--ledger", arguments->ledger, "Refuse an account of another ledger")
+  add_id(place, "--debit", arguments->account, "Account on which to place the hold")->required();
+  add_amount(place, "--amount", arguments->amount,
+             "Amount to hold, which is the most that can be captured")
+      ->required();
+  place.add_option("--ledger", arguments->ledger, "Fail unless the account is in this ledger")
       ->type_name("LEDGER");
-  place.add_option("--ttl", arguments->ttl, "When it expires: 30m, 7d, forever")
+  place
+      .add_option("--ttl", arguments->ttl,
+                  "Time until the hold expires, such as 30m, 7d or forever")
       ->type_name("TIME")
       ->required();
   add_payment_options(place, *arguments);
   CLI::App& capture = add_on_hold(kCaptureText, capture_hold);
-  add_side(capture, "--credit", arguments->credits, "Account that is paid")->required();
-  add_amount(capture, "--amount", arguments->amount, "All of the hold unless given");
+  add_side(capture, "--credit", arguments->credits, "Account that receives the money")->required();
+  add_amount(capture, "--amount", arguments->amount, "Amount to capture (default: the whole hold)");
   add_payment_options(capture, *arguments);
   add_level_options(add_on_hold(kVoidText, void_hold), *arguments);
   add_on_hold(kShowHoldText, show_hold);
   CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
-  add_id(list, "--account", arguments->account, "Only those of this account");
-  list.add_flag("--sum", arguments->as_sums, "Their number and sum in each ledger");
+  add_id(list, "--account", arguments->account, "List only the holds on this account");
+  list.add_flag("--sum", arguments->as_sums,
+                "Print the number of holds and their total for each ledger");
   add_csv(list, arguments->as_csv);
   add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds), *arguments);
 }

@@ -22,12 +22,17 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kInitText{
-    "init", "Write a configuration with safe defaults, and print the next command",
-    "It has a journal with an archive, the live page on the loopback interface, and a gateway\n"
-    "there with a new password. Root writes to /etc/casbook and /var/lib/casbook, for the service\n"
-    "casbook@NAME. Other users write to the current directory. No file is overwritten.\n"
-    "With --nodes it writes NAME-hosts/1, /2 and so on in the current directory. Each holds the\n"
-    "files for /etc/casbook on one host of a cluster, including the cluster's key.\n"
+    "init", "Write the configuration for a new durable book",
+    "The configuration enables a journal with an archive. It puts the status page and\n"
+    "the gateway on the loopback interface, and gives the gateway a random password.\n"
+    "The output names the command to run next. No existing file is overwritten.\n"
+    "\n"
+    "If root runs the command, it writes to /etc/casbook and /var/lib/casbook, for\n"
+    "the service casbook@NAME. For other users, it writes to the current directory.\n"
+    "\n"
+    "With --nodes, it writes the directories NAME-hosts/1, NAME-hosts/2 and so on in\n"
+    "the current directory. Each contains the files for /etc/casbook on one host of a\n"
+    "cluster, including the cluster's secret key.\n"
     "\n"
     "Examples:\n"
     "  casbook init shop\n"
@@ -49,7 +54,10 @@ struct GatewayLogin {
 };
 
 Result<GatewayLogin> generate_login() {
-  if (sodium_init() < 0) return base::error_of(Code::io_error, "no source of randomness");
+  if (sodium_init() < 0)
+    return base::error_of(
+        Code::io_error,
+        "cannot generate a password, because libsodium has no source of randomness");
   std::array<unsigned char, 16> random{};
   randombytes_buf(random.data(), random.size());
   std::array<char, 2 * random.size() + 1> text{};
@@ -140,7 +148,7 @@ Result<void> write_single_host(const HostPlan& plan) {
     if (auto made = journal::make_directory_for(kServiceJournals, service); !made) return made;
   if (auto made = files.make_parents(plan.journal_directory); !made) return made;
   if (auto on_disk = daemon::expect_disk(plan.journal_directory); !on_disk)
-    return base::bad_argument(on_disk.error().detail + "; choose another --dir");
+    return base::bad_argument(on_disk.error().detail + ". Choose another --dir");
   if (auto made = journal::make_directory_for(plan.journal_directory, service); !made) return made;
   files.keep();
   return {};
@@ -155,7 +163,7 @@ Json describe_single_host(const HostPlan& plan) {
             {"gateway", "127.0.0.1:" + std::to_string(plan.gateway_port)},
             {"password_file", plan.files + ".password"}};
   if (plan.is_for_service)
-    said["note"] = "root and the members of the group casbook can use the book";
+    said["note"] = "root and the members of the Unix group casbook can use the book";
   else if (plan.files.starts_with(kServiceFiles))
     said["note"] = "there is no user casbook, so these files are for a daemon that root runs";
   said["start_gateway"] = has_systemd ? "systemctl enable --now casbook-gateway@" + plan.book
@@ -170,7 +178,8 @@ Result<Json> init_single_host(const InitArguments& arguments, const Common& comm
   if (auto written = write_single_host(plan); !written) return written.error();
   if (std::error_code ignored; !std::filesystem::is_empty(plan.journal_directory, ignored))
     print_error("warning: " + plan.journal_directory +
-                " has files already; if they are a journal, the daemon continues its book");
+                " is not empty. If it contains a journal, the daemon will serve that journal's "
+                "book instead of creating a new one");
   return describe_single_host(plan);
 }
 
@@ -273,7 +282,7 @@ void add_init_command(Menu& menu) {
       ->type_name("DIR");
   command
       .add_option("--nodes", arguments->nodes,
-                  "IPv4 addresses of three or five hosts; the default port is 7400")
+                  "IPv4 addresses of three or five hosts (default port: 7400)")
       ->type_name("A,B,C")
       ->delimiter(',')
       ->allow_extra_args(false);

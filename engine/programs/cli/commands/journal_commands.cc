@@ -27,34 +27,46 @@ using journal::DirectoryStorage;
 using journal::Storage;
 
 constexpr CommandText kVerifyText{
-    "verify", "Read a journal, its checkpoints and its archive whole, and check all of it",
-    "A torn tail, which a crash leaves, is no damage; anything else ends with 3 and its exact\n"
-    "place. May run while the book is served; what is written meanwhile may look like a tail.\n"
+    "verify", "Verify a journal, its checkpoints and its archive",
+    "Reads every file completely. If a file is damaged, the command prints the\n"
+    "location of the damage and exits with status 3. An incomplete last write (a torn\n"
+    "tail) is normal after a crash, and does not count as damage.\n"
+    "\n"
+    "You can run this while the daemon is running. A write in progress may then be\n"
+    "reported as a torn tail.\n"
     "\n"
     "Example:\n"
     "  casbook journal verify /var/lib/casbook/demo"};
 
-constexpr CommandText kDumpText{"dump", "The entries and records of a journal",
+constexpr CommandText kDumpText{"dump", "Print the entries and records of a journal",
                                 "Examples:\n"
                                 "  casbook journal dump /var/lib/casbook/demo\n"
                                 "  casbook journal dump /var/lib/casbook/demo --from 1000 --json"};
 
 constexpr CommandText kCutText{
-    "cut-tail", "Cut a damaged journal off behind its last good entry",
-    "Says what would be lost, and does nothing, unless --yes is given: then it zeroes the segment\n"
-    "from the damaged place on and renames later ones to NAME.cut. What is lost may have been\n"
-    "answered as durable. Copy the directory first. Refused while a daemon holds the journal.\n"
+    "cut-tail", "Truncate a damaged journal after its last good entry",
+    "Without --yes, the command only reports what would be lost. With --yes, it fills\n"
+    "the segment with zeros from the damage onwards, and renames later segments to\n"
+    "NAME.cut.\n"
+    "\n"
+    "The payments in the removed entries are lost, even if they were acknowledged as\n"
+    "durable. Copy the directory first. The command fails if a daemon is using the\n"
+    "journal.\n"
     "\n"
     "Examples:\n"
     "  casbook journal cut-tail /var/lib/casbook/demo\n"
     "  casbook journal cut-tail /var/lib/casbook/demo --yes"};
 
 constexpr CommandText kDivergenceText{
-    "divergence", "List the records that were made from a host's faulty memory",
-    "Replays the journal, and finds the first record that does not continue from those before it.\n"
-    "Prints that record and all later ones, which casbook restore --before-divergence gives up.\n"
-    "--csv prints the executed payments and holds as casbook apply reads them. It prints nothing\n"
-    "if the journal is sound. It changes nothing, and needs memory for the book.\n"
+    "divergence", "List the records that were computed from faulty memory",
+    "Replays the journal, and finds the first record that is inconsistent with the\n"
+    "records before it. Prints that record and all later ones. These are the records\n"
+    "that casbook restore --before-divergence drops. If the journal is consistent, it\n"
+    "lists no records.\n"
+    "\n"
+    "With --csv, it prints the executed payments and holds in the format that\n"
+    "casbook apply reads. The command changes nothing, but needs enough memory for\n"
+    "the book.\n"
     "\n"
     "Example:\n"
     "  casbook journal divergence /var/lib/casbook/demo --csv >resend.csv"};
@@ -122,9 +134,10 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
   });
   if (!walked) return refuse(common, walked.error());
   if (bad_entries != 0)
-    return refuse(common, Error{.code = Code::damaged,
-                                .detail = std::to_string(bad_entries) +
-                                          " entries do not hold the records that they name"});
+    return refuse(
+        common, Error{.code = Code::damaged,
+                      .detail = std::to_string(bad_entries) +
+                                " entries do not contain the records that their headers describe"});
   const auto checkpoints = verify_checkpoints(**storage);
   if (!checkpoints) return refuse(common, checkpoints.error());
   Json object = {{"ok", true},
@@ -232,7 +245,10 @@ ExitCode cut_tail(const JournalArguments& arguments, const Common& common) {
     if (auto done = journal::cut_tail(**storage, *cut); !done) return refuse(common, done.error());
   }
   print_object(cut_json(*cut, is_to_cut), common.json);
-  if (!cut->damage.empty() && !is_to_cut) print_error("nothing was changed: see --yes");
+  if (!cut->damage.empty() && !is_to_cut)
+    print_error(
+        "nothing was changed. To truncate the journal, copy its directory and then repeat this "
+        "command with --yes");
   return ExitCode::done;
 }
 
@@ -243,7 +259,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
       **storage, arguments.shm.empty() ? common.directory : arguments.shm);
   if (!divergent) return refuse(common, divergent.error());
   if (!*divergent) {
-    print_error("each record of this journal continues from the records before it");
+    print_error("no divergence found: each record is consistent with the records before it");
     return ExitCode::done;
   }
   print_error((*divergent)->refusal.detail);
@@ -264,7 +280,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
   };
   if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
     return refuse(common, read.error());
-  std::string summary = "the list ends at position " + position_text(last) + "; records by kind:";
+  std::string summary = "the list ends at position " + position_text(last) + ". Records by kind:";
   for (const auto& [kind, count] : counts) summary += " " + kind + "=" + std::to_string(count);
   print_error(summary);
   return ExitCode::done;
@@ -285,15 +301,17 @@ CLI::App& add(Menu& menu, CLI::App& group, const CommandText& text,
 
 void add_journal_commands(Menu& menu) {
   auto arguments = std::make_shared<JournalArguments>();
-  CLI::App& group = menu.group("journal", "A journal on disk: verify, dump, cut-tail, divergence");
+  CLI::App& group = menu.group("journal", "Verify, print or repair a journal on disk");
   add(menu, group, kVerifyText, arguments, verify);
   CLI::App& dumping = add(menu, group, kDumpText, arguments, dump);
-  add_whole_number(dumping, "--from", arguments->from, "The first LSN to show");
+  add_whole_number(dumping, "--from", arguments->from, "First log sequence number (LSN) to print");
   CLI::App& cutting = add(menu, group, kCutText, arguments, cut_tail);
-  cutting.add_flag("--yes", arguments->is_sure, "Really cut");
+  cutting.add_flag("--yes", arguments->is_sure,
+                   "Truncate the journal, and accept the loss of later entries");
   CLI::App& listing = add(menu, group, kDivergenceText, arguments, list_lost_records);
   add_csv(listing, arguments->as_csv);
-  listing.add_option("--shm", arguments->shm, "Directory in which the book is built")
+  listing
+      .add_option("--shm", arguments->shm, "Directory in which to build the book during the replay")
       ->type_name("DIR")
       ->default_str("/dev/shm");
 }

@@ -14,10 +14,12 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kAcquireText{
-    "acquire", "Take a lease",
-    "It outlives this command: it is kept until it is released or its time is over. The token is\n"
-    "what `pay --lease NAME --token T`, renew and release ask for. Where a daemon keeps the book,\n"
-    "it is printed once the grant is durable; exit code 4 if that takes more than 5 s.\n"
+    "acquire", "Acquire a lease and print its fencing token",
+    "The lease outlives this command. It is held until it is released or its TTL\n"
+    "expires. Pass the token as --token to pay, lease renew and lease release.\n"
+    "\n"
+    "If a daemon serves the book, the token is printed once the grant is durable. The\n"
+    "exit status is 4 if that takes more than 5 seconds.\n"
     "\n"
     "Examples:\n"
     "  casbook lease acquire demo settlement --ttl 5s\n"
@@ -26,30 +28,32 @@ constexpr CommandText kAcquireText{
     "  casbook lease acquire demo till-1 --with till-2 --with till-3 --ttl forever"};
 
 constexpr CommandText kRenewText{
-    "renew", "Keep a lease for longer",
-    "A lease whose time is over cannot be renewed, even if nobody took it.\n"
+    "renew", "Extend a lease",
+    "An expired lease cannot be renewed, even if no other owner has acquired it.\n"
     "\n"
     "Example:\n"
     "  casbook lease renew demo settlement --token 281474976710700 --ttl 5s"};
 
 constexpr CommandText kReleaseText{
-    "release", "Give a lease back",
-    "With a stale token nothing is changed, and the exit code is 1.\n"
+    "release", "Release a lease",
+    "If the token is stale, nothing is changed and the exit status is 1.\n"
     "\n"
     "Example:\n"
     "  casbook lease release demo settlement --token 281474976710700"};
 
 constexpr CommandText kRevokeText{
-    "revoke", "Take a lease from its holders",
-    "Asks them to release it, waits until they have or the grace time is over, and then takes it:\n"
-    "their tokens pay nothing from then on. The first waiter gets it.\n"
+    "revoke", "Take a lease away from its holders",
+    "Asks the holders to release the lease, and waits for up to the grace time. It\n"
+    "then takes the lease from any remaining holder. From then on, payments with\n"
+    "their tokens are refused. The first waiter acquires the lease.\n"
     "\n"
     "Example:\n"
     "  casbook lease revoke demo settlement --grace 10s"};
 
 constexpr CommandText kPermitsText{
-    "permits", "Change how many may hold a shared lease",
-    "This lasts until its last holder has left. Callers go on asking with the former number.\n"
+    "permits", "Change how many owners can hold a shared lease",
+    "The change lasts until the last holder has left. Callers continue to pass the\n"
+    "original number as --permits when they acquire the lease.\n"
     "\n"
     "Example:\n"
     "  casbook lease permits demo exports --permits 8"};
@@ -106,7 +110,7 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
-  if (!grant) return refuse(common, grant.error());
+  if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
   if (auto kept = keep_or_release(*writer, {&*grant, 1}); !kept)
     return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
@@ -119,7 +123,7 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   const Lease lease = lease_by_name(writer->book, arguments.name, arguments.token);
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
-  if (!grant) return refuse(common, grant.error());
+  if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
   if (auto kept = await_kept(writer->book, {&*grant, 1}); !kept)
     return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
@@ -131,7 +135,7 @@ ExitCode release(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   auto released =
       writer->session.release(lease_by_name(writer->book, arguments.name, arguments.token));
-  if (!released) return refuse(common, released.error());
+  if (!released) return refuse_about(common, released.error(), "lease", arguments.name);
   const Json object = {
       {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};
   print_object(object, common.json);
@@ -143,7 +147,7 @@ ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   const auto revoked = writer->session.revoke(
       arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
-  if (!revoked) return refuse(common, revoked.error());
+  if (!revoked) return refuse_about(common, revoked.error(), "lease", arguments.name);
   // A recovery or a failover must not bring the tokens back.
   constexpr std::chrono::seconds kDurableWait{10};
   const auto kept = writer->book.wait(revoked->position, Level::durable, kDurableWait);
@@ -158,7 +162,7 @@ ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
   const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
-  if (!set) return refuse(common, set.error());
+  if (!set) return refuse_about(common, set.error(), "lease", arguments.name);
   print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
   return ExitCode::done;
 }
@@ -181,7 +185,7 @@ Result<void> take_lease_defaults(LeaseArguments& arguments, const CLI::App& comm
     const auto preset = settings ? settings->find_duration("lease." + name) : std::nullopt;
     if (!preset && name == "ttl" && command.get_name() != "run")
       return base::bad_argument(
-          "--ttl is required where the book has no lease.ttl (casbook config)");
+          "--ttl is required unless the book has the setting lease.ttl (see casbook config set)");
     *time = preset.value_or(*time);
   }
   return {};
@@ -190,14 +194,15 @@ Result<void> take_lease_defaults(LeaseArguments& arguments, const CLI::App& comm
 void add_acquire(Menu& menu, CLI::App& group) {
   const LeaseCommand command(menu, group, kAcquireText, acquire);
   AcquireOptions& options = command.arguments->options;
-  command.add_ttl("How long it is kept (else the book's lease.ttl)");
+  command.add_ttl("Time to live (default: setting lease.ttl)");
   command.add_request();
   add_whole_number(command.app, "--owner-id", options.owner_id,
-                   "The same owner may take it again: same token, count + 1");
+                   "Owner number, which lets the same owner acquire the lease again");
   add_whole_number(command.app, "--operation-id", options.operation_id,
-                   "A retry under this number is the same operation");
+                   "Idempotency key: a retry with this number returns the same grant");
   command.app
-      .add_option("--with", command.arguments->more_names, "Another lease: all or none, 16 at most")
+      .add_option("--with", command.arguments->more_names,
+                  "Another lease to acquire atomically (at most 16 in total)")
       ->type_name("NAME")
       ->allow_extra_args(false);
 }
@@ -238,12 +243,12 @@ CLI::Option* LeaseCommand::add_ttl(const std::string& purpose) const {
     if (!ttl)
       throw CLI::ValidationError(
           "--ttl",
-          "expected a time such as 500ms, 30s, 90m, 24h or 7d, up to 100 years, or forever, not " +
+          "expected a time such as 500ms, 30s, 90m, 24h or 7d (up to 100 years) or forever, got " +
               base::quoted(text));
     given->options.ttl = *ttl;
   };
   return app
-      .add_option_function<std::string>("--ttl", store, purpose + ": 1ms to 36525d, or forever")
+      .add_option_function<std::string>("--ttl", store, purpose + ", 1ms to 36525d or forever")
       ->type_name("TIME");
 }
 
@@ -252,23 +257,24 @@ CLI::Option* LeaseCommand::add_permits() const {
     const char* const end = text.data() + text.size();
     const auto [rest, failure] = std::from_chars(text.data(), end, given->options.permits);
     if (failure != std::errc() || rest != end)
-      throw CLI::ValidationError("--permits", "expected 1 to 1024");
+      throw CLI::ValidationError("--permits", "expected 1 to 1024, got " + base::quoted(text));
   };
   return app
-      .add_option_function<std::string>("--permits", store,
-                                        "So many may hold it at once, 1 to 1024")
+      .add_option_function<std::string>(
+          "--permits", store, "Number of owners that can hold the lease at once, 1 to 1024")
       ->type_name("N");
 }
 
 void LeaseCommand::add_request() const {
   AcquireOptions& options = arguments->options;
   add_duration(app, "--wait", options.wait,
-               "Wait for it at most so long (else lease.wait, or once)");
-  app.add_option("--value", options.value, "Who holds it: 144 bytes together with the name");
+               "How long to wait (default: setting lease.wait, or do not wait)");
+  app.add_option("--value", options.value,
+                 "Description of the holder (up to 144 bytes, including NAME)");
   CLI::Option* const permits = add_permits();
   app.add_flag_callback(
          "--shared", [&options] { options.permits = kSharedLease; },
-         "Beside other shared holders, but no exclusive one")
+         "Share the lease with other --shared holders, like a read lock")
       ->excludes(permits);
 }
 
@@ -283,18 +289,21 @@ Lease lease_by_name(const Book& book, const std::string& name, Position token) {
 
 void add_lease_commands(Menu& menu) {
   CLI::App& group =
-      menu.group("lease", "Leases: run, acquire, renew, release, revoke, permits, list, watch");
+      menu.group("lease", "Acquire and manage leases: locks with a TTL and a fencing token");
   add_lease_run_command(menu, group);
   add_acquire(menu, group);
   const LeaseCommand renewal(menu, group, kRenewText, renew);
-  renewal.add_token("Token of the grant")->required();
-  renewal.add_ttl("How long it is kept (else the book's lease.ttl)");
-  renewal.app.add_flag("--shorten", renewal.arguments->may_shorten, "Also if it then ends sooner");
-  LeaseCommand(menu, group, kReleaseText, release).add_token("Token of the grant")->required();
+  renewal.add_token("Fencing token that lease acquire printed")->required();
+  renewal.add_ttl("Time to live (default: setting lease.ttl)");
+  renewal.app.add_flag("--shorten", renewal.arguments->may_shorten,
+                       "Apply the TTL even if the lease then expires sooner");
+  LeaseCommand(menu, group, kReleaseText, release)
+      .add_token("Fencing token that lease acquire printed")
+      ->required();
   const LeaseCommand revocation(menu, group, kRevokeText, revoke_lease);
   add_duration(revocation.app, "--grace", revocation.arguments->grace,
-               "Time to release it (else lease.grace, or 10s)");
-  revocation.add_token("Only from this holder");
+               "Time for holders to release (default: setting lease.grace, or 10s)");
+  revocation.add_token("Revoke only the holder with this token");
   LeaseCommand(menu, group, kPermitsText, set_permits).add_permits()->required();
   add_lease_listing_commands(menu, group);
 }

@@ -9,17 +9,19 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kListLeasesText{
-    "list", "Leases that are held, and who waits",
-    "A line for each holder. One with a negative time is over, but nobody took it yet.\n"
+    "list", "List the leases, their holders and their waiters",
+    "Prints one line for each holder. A negative remaining time means that the lease\n"
+    "has expired, and that no other owner has acquired it yet.\n"
     "\n"
     "Examples:\n"
     "  casbook lease list demo\n"
     "  casbook lease list demo --json"};
 
 constexpr CommandText kWatchLeaseText{
-    "watch", "Say what becomes of a lease",
-    "A line for each change: held, revoking (its holder is asked to release it), and at last\n"
-    "released, expired, revoked or superseded. The exit code is 0 after released, else 1.\n"
+    "watch", "Print each change in the state of a lease",
+    "The state is held, or revoking if the holder has been asked to release the\n"
+    "lease. The command exits when the state becomes released, expired, revoked or\n"
+    "superseded. The exit status is 0 if the lease was released, and 1 otherwise.\n"
     "\n"
     "Example:\n"
     "  casbook lease watch demo settlement --token 281474976710700 --json"};
@@ -127,12 +129,12 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
   Position token = arguments.token;
   if (!arguments.has_token) {
     const auto holder = book->lease(arguments.name);
-    if (!holder) return refuse(common, holder.error());
+    if (!holder) return refuse_about(common, holder.error(), "lease", arguments.name);
     token = holder->lease.token;
   }
   for (std::optional<LeaseState> told;; std::this_thread::sleep_for(kPause)) {
     const auto status = book->lease_status(arguments.name, token);
-    if (!status) return refuse(common, status.error());
+    if (!status) return refuse_about(common, status.error(), "lease", arguments.name);
     if (told == status->state) continue;
     told = status->state;
     const bool is_read = print_lease_status(arguments.name, *status, common.json);
@@ -151,8 +153,9 @@ void add_lease_listing_commands(Menu& menu, CLI::App& group) {
                         [book](const Common& common) { return list_leases(*book, common); }),
            *book);
   const LeaseCommand watch(menu, group, kWatchLeaseText, watch_lease);
-  watch.add_token("Of this grant (of the present holder unless given)");
-  watch.app.add_flag("--until-asked", watch.arguments->until_asked, "End at `revoking` already");
+  watch.add_token("Token of the holder to watch (default: the current holder)");
+  watch.app.add_flag("--until-asked", watch.arguments->until_asked,
+                     "Exit as soon as the state is revoking");
 }
 
 }  // namespace casbook::cli

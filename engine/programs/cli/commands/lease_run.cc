@@ -13,16 +13,22 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kLeaseRunText{
-    "run", "Run a command under a lease",
-    "Takes the lease, runs the command with CASBOOK_BOOK, CASBOOK_LEASE and CASBOOK_LEASE_TOKEN "
-    "in\n"
-    "its environment, renews, forwards signals, and releases. The command and all its descendants "
-    "get\n"
-    "SIGTERM when the lease is being revoked or no renewal has succeeded for half the TTL, and\n"
-    "SIGKILL before the lease ends, when this process is killed, and when the command has ended.\n"
+    "run", "Run a command while holding a lease",
+    "Acquires the lease, runs the command, renews the lease while the command runs,\n"
+    "and then releases it. Signals are forwarded to the command. Its environment\n"
+    "contains CASBOOK_DIR, CASBOOK_BOOK, CASBOOK_LEASE and CASBOOK_LEASE_TOKEN.\n"
     "\n"
-    "Exit codes: 124 the lease was lost, 125 it was not got, 126 the command cannot be executed,\n"
-    "127 it is not found; else the command's, 128 + N after signal N.\n"
+    "The command and all its descendants receive SIGTERM if the lease is being\n"
+    "revoked, or if no renewal has succeeded for half the TTL. They receive SIGKILL\n"
+    "before the lease expires, or if casbook itself is killed. Descendants that\n"
+    "outlive the command are killed too.\n"
+    "\n"
+    "The exit status is the command's own, except in these cases:\n"
+    "  124      The lease was lost.\n"
+    "  125      The lease was not acquired, or the usage was wrong.\n"
+    "  126      The command cannot be executed.\n"
+    "  127      The command was not found.\n"
+    "  128 + N  The command was ended by signal N.\n"
     "\n"
     "Example:\n"
     "  casbook lease run demo settlement --ttl 30s --wait 5m -- ./settle --all"};
@@ -79,7 +85,7 @@ ExitCode supervise(LeaseHandle& lease, LeaseJob& job, KillTime& kill_time) {
       const bool is_unrenewed = state == LeaseState::held || state == LeaseState::in_doubt;
       print_error(std::string("the lease is lost (") +
                   (is_unrenewed ? "not renewed in time" : lease_state_name(state)) +
-                  "): the command is ended");
+                  "), so the command is being terminated");
     }
     if (exit_code) return is_lost ? ExitCode::lease_lost : static_cast<ExitCode>(*exit_code);
   }
@@ -87,11 +93,12 @@ ExitCode supervise(LeaseHandle& lease, LeaseJob& job, KillTime& kill_time) {
 
 ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) {
   const auto not_got = [&](const Error& error) {
-    return refuse(common, error), ExitCode::lease_not_got;
+    return refuse_about(common, error, "lease", arguments.name), ExitCode::lease_not_got;
   };
   const std::vector<std::string>& command = common.after_dashes;
   if (command.empty())
-    return not_got({.code = Code::bad_argument, .detail = "COMMAND: expected after --"});
+    return not_got(
+        {.code = Code::bad_argument, .detail = "COMMAND: expected a program to run after --"});
   auto writer = open_writer(arguments.book, common);
   if (!writer) return not_got(writer.error());
   auto lease = acquire_for_job(writer->session, arguments, command[0]);
@@ -109,7 +116,7 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   const ExitCode code = supervise(*lease, job, kill_time);
   job.end();
   if (const auto released = lease->release(); !released && code != ExitCode::lease_lost)
-    print_error("the lease is not released, and ends with its TTL: " +
+    print_error("the lease could not be released, and will expire after its TTL: " +
                 message_of(released.error()));
   return code;
 }
@@ -119,9 +126,9 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
 void add_lease_run_command(Menu& menu, CLI::App& group) {
   const LeaseCommand command(menu, group, kLeaseRunText, run_under_lease);
   command.arguments->options.ttl = std::chrono::seconds(30);
-  command.add_ttl("How long it outlasts a killed runner (else lease.ttl, or 30s)");
+  command.add_ttl("Time to live (default: setting lease.ttl, or 30s)");
   command.add_request();
-  command.app.add_option("COMMAND", "After --: a program and its arguments")
+  command.app.add_option("COMMAND", "Program to run and its arguments, given after --")
       ->expected(1, -1)
       ->allow_extra_args()
       ->take_all()

@@ -9,15 +9,17 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kLedgerOpenText{
-    "open", "Open a ledger: one currency or unit",
-    "Opening it again with the same scale changes nothing. The scale never changes, and decides\n"
-    "the largest amount and balance: 92233720368547758.07 at 2 decimals, 9.22 at 18.\n"
+    "open", "Open a ledger for one currency or unit",
+    "The scale is the number of decimal places, and cannot be changed later. It also\n"
+    "determines the largest amount and balance: 92233720368547758.07 at scale 2, and\n"
+    "about 9.22 at scale 18. Opening a ledger again with the same scale changes\n"
+    "nothing.\n"
     "\n"
     "Examples:\n"
     "  casbook ledger open demo CZK --scale 2\n"
     "  casbook ledger open demo ETH --scale 9 --largest 1000000"};
 
-constexpr CommandText kLedgerListText{"list", "The ledgers of a book",
+constexpr CommandText kLedgerListText{"list", "List the ledgers of a book",
                                       "Example:\n"
                                       "  casbook ledger list demo"};
 
@@ -39,7 +41,7 @@ Result<void> expect_room_for(const std::string& largest, uint32_t scale) {
   std::string why = "--largest: " + amount.error().detail + " at --scale " + std::to_string(scale);
   while (scale-- > 0)
     if (parse_amount(largest, scale))
-      return base::bad_argument(why + "; --scale " + std::to_string(scale) + " holds it");
+      return base::bad_argument(why + ". It would fit with --scale " + std::to_string(scale));
   return base::bad_argument(std::move(why));
 }
 
@@ -50,7 +52,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   auto writer = open_writer(arguments.book, common);
   if (!writer) return refuse(common, writer.error());
   auto ledger = writer->session.open_ledger(arguments.ledger, scale);
-  if (!ledger) return refuse(common, ledger.error());
+  if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
   print_object(ledger_json(*ledger), common.json);
   return ExitCode::done;
 }
@@ -68,13 +70,16 @@ ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
 
 void add_ledger_commands(Menu& menu) {
   auto arguments = std::make_shared<LedgerArguments>();
-  CLI::App& group = menu.group("ledger", "Ledgers: one currency or unit each");
+  CLI::App& group = menu.group("ledger", "Open and list ledgers, one for each currency or unit");
   CLI::App& open = add_with_book(menu, group, kLedgerOpenText, arguments, open_ledger);
-  open.add_option("LEDGER", arguments->ledger, "Its name, 1 to 16 bytes")
+  open.add_option("LEDGER", arguments->ledger, "Name of the ledger, 1 to 16 bytes")
       ->required()
       ->type_name("");
-  add_whole_number(open, "--scale", arguments->scale, "Decimals of an amount, 0 to 18")->required();
-  add_amount(open, "--largest", arguments->largest, "Refuse a scale that cannot hold this balance");
+  add_whole_number(open, "--scale", arguments->scale,
+                   "Number of decimal places in an amount, 0 to 18")
+      ->required();
+  add_amount(open, "--largest", arguments->largest,
+             "Fail if a balance of this size would not fit at this scale");
   add_with_book(menu, group, kLedgerListText, arguments, list_ledgers);
 }
 

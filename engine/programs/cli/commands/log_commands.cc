@@ -17,21 +17,25 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr CommandText kLogText{
-    "log", "The records of the book, in order",
-    "From the oldest one that the ring still holds, or from --from on, up to the last. With\n"
-    "--follow it waits for more, until SIGINT. It delays nobody: records that leave the ring\n"
-    "before they are read are skipped, and that is said on stderr. Of a book with a journal the\n"
-    "log ends with what is on disk; --undurable shows what a recovery may undo yet.\n"
-    "--csv writes the executed payments and holds as casbook apply reads them.\n"
+    "log", "Print the recent records of a book in commit order",
+    "Reads the record ring, which holds the most recent commits in memory. The output\n"
+    "starts at the oldest record in the ring, or at --from. This command never delays\n"
+    "payments. If records are overwritten before it reads them, it skips them and\n"
+    "prints a warning.\n"
+    "\n"
+    "If the book has a journal, only durable records are printed. --undurable adds\n"
+    "the records that a recovery could still undo. With --csv, the command prints the\n"
+    "executed payments and holds in the format that casbook apply reads.\n"
     "\n"
     "Examples:\n"
     "  casbook log demo\n"
     "  casbook log demo --from 281474976710700 --follow --json"};
 
 constexpr CommandText kHistoryText{
-    "history", "The payments of an account, oldest first",
-    "Those that the ring still holds; casbook statement goes further back. --csv writes them\n"
-    "as casbook apply reads them.\n"
+    "history", "List the recent payments of an account, oldest first",
+    "Lists the payments that are still in the record ring in memory. For older\n"
+    "payments, use casbook statement. With --csv, the output has the format that\n"
+    "casbook apply reads.\n"
     "\n"
     "Examples:\n"
     "  casbook history demo alice\n"
@@ -88,7 +92,8 @@ class LogPrinter {
   }
   void skip() {
     const uint64_t skipped = reader_.skip_to_oldest();
-    print_error(std::to_string(skipped) + " records left the ring before they were read");
+    print_error(std::to_string(skipped) +
+                " records were skipped, because they left the record ring before they were read");
   }
   bool is_stopped(milliseconds pause) { return signals_.wait(pause) == StopSignals::Woken::stop; }
 
@@ -105,7 +110,9 @@ class LogPrinter {
 void warn_of_older_records(const Book& book, Position from) {
   const BookActivity now = book.activity();
   if (now.records_held + std::max<uint64_t>(from.lsn(), 1) <= now.position.lsn())
-    print_error("older records have left the ring: casbook payment search --csv reads the journal");
+    print_error(
+        "warning: this export is incomplete, because older records have left the ring. To export "
+        "them from the journal, use casbook payment search --csv");
 }
 
 ExitCode print_log(const LogArguments& arguments, const Common& common) {
@@ -176,7 +183,7 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
     if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
   table.finish();
   if (!lines->empty() && lines->size() >= arguments.limit)
-    print_error("there may be more: go on with --from " +
+    print_error("there may be more payments. Continue with --from " +
                 std::to_string(lines->back().payment.position.value + 1));
   return ExitCode::done;
 }
@@ -187,10 +194,11 @@ void add_log(Menu& menu) {
     return print_log(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_position(command, "--from", arguments->from, "The first record to show");
+  add_position(command, "--from", arguments->from, "Position of the first record to print");
   add_csv(command, arguments->as_csv);
-  command.add_flag("--follow", arguments->follow, "Wait for more, until SIGINT");
-  command.add_flag("--undurable", arguments->undurable, "Also what is not on disk yet");
+  command.add_flag("--follow", arguments->follow, "Keep printing new records until SIGINT");
+  command.add_flag("--undurable", arguments->undurable,
+                   "Also print records that are not durable yet");
 }
 
 void add_history(Menu& menu) {
@@ -199,10 +207,10 @@ void add_history(Menu& menu) {
     return print_history(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
-  add_position(command, "--from", arguments->from, "Not before this position");
+  add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
+  add_position(command, "--from", arguments->from, "Start at this position");
   add_csv(command, arguments->as_csv);
-  add_whole_number(command, "--limit", arguments->limit, "At most so many payments")
+  add_whole_number(command, "--limit", arguments->limit, "Maximum number of payments to list")
       ->default_str("1000");
 }
 

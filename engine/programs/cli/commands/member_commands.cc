@@ -9,42 +9,49 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kAddText{
-    "add", "Make a host a member of the cluster",
-    "To be run on the host that leads (casbook cluster status), when casbook serve runs on the new\n"
-    "one, with join = true, the new ID as node, and an empty journal directory. The new member gets\n"
-    "the log and counts for nothing until it has nearly all of it; then it becomes a voter by\n"
-    "itself, unless --standby: then promote does it. An ID that is in use stands for one disk: a\n"
-    "host that lost its own is removed first.\n"
+    "add", "Add a host to the cluster",
+    "First start the daemon on the new host, with join = true, its new ID as node,\n"
+    "and an empty journal directory. Then run this command on the leader, which\n"
+    "casbook cluster status names.\n"
     "\n"
-    "Ends with 0 when it votes (or stands by); with 1 when the time is over first: then it goes\n"
-    "on.\n"
+    "The new member does not count towards a majority until it has nearly caught up\n"
+    "with the log. It then becomes a voter automatically, unless you pass --standby.\n"
+    "A node ID belongs to one disk, so remove a host that has lost its disk before\n"
+    "you add it again.\n"
+    "\n"
+    "The exit status is 0 when the host is a voter, or a standby if you asked for\n"
+    "that. It is 1 if the timeout expires first, and the host then continues to join\n"
+    "in the background.\n"
     "\n"
     "Examples:\n"
     "  casbook cluster add demo 4 10.0.0.4:7400\n"
     "  casbook cluster add demo 5 10.0.0.5:7400 --standby --timeout 10m"};
 
 constexpr CommandText kRemoveText{
-    "remove", "Take a host out of the cluster",
-    "To be run on the host that leads. It may name that host itself: then no payments are taken\n"
-    "there from then on, and another leads. A host that is dead can be removed as well. Two "
-    "voters\n"
-    "have to be left. casbook serve goes on there and follows nobody: stop it.\n"
+    "remove", "Remove a host from the cluster",
+    "Run this on the leader. The host that you remove may be down. It may also be the\n"
+    "leader itself, which then stops accepting payments, and another host takes over.\n"
+    "At least two voters must remain.\n"
+    "\n"
+    "The daemon on the removed host keeps running, but receives no more records. Stop\n"
+    "it afterwards.\n"
     "\n"
     "Example:\n"
     "  casbook cluster remove demo 3"};
 
 constexpr CommandText kPromoteText{
-    "promote", "Make a stand-by a voter",
-    "To be run on the host that leads. Waits until the stand-by has nearly all of the log.\n"
+    "promote", "Promote a standby to a voter",
+    "Run this on the leader. The command waits until the standby has nearly caught up\n"
+    "with the log.\n"
     "\n"
     "Example:\n"
     "  casbook cluster promote demo 5"};
 
 constexpr CommandText kTransferText{
-    "transfer", "Hand the lead to another host",
-    "To be run on the host that leads, before it is stopped for a while. What was paid is taken\n"
-    "along; nobody can pay for less than an election timeout. Without ID it goes to whoever has "
-    "most.\n"
+    "transfer", "Make another host the leader",
+    "Run this on the leader, for example before you stop it for maintenance. No\n"
+    "payment is lost. Payments pause for less than one election timeout. Without ID,\n"
+    "the host with the most complete log becomes the leader.\n"
     "\n"
     "Examples:\n"
     "  casbook cluster transfer demo\n"
@@ -85,7 +92,7 @@ Shared add_command(Menu& menu, CLI::App& group, const CommandText& text, CLI::Ap
     return ask(name, *arguments, common);
   });
   add_book(*command, arguments->book);
-  add_duration(*command, "--timeout", arguments->timeout, "Wait at most so long")
+  add_duration(*command, "--timeout", arguments->timeout, "How long to wait for the change")
       ->default_str("60s");
   return arguments;
 }
@@ -110,17 +117,23 @@ Json members_answer(const daemon::Json& answer, bool as_json) {
 void add_member_commands(Menu& menu, CLI::App& group) {
   CLI::App* command = nullptr;
   const Shared add = add_command(menu, group, kAddText, command);
-  add_whole_number(*command, "ID", add->id, "Of the new node")->required()->type_name("");
-  command->add_option("ADDRESS", add->address, "Its IPv4 address and UDP port")
+  add_whole_number(*command, "ID", add->id, "ID of the new node")->required()->type_name("");
+  command->add_option("ADDRESS", add->address, "IPv4 address and port of the new node")
       ->required()
       ->type_name("");
-  command->add_flag("--standby", add->is_standby, "It stays a stand-by until it is promoted");
+  command->add_flag("--standby", add->is_standby,
+                    "Keep the node as a standby until you promote it");
   const Shared remove = add_command(menu, group, kRemoveText, command);
-  add_whole_number(*command, "ID", remove->id, "Of the node")->required()->type_name("");
+  add_whole_number(*command, "ID", remove->id, "ID of the node to remove")
+      ->required()
+      ->type_name("");
   const Shared promote = add_command(menu, group, kPromoteText, command);
-  add_whole_number(*command, "ID", promote->id, "Of the node")->required()->type_name("");
+  add_whole_number(*command, "ID", promote->id, "ID of the standby to promote")
+      ->required()
+      ->type_name("");
   const Shared transfer = add_command(menu, group, kTransferText, command);
-  add_whole_number(*command, "ID", transfer->id, "Of the node that shall lead")->type_name("");
+  add_whole_number(*command, "ID", transfer->id, "ID of the node that should become the leader")
+      ->type_name("");
 }
 
 }  // namespace casbook::cli

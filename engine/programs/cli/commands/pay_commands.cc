@@ -14,15 +14,21 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kPayText{
-    "pay", "Move an amount from one account to another, once",
-    "The payment id makes it safe to send again: the same id with the same content gets the first\n"
-    "answer. Unless the id carries its time (ULID, UUIDv7), that promise lasts as long as the\n"
-    "book's window. Refusals for want of money are final for the id; others are not recorded.\n"
-    "It waits for the book's best level, which is durable if a daemon serves the book, and prints\n"
-    "the level reached. A lower level is a warning. With --durable it ends with 0 only when the\n"
-    "answer is on disk, and with 4 when the time is over: then send the same id again. In a\n"
-    "cluster, --durable means the disks of a majority and --quorum their memory.\n"
-    "Without --amount it has 2 to 8 postings ACCOUNT=AMOUNT, which balance in each ledger.\n"
+    "pay", "Transfer money between accounts",
+    "The payment ID is the idempotency key. A retry with the same ID and the same\n"
+    "content returns the first result, and moves no money. The book remembers an ID\n"
+    "for its window, which is 24 hours by default. A later retry pays again, unless\n"
+    "the ID is a ULID or a hyphenated UUIDv7. A refusal for insufficient funds is\n"
+    "also remembered, so use a new ID after you have funded the account.\n"
+    "\n"
+    "If a daemon serves the book, the command waits until the result is durable. If\n"
+    "it cannot confirm that, it prints a warning and the level reached, but the exit\n"
+    "status does not change. Pass --durable to make it fail instead. Exit status 4\n"
+    "means that the outcome is unknown: retry with the same payment ID. In a cluster,\n"
+    "--durable waits for the disks of a majority, and --quorum for their memory.\n"
+    "\n"
+    "To pay between more than two accounts, omit --amount and give 2 to 8 postings as\n"
+    "ACCOUNT=AMOUNT. Debits and credits must be equal in each ledger.\n"
     "\n"
     "Examples:\n"
     "  casbook pay demo --id 4710 --debit bank --credit alice --amount 1 --durable\n"
@@ -32,9 +38,11 @@ constexpr CommandText kPayText{
     "      --lease settlement --token 281474976710700 --json"};
 
 constexpr CommandText kRefundText{
-    "refund", "Give a payment back, in full or in part",
-    "All refunds of a payment together move no account by more than it did. Without an amount,\n"
-    "all that is left goes back. An old payment is looked up in the journal and its archive.\n"
+    "refund", "Refund a payment in full or in part",
+    "A refund has its own payment ID. Without an amount, it returns everything that\n"
+    "has not been refunded yet. For each account, the refunds of a payment cannot add\n"
+    "up to more than the payment moved. If the payment is no longer in memory, the\n"
+    "command looks it up in the journal and its archive.\n"
     "\n"
     "Examples:\n"
     "  casbook refund demo 4710 --id r1 --amount 0.40\n"
@@ -42,9 +50,12 @@ constexpr CommandText kRefundText{
     "  casbook refund demo 4711 --id r3 --debit shop=9.70 --debit fees=0.30 --credit alice=10"};
 
 constexpr CommandText kLinkText{
-    "link", "Make several payments as a whole or not at all",
-    "Up to 32, at one position, each with its own id and receipt, each judged after those before\n"
-    "it. Files say the same by a column link_id: see casbook apply --help.\n"
+    "link", "Make several payments atomically",
+    "Either all of the payments are executed, or no payment is. You can link up to 32\n"
+    "payments. They commit at one position, and each has its own ID and receipt. They\n"
+    "are checked in order, so a payment can spend money that an earlier one credits.\n"
+    "\n"
+    "To link payments in a file, use the column link_id. See casbook apply --help.\n"
     "\n"
     "Example:\n"
     "  casbook payment link demo --pay s1,alice,shop,100 --pay s2,shop,fees,3,CZK,Commission"};
@@ -65,7 +76,8 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
   if (!is_retry) return base::error_of(Code::overrun, found->why_no_record);
   if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
   return base::bad_argument(
-      "--ledger: expected that of the amount: this id was answered before, and its record is gone");
+      "--ledger: expected the ledger of the amount. It is needed for this retry, because the "
+      "record of the first attempt is no longer available");
 }
 
 Result<void> complete_refund(Draft& draft) {
@@ -77,7 +89,9 @@ Result<void> complete_refund(Draft& draft) {
       if (const std::string paid_in =
               Names(draft.book).of(found->payment.postings[0].account).ledger;
           paid_in != arguments.ledger)
-        return base::error_of(Code::ledger_mismatch, "--ledger: that payment was in " + paid_in);
+        return base::error_of(Code::ledger_mismatch,
+                              "--ledger is " + arguments.ledger + ", but payment " +
+                                  base::quoted(arguments.related) + " was in " + paid_in);
   const auto scale = find_refund_scale(draft);
   const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();
   if (!amount) return amount.error();
@@ -135,7 +149,7 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
       const CsvRecord row = split_line(arguments.rows[*index], ',');
       subject["id"] = row.fields[0];
       if (error.posting) subject["account"] = row.fields[1 + *error.posting];
-      print_error("the list is refused for payment " + row.fields[0]);
+      print_error("the linked payments were refused because of payment " + row.fields[0]);
     }
     return refuse_at_level(common, book, wait, error, subject);
   }
@@ -155,10 +169,11 @@ void add_pay(Menu& menu) {
     return run_payment(*arguments, common, PaymentKind::payment, &Draft::post_all);
   });
   add_book(command, arguments->book);
-  add_side(command, "--debit", arguments->debits, "Account that pays")->required();
-  add_side(command, "--credit", arguments->credits, "Account that is paid")->required();
-  add_amount(command, "--amount", arguments->amount, "Decimal, at most as fine as the ledger");
-  command.add_option("--ledger", arguments->ledger, "Refuse accounts of another ledger")
+  add_side(command, "--debit", arguments->debits, "Account to take the money from")->required();
+  add_side(command, "--credit", arguments->credits, "Account that receives the money")->required();
+  add_amount(command, "--amount", arguments->amount,
+             "Decimal amount, with no more decimal places than the ledger has");
+  command.add_option("--ledger", arguments->ledger, "Fail unless all accounts are in this ledger")
       ->type_name("LEDGER");
   add_payment_options(command, *arguments);
 }
@@ -169,15 +184,18 @@ void add_refund(Menu& menu) {
     return run_payment(*arguments, common, PaymentKind::refund, complete_refund);
   });
   add_book(command, arguments->book);
-  add_id(command, "PAYMENT", arguments->related, "Id of the payment or capture")->required();
-  add_amount(command, "--amount", arguments->amount, "Of a payment between two accounts");
+  add_id(command, "PAYMENT", arguments->related, "ID of the payment or capture to refund")
+      ->required();
+  add_amount(command, "--amount", arguments->amount,
+             "Amount to refund, if the payment was between two accounts");
   command
       .add_option("--ledger", arguments->ledger,
-                  "Of the postings; of --amount where no record says it")
+                  "Ledger of the amounts (needed only if the record is unavailable)")
       ->type_name("LEDGER");
-  CLI::Option* debit = add_side(command, "--debit", arguments->debits, "Account that gives back");
-  debit->needs(
-      add_side(command, "--credit", arguments->credits, "Account that gets back")->needs(debit));
+  CLI::Option* debit =
+      add_side(command, "--debit", arguments->debits, "Account that returns the money");
+  debit->needs(add_side(command, "--credit", arguments->credits, "Account that receives the refund")
+                   ->needs(debit));
   add_payment_options(command, *arguments);
 }
 
@@ -192,7 +210,7 @@ void add_pay_commands(Menu& menu, CLI::App& payment_group) {
   });
   add_book(command, arguments->book);
   add_side(command, "--pay", arguments->rows,
-           "ID,DEBIT,CREDIT,AMOUNT[,LEDGER[,REFERENCE]]; once for each")
+           "One payment as ID,DEBIT,CREDIT,AMOUNT[,LEDGER[,REFERENCE]]")
       ->type_name("ROW")
       ->required();
   add_guard_options(command, *arguments);

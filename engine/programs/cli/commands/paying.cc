@@ -36,10 +36,20 @@ Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
   return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
 }
 
-// Names the ledger that the command has taken from an account.
-Error name_assumed_ledger(const Draft& draft, Error error) {
-  if (error.code == Code::ledger_mismatch && draft.ledger != draft.arguments.ledger)
-    error.detail = "the amount is in " + draft.ledger + ", the ledger of the other account";
+// Names the lease, hold or refunded payment that is the cause, or the ledgers that do not match.
+Error name_cause(const Draft& draft, Error error) {
+  if (error.code == Code::lease_missing || error.code == Code::lease_superseded)
+    error.detail = "lease " + base::quoted(draft.arguments.lease) + ", token " +
+                   std::to_string(draft.arguments.token.value);
+  if (error.code == Code::hold_ended || error.code == Code::hold_exceeded)
+    return name_in_detail(error, "hold", draft.arguments.related);
+  if (error.code == Code::refund_exceeded)
+    return name_in_detail(error, "payment", draft.arguments.related);
+  if (error.code != Code::ledger_mismatch || draft.ledger.empty()) return error;
+  error.detail = "the amount is in " + draft.ledger;
+  if (draft.ledger != draft.arguments.ledger) error.detail += ", the ledger of the other account";
+  if (error.account)
+    error.detail += ", but this account is in " + Names(draft.book).of(*error.account).ledger;
   return error;
 }
 
@@ -55,10 +65,17 @@ Error soften_conflict(const Draft& draft, Error error) {
   if (std::ranges::all_of(draft.book.ledgers(), is_of_same_scale)) return error;
   return base::error_of(Code::slot_moved,
                         "the ledger of " + base::quoted(absent[0].id.value.text()) +
-                            " is not known in this group: send the retry to a gateway");
+                            " is not known in this group. Send the retry to a gateway");
 }
 
 }  // namespace
+
+Error name_in_detail(Error error, const std::string& kind, const std::string& id) {
+  const std::string name = base::quoted(id);
+  if (error.detail.find(name) != std::string::npos) return error;
+  error.detail = kind + " " + name + (error.detail.empty() ? "" : ": " + error.detail);
+  return error;
+}
 
 ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
                          const Error& error, Json subject) {
@@ -73,27 +90,32 @@ ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait
 
 void add_level_options(CLI::App& command, PayArguments& arguments) {
   add_level_flags(command, arguments.level);
-  add_duration(command, "--timeout", arguments.level.timeout, "How long to wait for the level")
+  add_duration(command, "--timeout", arguments.level.timeout,
+               "How long to wait for the result to reach its level")
       ->default_str("5s");
 }
 
 void add_guard_options(CLI::App& command, PayArguments& arguments) {
-  CLI::Option* lease =
-      command.add_option("--lease", arguments.lease, "Pay only while this lease has the token")
-          ->type_name("NAME");
-  CLI::Option* token = add_position(command, "--token", arguments.token, "Token of the lease");
+  CLI::Option* lease = command
+                           .add_option("--lease", arguments.lease,
+                                       "Pay only if --token is the current token of this lease")
+                           ->type_name("NAME");
+  CLI::Option* token =
+      add_position(command, "--token", arguments.token, "Fencing token of the lease");
   token->type_name("TOKEN")->needs(lease);
   lease->needs(token);
   add_level_options(command, arguments);
 }
 
 void add_payment_options(CLI::App& command, PayArguments& arguments) {
-  add_id(command, "--id", arguments.id, "Payment id: the idempotency key")->required();
-  command.add_option("--code", arguments.code, "For reconciliation: stored and shown")
+  add_id(command, "--id", arguments.id, "Payment ID, which is the idempotency key")->required();
+  command
+      .add_option("--code", arguments.code, "Your own category number, stored for reconciliation")
       ->type_name("N");
-  command.add_option("--time", arguments.time, "When it was ordered; a retry needs the same")
+  command
+      .add_option("--time", arguments.time, "Time of the order, which must be the same in a retry")
       ->type_name("TIME");
-  command.add_option("--reference", arguments.reference, "A remittance line, up to 140 bytes")
+  command.add_option("--reference", arguments.reference, "Remittance text, up to 140 bytes")
       ->type_name("TEXT");
   add_guard_options(command, arguments);
 }
@@ -158,7 +180,9 @@ Result<void> Draft::post_all() {
     }
   }
   if (accounts.size() == 2 && account_id(accounts[0]) == account_id(accounts[1]))
-    return base::bad_argument("credit account: expected another account than the one debited");
+    return base::bad_argument(
+        "credit account: expected a different account from the debit account, got " +
+        base::quoted(accounts[1]) + " for both");
   return {};
 }
 
@@ -188,7 +212,7 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
   if (!receipt)
     return refuse_at_level(
         common, book, wait,
-        asked_to_write(book, name_assumed_ledger(draft, soften_conflict(draft, receipt.error()))),
+        asked_to_write(book, name_cause(draft, soften_conflict(draft, receipt.error()))),
         subject_of(draft, receipt.error()));
   const auto level = wait.finish(book, receipt->position);
   if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));

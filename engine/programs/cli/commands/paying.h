@@ -44,6 +44,9 @@ struct Draft {
   Result<void> post_all();
 };
 
+// Puts a name, such as `hold "auth-1"`, before the error's detail, unless the detail has that ID.
+Error name_in_detail(Error error, const std::string& kind, const std::string& id);
+
 // Reports a refusal when what it depends on has reached its level, and names that level.
 ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
                          const Error& error, Json subject = Json::object());

@@ -16,30 +16,36 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kShowPaymentText{
-    "show", "What became of a payment id",
-    "With accounts, amounts, reference, leases and what was refunded. What has left the ring is\n"
-    "read from the journal and its archive. If an id was used again after the window, this\n"
-    "shows its last use, but prefers an executed payment to a later refusal. That search reads\n"
-    "all history; --recent skips it. casbook payment search --id lists all executed uses.\n"
+    "show", "Show the outcome of a payment",
+    "Prints the accounts, amounts, reference, leases and refunded amounts of the\n"
+    "payment. If its record is no longer in memory, the command reads the journal and\n"
+    "its archive. That can mean reading the whole history, which --recent avoids.\n"
+    "\n"
+    "If the ID was used again after the window, the command shows the last use, but\n"
+    "prefers an executed payment to a later refusal. To list every executed use, run\n"
+    "casbook payment search --id.\n"
     "\n"
     "Examples:\n"
     "  casbook payment show demo 4711\n"
     "  casbook payment show demo 4711 --json"};
 
 constexpr CommandText kSearchText{
-    "search", "Find and export payments of any time",
-    "Executed payments, holds and refunds, oldest first, from the journal and its archive. What\n"
-    "--csv writes can be applied to another book.\n"
+    "search", "Search or export the payments in the journal and its archive",
+    "Lists executed payments, holds and refunds, oldest first. You can load the\n"
+    "output of --csv into another book with casbook apply.\n"
     "\n"
     "Examples:\n"
     "  casbook payment search demo --reference 'invoice 2026-17'\n"
     "  casbook payment search demo --from 2026-01-01 --to 2026-12-31 --csv > 2026.csv"};
 
 constexpr CommandText kForgetText{
-    "forget-refunds", "Give up refunds of old payments, and free their room",
-    "The book keeps how much of a payment was refunded. This frees that room for the payments\n"
-    "before a position, which can never be refunded afterwards. Use it when you remove the oldest\n"
-    "files of the archive: the position is the first number in the name of the oldest one left.\n"
+    "forget-refunds", "Free the space that tracks refunds of old payments",
+    "The book tracks how much of each payment has been refunded. This command frees\n"
+    "that space for all payments before a position. Those payments can never be\n"
+    "refunded afterwards.\n"
+    "\n"
+    "Use it when you delete the oldest files of the archive. The position to pass is\n"
+    "the first number in the name of the oldest remaining file.\n"
     "\n"
     "Example:\n"
     "  casbook payment forget-refunds demo --before 281474976710700"};
@@ -66,7 +72,7 @@ ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   PaymentFinder finder(*book, arguments.book, common.directory);
   const PaymentId id = payment_id(arguments.id);
   const auto found = arguments.is_recent ? finder.find_in_window(id) : finder.find(id);
-  if (!found) return refuse(common, found.error());
+  if (!found) return refuse_about(common, found.error(), "payment ID", arguments.id);
   Names names(*book);
   Json object = payment_json(found->payment, names);
   if (found->payment.record_held)
@@ -162,21 +168,28 @@ ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) 
 
 void add_payment_commands(Menu& menu) {
   auto arguments = std::make_shared<SearchArguments>();
-  CLI::App& group = menu.group("payment", "Payments: show, search, link, forget-refunds");
+  CLI::App& group =
+      menu.group("payment", "Look up, search and export payments, or make linked payments");
   CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
-  add_id(show, "ID", arguments->id, "Payment id")->required();
-  show.add_flag("--recent", arguments->is_recent, "Only an id of the window: no search");
+  add_id(show, "ID", arguments->id, "ID of the payment")->required();
+  show.add_flag("--recent", arguments->is_recent,
+                "Look only among the IDs in the window, without searching history");
   CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);
-  search.add_option("--reference", arguments->reference, "A part of it, in any letter case")
+  search
+      .add_option("--reference", arguments->reference,
+                  "List only payments whose reference contains this, ignoring case")
       ->type_name("TEXT");
-  add_id(search, "--account", arguments->account, "Those that debit or credit it");
-  add_id(search, "--id", arguments->id, "That payment or hold, with its refunds or its capture");
-  add_whole_number(search, "--code", arguments->code, "Those with this code");
+  add_id(search, "--account", arguments->account,
+         "List only payments that debit or credit this account");
+  add_id(search, "--id", arguments->id,
+         "List only this payment or hold, with its refunds or its capture");
+  add_whole_number(search, "--code", arguments->code, "List only payments with this code");
   add_period(search, arguments->period);
   add_csv(search, arguments->as_csv);
   add_pay_commands(menu, group);
   CLI::App& forget = add_with_book(menu, group, kForgetText, arguments, forget_refunds);
-  add_position(forget, "--before", arguments->before, "The first that can still be refunded")
+  add_position(forget, "--before", arguments->before,
+               "First position whose payments can still be refunded")
       ->required();
 }
 

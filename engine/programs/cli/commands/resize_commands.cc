@@ -9,35 +9,37 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kResizeText{
-    "resize", "Change the limits of a book",
-    "Everything in the book goes into a new file: accounts, balances, limits, leases with their\n"
-    "tokens, payment ids inside the window. That takes about a second per GiB, and the memory of\n"
-    "both files. The book is shut meanwhile; who has it open is answered book_moved, and opens it\n"
-    "again. What is not given stays as it is; a limit that is too small for what the book holds\n"
-    "is refused.\n"
+    "resize", "Change the capacity of a book",
+    "Copies the book into a new file, including accounts, balances, leases with their\n"
+    "tokens, and the payment IDs in the window. The host needs memory for both files,\n"
+    "and payments pause during the copy. Limits that you do not specify keep their\n"
+    "values. A limit that is too small for the current content is refused.\n"
     "\n"
-    "The history in the journal is kept, in the directory archive of the journal. A book without "
-    "a\n"
-    "journal loses its history: earlier payments can no longer be shown in full or refunded by "
-    "id.\n"
+    "On a single host, stop the daemon first, and run this as root or as the daemon's\n"
+    "user. Calls from attached processes fail with book_moved, and those processes\n"
+    "must reopen the book.\n"
     "\n"
-    "If one daemon keeps the book, stop it first, and run this as root or its user. If a group\n"
-    "keeps it, run this once, on the host that leads, while the daemons run: payments pause, every "
-    "host\n"
-    "resizes at the same position, and one that is down does so when it is back.\n"
+    "In a cluster, run this once on the leader while the daemons are running. Every\n"
+    "host resizes at the same position. A host that is down does so when it returns.\n"
+    "\n"
+    "The history in the journal moves to the journal's archive directory. A book\n"
+    "without a journal loses its history, so its earlier payments can no longer be\n"
+    "shown in full or refunded by ID.\n"
     "\n"
     "Examples:\n"
     "  casbook resize demo --accounts 1000000\n"
     "  casbook resize demo --payments-per-day 5000000 --window 48h"};
 
 constexpr CommandText kUpgradeText{
-    "upgrade", "Bring a book into the format of this release",
-    "A book that an earlier release made is used as it is, in its own format, in which payments\n"
-    "are slower and their ids take more than twice the memory. This copies it, as casbook resize\n"
-    "does. Programs that are linked to the earlier release cannot open it afterwards.\n"
+    "upgrade", "Convert a book to this release's format",
+    "A book from an earlier release works in its old format, but payments are slower\n"
+    "and their IDs take more than twice the memory. This command copies the book into\n"
+    "the current format, in the same way as casbook resize. Programs that are linked\n"
+    "to the earlier release cannot open the book afterwards.\n"
     "\n"
-    "The daemon of one host does this by itself when it starts. In a group, install this release\n"
-    "on every host, then run this once, on the host that leads.\n"
+    "On a single host, the daemon upgrades the book automatically when it starts. In\n"
+    "a cluster, install this release on every host, and then run this command once on\n"
+    "the leader.\n"
     "\n"
     "Example:\n"
     "  casbook upgrade demo"};
@@ -60,7 +62,7 @@ struct ResizeArguments {
 void add_drop_history(CLI::App& command, daemon::History& history) {
   command.add_flag_callback(
       "--drop-history", [&history] { history = daemon::History::drop; },
-      "Delete the journal's records instead of keeping them, unless the daemon archives");
+      "Delete the journal's records, unless the daemon keeps an archive");
 }
 
 ExitCode upgrade(const ResizeArguments& arguments, const Common& common) {
@@ -75,8 +77,9 @@ void warn_of_other_groups(const std::string& name, const Common& common) {
   const auto route = book ? book->route(*AccountId::parse("any")) : book.error();
   if (!route || route->group == 0) return;
   print_error(
-      "warning: give all groups the same window. Until then no slot moves to or from this one. "
-      "The new window also applies to the payment ids that it has received from other groups");
+      "warning: give all groups the same window. Until then, no slot can move to or from this "
+      "group. The new window also applies to the payment IDs that this group has received from "
+      "other groups");
 }
 
 ExitCode resize(ResizeArguments arguments, const Common& common) {
@@ -100,20 +103,23 @@ void add_resize_commands(Menu& menu) {
   });
   daemon::NewLimits& limits = arguments->limits;
   add_book(command, arguments->book);
-  add_whole_number(command, "--accounts", limits.accounts, "Accounts it can hold");
+  add_whole_number(command, "--accounts", limits.accounts, "Maximum number of accounts");
   CLI::Option* payments =
       add_whole_number(command, "--payments", limits.payments,
-                       "Payments within the window, with ids of up to 16 bytes");
+                       "Maximum payments in the window, with IDs of up to 16 bytes");
   add_whole_number(command, "--payments-per-day", limits.payments_per_day,
-                   "In place of --payments: so many a day, with ids of any kind")
+                   "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);
-  add_duration(command, "--window", arguments->window, "How long a payment id keeps its answer");
-  add_whole_number(command, "--leases", limits.leases, "Leases held at one time");
-  add_whole_number(command, "--holds", limits.holds, "Holds and refunded payments");
+  add_duration(command, "--window", arguments->window, "How long the book remembers a payment ID");
+  add_whole_number(command, "--leases", limits.leases,
+                   "Maximum number of leases held at the same time");
+  add_whole_number(command, "--holds", limits.holds,
+                   "Maximum number of holds and refunded payments");
   add_whole_number(command, "--sessions", limits.sessions,
-                   "Sessions at one time, over all processes");
-  add_whole_number(command, "--records", limits.records, "Records kept in the ring, at least");
-  add_whole_number(command, "--ledgers", limits.ledgers, "Ledgers it can hold");
+                   "Maximum number of open sessions across all processes");
+  add_whole_number(command, "--records", limits.records,
+                   "Minimum number of recent records to keep in memory");
+  add_whole_number(command, "--ledgers", limits.ledgers, "Maximum number of ledgers");
   add_drop_history(command, arguments->history);
   add_drop_history(add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade),
                    arguments->history);

@@ -12,18 +12,22 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kServeText{
-    "serve", "Keep a book durable: journal, checkpoints, recovery",
-    "With a configuration file, or with --book and --dir and defaults. A book that is not there "
-    "is\n"
-    "created; one that the host has lost is recovered from the journal; one that is there is\n"
-    "resumed. SIGTERM or SIGINT closes the book, syncs, takes a checkpoint and ends with 0.\n"
+    "serve", "Run the daemon that makes a book durable",
+    "The daemon writes the journal and the checkpoints. Pass a configuration file, or\n"
+    "pass --book and --dir to use the defaults. If the book is in shared memory, the\n"
+    "daemon resumes serving it. Otherwise it recovers the book from the journal, or\n"
+    "creates a new book if there is no journal. On SIGTERM or SIGINT, it stops\n"
+    "accepting payments, syncs the journal, writes a checkpoint and exits with status\n"
+    "0.\n"
     "\n"
-    "--dir is the directory of journal and checkpoints, on a disk. The book itself lies in\n"
-    "/dev/shm, or in --shm. The limits are those of a book that is created now; one that is there\n"
-    "or recovered keeps its own.\n"
+    "For this command, --dir is the journal directory, which must be on a disk. The\n"
+    "book itself is stored in /dev/shm, or in --shm. The limits apply only when a\n"
+    "book is created. An existing or recovered book keeps its own limits.\n"
     "\n"
-    "--background is for a host without systemd. It returns when the book is served, and prints\n"
-    "the daemon's process id. The events go to a file beside the journal, which is not rotated.\n"
+    "With systemd, use systemctl start casbook@NAME. Without it, use --background,\n"
+    "which returns when the book is ready and prints the daemon's process ID. The\n"
+    "daemon then logs to a file next to the journal directory. That file is not\n"
+    "rotated.\n"
     "\n"
     "Examples:\n"
     "  casbook serve --book demo --dir /var/lib/casbook/demo\n"
@@ -43,7 +47,7 @@ struct ServeArguments {
 ExitCode check_host(const daemon::Config& config, const Common& common) {
   const std::vector<Error> problems = daemon::check_host(config);
   if (problems.empty()) {
-    (void)print("nothing found: this host can serve " + config.book + "\n");
+    (void)print("no problems found: this host can serve " + config.book + "\n");
     return ExitCode::done;
   }
   const ExitCode code = refuse(common, problems.front());
@@ -101,12 +105,13 @@ void add_serve_command(Menu& menu) {
       menu.plain_command(menu.root(), kServeText,
                          [arguments](const Common& common) { return serve(*arguments, common); });
   CLI::Option* file =
-      command.add_option("CONFIG", arguments->file, "A configuration file")->type_name("");
+      command.add_option("CONFIG", arguments->file, "Path of the configuration file")
+          ->type_name("");
   command.add_flag("--check", arguments->only_checks,
-                   "Serve nothing: name what would keep this host from it");
+                   "Report problems that would prevent a start, and exit");
   command
       .add_flag("--background", arguments->is_in_background,
-                "Leave the daemon running, and return when it serves")
+                "Start the daemon in the background, and return when it is ready")
       ->excludes("--check");
   daemon::Config& config = arguments->config;
   CreateOptions& create = config.create;
@@ -120,22 +125,25 @@ void add_serve_command(Menu& menu) {
   add(command.add_option("--dir", config.journal.directory, "Directory of the journal")
           ->type_name("DIR"));
   add(command.add_flag("--in-memory", config.journal.in_memory,
-                       "For tests: take a --dir in memory, where nothing is durable"));
+                       "For tests only: allow --dir in memory, where nothing is durable"));
   add(command.add_flag("--archive", config.journal.archive,
-                       "Keep all records, compressed, in DIR/archive: for statements"));
-  add(command.add_option("--shm", arguments->shm, "Directory of the book itself")
+                       "Keep all records in DIR/archive, for statements and late refunds"));
+  add(command.add_option("--shm", arguments->shm, "Shared-memory directory that contains the book")
           ->type_name("DIR")
           ->default_str("/dev/shm"));
-  add_limit("--accounts", create.accounts, "Accounts it can hold");
-  add_limit("--payments", create.payments, "Payment ids kept within the window");
+  add_limit("--accounts", create.accounts, "Maximum number of accounts");
+  add_limit("--payments", create.payments,
+            "Maximum payments in the window, with IDs of up to 16 bytes");
   CLI::Option* window =
-      add_duration(command, "--window", create.window, "How long a payment id keeps its answer");
+      add_duration(command, "--window", create.window, "How long the book remembers a payment ID");
   window->default_str("24h");
   add(window);
-  add_limit("--leases", create.leases, "Leases held at one time");
-  add_limit("--holds", create.holds, "Holds and refunded payments; 0: one for 40 payments");
-  add_limit("--records", create.records, "Records kept in the ring, at least");
-  add_limit("--sessions", arguments->sessions, "Sessions at one time, over all processes");
+  add_limit("--leases", create.leases, "Maximum number of leases held at the same time");
+  add_limit("--holds", create.holds,
+            "Maximum holds and refunded payments (0: one per 40 payments)");
+  add_limit("--records", create.records, "Minimum number of recent records to keep in memory");
+  add_limit("--sessions", arguments->sessions,
+            "Maximum number of open sessions across all processes");
 }
 
 }  // namespace casbook::cli

@@ -15,15 +15,17 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr CommandText kStatusText{"status", "How full a book is, how far it got, who follows it",
+constexpr CommandText kStatusText{"status",
+                                  "Show the usage, journal state and subscribers of a book",
                                   "Examples:\n"
                                   "  casbook status demo\n"
                                   "  casbook status demo --json"};
 
 constexpr CommandText kSessionsText{
-    "sessions", "Who is attached, and what each did",
-    "A session that is not alive was left by a process that died; the next one that needs its\n"
-    "place takes it over and completes what it left half done.\n"
+    "sessions", "List the sessions of a book and their counters",
+    "A session that is not alive belongs to a process that has died. When another\n"
+    "process needs its slot, that process takes the session over and cleans up its\n"
+    "unfinished work.\n"
     "\n"
     "Examples:\n"
     "  casbook sessions demo\n"
@@ -152,7 +154,7 @@ std::string checkpoint_text(const JournalStatus& journal) {
 
 void add_journal_for_people(const JournalStatus& journal, Json& object) {
   if (!journal.journaled) {
-    object["journal"] = "none: nothing is durable (casbook serve)";
+    object["journal"] = "none: nothing is durable until a daemon serves the book (casbook serve)";
     return;
   }
   object["journal"] = journal.state + (journal.error.empty() ? "" : ": " + journal.error) + ", " +
@@ -166,8 +168,8 @@ void add_journal_for_people(const JournalStatus& journal, Json& object) {
                        std::to_string(journal.journal_bytes >> 20) + " MiB";
   object["checkpoint"] = checkpoint_text(journal);
   if (journal.files_lost != 0)
-    object["files_lost"] =
-        std::to_string(journal.files_lost) + " removed while the book was served, and built anew";
+    object["files_lost"] = std::to_string(journal.files_lost) +
+                           " (the book's file was deleted, and the daemon rebuilt it)";
 }
 
 // The book expects the date by the time that has passed in it.
@@ -175,7 +177,7 @@ std::string clock_text(std::chrono::milliseconds ahead) {
   constexpr auto kTolerance = std::chrono::minutes(2);
   if (ahead <= kTolerance && ahead >= -kTolerance) return "as expected";
   return in_words(std::chrono::abs(ahead)) + (ahead > ahead.zero() ? " ahead" : " behind") +
-         ": look at the time of this host";
+         ": check the clock of this host";
 }
 
 // Each filling beside its limit.
@@ -187,7 +189,8 @@ Json status_for_people(const BookStatus& status) {
       {"position", position_text(status.position)},
       {"accounts", of_at_most(status.accounts, status.accounts_max)},
       {"ledgers", of_at_most(status.ledgers, status.ledgers_max)},
-      {"holds", std::to_string(status.holds_open) + " open; with ended ones and refunds " +
+      {"holds", std::to_string(status.holds_open) +
+                    " open, slots used (including ended holds and refunds): " +
                     of_at_most(status.holds_used, status.holds_max)},
       {"payments", payments_text(status)},
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
@@ -195,7 +198,7 @@ Json status_for_people(const BookStatus& status) {
       {"payments_full_in", full_in_json(status)},
       {"leases", std::to_string(status.leases_held) + " held, " +
                      std::to_string(status.leases_expired) + " expired, " +
-                     std::to_string(status.lease_waiters) + " waiting; sized for " +
+                     std::to_string(status.lease_waiters) + " waiting, sized for " +
                      std::to_string(status.leases_max)},
       {"sessions", of_at_most(status.sessions.size(), status.sessions_max)},
       {"records", of_at_most(status.records_held, status.records_max)},
@@ -233,7 +236,7 @@ ExitCode show_status(const std::string& name, const Common& common) {
     const bool is_older = format->old_format != format->format;
     object["format"] = format->old_format;
     if (!common.json && is_older)
-      object["format"] = std::to_string(format->old_format) + ": payments are faster in " +
+      object["format"] = std::to_string(format->old_format) + ": payments are faster in format " +
                          std::to_string(format->format) + " (casbook upgrade)";
   }
   add_troubles(name, common, object);

@@ -12,10 +12,11 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kTopText{
-    "top", "What a book is doing: payments per second, outcomes, conflicts, followers",
-    "Rates are of the time since the last look. It maps the book read-only and delays nobody.\n"
-    "On a terminal the page is drawn anew each time, elsewhere one line is added; ends by SIGINT\n"
-    "or after --count looks.\n"
+    "top", "Show live rates of payments, refusals and conflicts",
+    "Each rate covers the time since the previous sample. On a terminal, the screen\n"
+    "is redrawn for each sample. Otherwise each sample adds a line. The command runs\n"
+    "until it receives SIGINT or has taken --count samples. It only reads the book,\n"
+    "and does not delay payments.\n"
     "\n"
     "Examples:\n"
     "  casbook top demo\n"
@@ -141,9 +142,9 @@ void add_top_command(Menu& menu) {
     return show_top(*arguments, common);
   });
   add_book(command, arguments->book);
-  add_duration(command, "--interval", arguments->interval, "Time between two looks")
+  add_duration(command, "--interval", arguments->interval, "Time between samples")
       ->default_str("1s");
-  add_whole_number(command, "--count", arguments->count, "Stop after so many looks")
+  add_whole_number(command, "--count", arguments->count, "Stop after this many samples")
       ->default_str("until SIGINT");
 }
 

@@ -44,7 +44,7 @@ class Corrections(FileScene):
 
     def test_an_unpaid_transfer_is_removed(self):
         self.assertEqual(self.apply_first(self.pain(ALICE, BAD, BOB)).counts(), (2, 0))
-        self.assertIn("paid 1 of the transfers under other ids", self.expect_paid(self.pain(ALICE, BOB), 0, 2).errors)
+        self.assertIn("paid 1 of the transfers under other IDs", self.expect_paid(self.pain(ALICE, BOB), 0, 2).errors)
         self.assertEqual(self.received(), {"alice": 100, "bob": 300})
 
     def test_many_unpaid_transfers_are_removed_before_a_paid_one(self):
@@ -274,7 +274,7 @@ class Messages(FileScene):
         self.assertEqual(self.host.ask("payment show till E1")[0]["user_data"], ["0", "0"])
         self.assertEqual(self.apply(message("M", batch([unnamed, ALICE])), *option).counts(), (0, 2))
         self.assertEqual(self.apply(message("N", batch([ALICE])), *option).counts(), (0, 1))
-        self.expect_refused(message("O", batch([BOB, BOB])), 'also has the id "E3"', *option)
+        self.expect_refused(message("O", batch([BOB, BOB])), 'also has the ID "E3"', *option)
 
     def test_a_run_that_was_killed_halfway_is_completed_by_a_correction(self):
         transfers = [Transfer("alice", 1, f"E{i}") for i in range(40)]

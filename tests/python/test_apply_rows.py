@@ -67,6 +67,32 @@ class Rejects(FileScene):
         self.apply(later("a"))
         self.assertEqual((self.folder / "orders.1.rejects.csv").read_text(), "notes\n")
 
+    def test_a_refusal_names_its_account(self):
+        self.host.run("ledger open till USD --scale 2")
+        self.host.run("account open till dollars --ledger USD")
+        self.host.run("account open till empty --ledger EUR --min-available 0")
+        rows = (f"{HEADER},link_id,postings\n"
+                "a,empty,bob,1,EUR,,\n"
+                "b,bank,dollars,1,EUR,,\n"
+                "c,bank,alice,1,EUR,L,\n"
+                "d,bank,,2,EUR,L,3\nd,,bob,1,EUR,L,3\nd,,carol,1,EUR,L,3\n")
+        for options in ("--check",), ():
+            errors = self.apply(rows, *options).errors
+            self.assertIn('line 2: insufficient_available: debit account "empty" has insufficient funds', errors)
+            self.assertIn('line 3: ledger_mismatch: credit account "dollars" is not in ledger "EUR"', errors)
+            self.assertIn('linked payment "d" was refused: credit account "carol" does not exist', errors)
+            self.assertEqual("insufficient_available is recorded under its payment ID" in errors, not options)
+
+    def test_a_truncated_row_is_paid_only_after_its_detail_is_cleared(self):
+        self.apply("payment_id,debit_account,credit_account,ledger,amount\na,bank,alice,EUR,12")
+        header, row = self.rejects.read_text().splitlines()
+        before, _, after = row.split('"')
+        of_earlier_releases = ("the file ends in this row and may be cut; if the row is whole, put a line end behind "
+                               "it (in the rejects file: empty this cell)")
+        for kept in row, f'{before}"{of_earlier_releases}"{after}':
+            self.assertEqual(self.apply(f"{header}\n{kept}\n").counts("executed rejected"), (0, 1))
+        self.assertEqual(self.apply(f"{header}\n{before}{after}\n").counts("executed rejected"), (1, 0))
+
 
 class WholeFiles(FileScene):
     def test_every_byte_of_a_gzip_file_counts(self):
@@ -74,7 +100,7 @@ class WholeFiles(FileScene):
         rows = "".join(f"{i},bank,bob,1,EUR,{' ' * 300}\n" for i in range(2000)).encode()
         second = gzip.compress(rows, 0)
         for tail in b"X" + second[1:], rows, second[:-1], second[:1], second + b"\n", bytes(len(second)):
-            self.expect_refused(first + tail, "cut or damaged")
+            self.expect_refused(first + tail, "truncated or damaged")
         self.assertEqual(self.apply(first + gzip.compress(b"") + second).counts(), (2001, 0))
 
     def test_an_export_with_two_payments_under_one_id_is_refused(self):
@@ -85,7 +111,7 @@ class WholeFiles(FileScene):
         self.assertEqual(self.apply(export + export).code, 0)  # overlapping exports repeat a position
         *start, position, booked_at = export.splitlines()[1].split(",")
         again = ",".join([*start, str(int(position) + 9), booked_at])
-        self.expect_refused(f"{export}{again}\n", 'line 5: the payment in line 2 also has the id "rent"')
+        self.expect_refused(f"{export}{again}\n", 'line 5: the payment in line 2 also has the ID "rent"')
 
 
 class Accounts(FileScene):

@@ -84,14 +84,14 @@ Result<std::string> AccountNames::resolve_number(const std::string& written,
   if (!is_open(written)) return options_.opens_accounts ? with_bank : written;
   const auto [first, is_new] = banks_.try_emplace(number, FirstBank{bank, line});
   const std::string choices =
-      "--bank-codes use takes the account " + base::quoted(with_bank) +
-      " instead, and --bank-codes ignore says that the number alone identifies an account";
+      "Pass --bank-codes use to take the account " + base::quoted(with_bank) +
+      " instead, or --bank-codes ignore if the number alone identifies an account";
   if (first->second.bank != bank)
     return base::bad_argument(
         "line " + std::to_string(line) + ": account " + base::quoted(number) + " is at bank " +
         base::quoted(bank) + ", but at bank " + base::quoted(first->second.bank) + " in line " +
         std::to_string(first->second.line) +
-        ", and the book has one account with that number. Nothing is paid. " + choices);
+        ", and the book has only one account with that number. This run paid nothing. " + choices);
   if (is_new && banks_.size() == 1)
     plan_.warnings.push_back("line " + std::to_string(line) + ": the book has account " +
                              base::quoted(number) +

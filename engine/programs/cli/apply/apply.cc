@@ -22,59 +22,64 @@ namespace casbook::cli {
 namespace {
 
 constexpr const char* kApplyForms =
-    "FILE is a table or ISO 20022 pain.001; - is standard input. A table may have commas,\n"
-    "semicolons or tabs, decimal commas, title rows and further columns; be UTF-8, UTF-16 or in a\n"
-    "code page; be compressed by gzip. What is ambiguous is refused: see --decimal and --dates.\n"
-    "Its header names the first five of these, in any order and letter case:\n";
+    "FILE is a table such as CSV, or an ISO 20022 pain.001 message. Use - for standard input.\n"
+    "A table may be separated by commas, semicolons or tabs, and may have decimal commas, title\n"
+    "rows and extra columns. It may be in UTF-8, UTF-16 or a code page, and compressed with gzip.\n"
+    "An ambiguous amount or date is not paid: see --decimal and --dates.\n"
+    "\n"
+    "The header must name the first five of these columns, in any order and letter case:\n";
 
 constexpr const char* kApplyRules =
-    "  code            a number for reconciliation\n"
-    "  execution_date  the row is not paid before that day\n"
-    "  payment_kind    payment, hold (no credit account), capture, hold_void, refund\n"
-    "  related_id      the hold of a capture, the payment of a refund\n"
-    "  hold_ttl        30m, 7d, forever\n"
-    "  link_id         rows that follow one another with the same are paid as a whole\n"
-    "  postings        so many rows with one id and one account each are one payment\n"
-    "  user_data       in place of a time: two numbers, like 7_0\n"
-    "  debit_bank      the bank of an account number, such as a sort code or a BIC\n"
-    "  credit_bank     the same for the payee; the account is then BANK/NUMBER\n"
-    "A row is rejected if its status is one like Failed, or if a column like Date or Value date\n"
-    "has a later day. --column status= and --column execution_date= turn these checks off.\n"
+    "  code            A number of your own, for reconciliation\n"
+    "  execution_date  The first day on which the row may be paid\n"
+    "  payment_kind    One of payment, hold (has no credit account), capture, hold_void, refund\n"
+    "  related_id      The ID of the hold to capture, or of the payment to refund\n"
+    "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
+    "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
+    "  postings        The number of rows, each with one account, that make up this payment\n"
+    "  debit_bank      The payer's bank, such as a sort code or BIC. The account is BANK/NUMBER\n"
+    "  credit_bank     The payee's bank, in the same form as debit_bank\n"
+    "The column user_data holds two numbers, such as 7_0. A row with it cannot also have a time.\n"
+    "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
+    "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
     "\n"
-    "In pain.001 the payment id is made of MsgId, PmtInfId and the number of the transfer. To\n"
-    "correct such a file, keep its MsgId and its paid transfers, in any order: only the others "
-    "are\n"
-    "paid. If a paid transfer is changed or missing, the file is refused. A new MsgId means new\n"
-    "payments.\n"
+    "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
+    "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
+    "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
+    "Transfers under a new MsgId are new payments.\n"
     "\n"
-    "Applying a file again is safe: a payment id gets its first answer again (for the book's\n"
-    "window, unless it carries its time).\n"
-    "Rows are dealt to the processes by debit account: a payer's rows are sent in their order,\n"
-    "rows of different payers are not. A process that is killed is replaced. Rows that moved no\n"
-    "money are listed in the rejects file, with their line, the reason, and whether it is final.\n"
-    "Correct that file and apply it. A file with payment_kind, link_id or postings is sent in its\n"
-    "order, by one process. An earlier rejects file with other rows is kept under a numbered "
-    "name.\n"
+    "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
+    "hours by default). After that, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
+    "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
+    "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
+    "A worker process that is killed is replaced.\n"
     "\n"
-    "A transfer that breaks off leaves a file that ends within a row. Such a row is not paid, nor\n"
-    "is a last row without a line end, unless it ends with an amount that has as many decimals as\n"
-    "those above, or with a ledger that stands above. A file that is cut between two rows looks\n"
-    "whole: only --expect-rows and --expect-total find it, and then nothing is paid.\n"
+    "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
+    "their line and the reason. You can correct that file and apply it. A refusal such as\n"
+    "insufficient_available is recorded under the payment ID, so that row needs a new ID. Rows of\n"
+    "an earlier rejects file that are not in FILE are kept under a numbered name.\n"
     "\n"
-    "A spreadsheet takes ids for numbers and changes them: 7.30048E+14, 7300481.0, zeros behind\n"
-    "the 15th digit, #NAME?. Nothing of such a file is paid, or it would be paid again under the\n"
-    "right ids. Zeros that a spreadsheet took away in front of an id cannot be seen.\n"
+    "An interrupted download can leave a truncated file. An incomplete last row is not paid. A\n"
+    "last row without a newline is paid only if its last field cannot be truncated, for example\n"
+    "an amount with as many decimals as the earlier rows. A file that is truncated between two\n"
+    "rows looks complete: pass --expect-rows or --expect-total to have it refused.\n"
     "\n"
-    "It waits for the book's best level and prints the level reached. A lower level is a warning.\n"
-    "With --durable or --quorum, a row that does not reach that level has no answer.\n"
-    "In a group of hosts a row is answered when a majority has it. An election is waited for. "
-    "When\n"
-    "another host leads, it ends and names that host: apply the same file there.\n"
+    "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
+    "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
+    "time under the correct IDs. The loss of leading zeros cannot be detected.\n"
     "\n"
-    "Exit code 0: every row executed or replayed; 1: some refused or rejected, as in a file that\n"
-    "is cut; 2: the file was refused and nothing is paid; 3: a process could not work on, or the\n"
-    "rejects could not be written; 4: some rows without an answer (as after SIGINT): apply the\n"
-    "same file again.\n"
+    "By default the command waits for the strongest level that the book offers, and warns if the\n"
+    "payments reach only a lower one. With --durable or --quorum, a row that does not reach that\n"
+    "level is reported as unanswered. In a cluster, the default counts a row as answered once a\n"
+    "majority has it. The command waits through an election. If another host becomes the leader,\n"
+    "the command stops and names that host: apply the same file there.\n"
+    "\n"
+    "Exit codes:\n"
+    "  0  Every row was executed or replayed\n"
+    "  1  Some rows were refused or rejected\n"
+    "  2  The whole file was refused, and this run paid nothing\n"
+    "  3  A file or the book could not be read or written, or a worker process failed\n"
+    "  4  The outcome of some rows is unknown, as after SIGINT: apply the same file again\n"
     "\n"
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
@@ -139,8 +144,9 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& co
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
   if (!plan->form.first_decoded.empty())
-    print_error("the file is no UTF-8 and is read as " + plan->form.code_page->name() + ": \"" +
-                plan->form.first_decoded + "\"; --encoding names another code page");
+    print_error("the file is not valid UTF-8, so it is read as " + plan->form.code_page->name() +
+                ", which gives \"" + plan->form.first_decoded +
+                "\". If that is wrong, pass --encoding");
   return plan;
 }
 
@@ -150,6 +156,18 @@ Json first_accounts_json(std::span<const PlannedAccount> accounts) {
   for (const PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
     list.push_back(account.id.value.text());
   return list;
+}
+
+// Applying the rejects file unchanged would only repeat a refusal that the book has recorded.
+void warn_of_spent_ids(const ApplySummary& summary) {
+  std::string reasons;
+  for (const Code code : {Code::account_closed, Code::account_frozen, Code::insufficient_available,
+                          Code::ceiling_exceeded, Code::payee_missing, Code::linked_refused})
+    if (summary.reasons.contains(code_name(code)))
+      reasons.append(reasons.empty() ? "" : " or ").append(code_name(code));
+  if (reasons.empty()) return;
+  print_error("a refusal with " + reasons +
+              " is recorded under its payment ID. To try such a row again, give it a new ID");
 }
 
 // Prints the summary, and tells of the rows that moved no money. False: they could not be listed.
@@ -169,18 +187,25 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   if (is_listed) object["rejects_file"] = rejects.path();
   print_object(object, common.json);
   flush_output();
-  if (is_listed)
-    print_error(rejects.path() +
-                " lists the rows that were not paid or not answered: correct it, and apply it");
+  const bool is_check = object.contains("check");
+  if (is_listed && is_check) print_error(rejects.path() + " lists the rows that would not be paid");
+  if (is_listed && !is_check)
+    print_error(rejects.path() + " lists the rows that were not paid" +
+                (summary.unanswered > 0 ? " or whose outcome is unknown" : "") +
+                ". Remove the causes, then apply that file");
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
-                "are kept in " + path + ": apply it if they are still to be paid, or delete it");
+                "are kept in " + path +
+                ": apply it if they still have to be paid, or else delete it");
   for (const std::string& reason : summary.first_reasons) print_error(reason);
+  if (!is_check) warn_of_spent_ids(summary);
   if (!written)
-    print_error(written.error().detail + ": apply the same file again to have the list");
+    print_error(written.error().detail +
+                ". Apply the same file again to get the list of unpaid rows");
   if (plan.cut_line != 0)
-    print_error(explain_cut(plan) +
-                ". Get the whole file and apply it: what is paid is not paid again");
+    print_error(
+        explain_cut(plan) +
+        ". Get the complete file and apply it. Rows that were already paid are not paid again");
   return static_cast<bool>(written);
 }
 
@@ -219,8 +244,8 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
   const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
                                           std::max(0.0, 1 - status.payments_fill));
   if (summary.executed > room)
-    print_error("the window has room for about " + std::to_string(room) +
-                " more payments: casbook resize gives it more");
+    print_error("the book has space for only about " + std::to_string(room) +
+                " more payment IDs in its window. Enlarge it with casbook resize --payments");
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
                                                              : ExitCode::environment;
 }
@@ -228,12 +253,15 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
 void report_workers(const CrewReport& crew, const ApplySummary& summary,
                     const std::string& leader) {
   for (const Code code : crew.failures)
-    print_error(std::string("a process ended: ") + Error{.code = code, .detail = {}}.message());
+    print_error(std::string("a worker process failed: ") +
+                Error{.code = code, .detail = {}}.message());
   for (const uint32_t worker : crew.given_up)
-    print_error("process " + std::to_string(worker) + " died again and again; its rows are left");
+    print_error("worker process " + std::to_string(worker) +
+                " died repeatedly, so its remaining rows are unanswered");
   if (summary.unanswered > 0)
-    print_error(std::to_string(summary.unanswered) +
-                " rows have no answer: " + (leader.empty() ? "apply the same file again" : leader));
+    print_error("the outcome of " + std::to_string(summary.unanswered) +
+                (summary.unanswered == 1 ? " row" : " rows") +
+                " is unknown: " + (leader.empty() ? "apply the same file again" : leader));
   else if (!leader.empty())
     print_error("nothing was sent: " + leader);
 }
@@ -246,7 +274,8 @@ Result<std::string> finish_level(const ApplyArguments& arguments, const Common& 
   auto book = Book::attach(arguments.book, common.directory);
   if (!book) book = Book::observe(arguments.book, common.directory);
   if (book) return wait.finish(*book, position);
-  print_error("warning: the level reached is not known: " + book.error().message());
+  print_error("warning: cannot determine the level that the payments reached: " +
+              book.error().message());
   return std::string("memory");
 }
 
@@ -299,7 +328,8 @@ ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFil
   }
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_workers(crew, *summary, leader);
-  if (!level) print_error("a recovery or failover dropped some answers: apply the same file again");
+  if (!level)
+    print_error("a recovery or failover undid some of these payments: apply the same file again");
   if (!crew.failures.empty() || !is_listed) return ExitCode::environment;
   return level ? summary->exit_code() : ExitCode::outcome_unknown;
 }
@@ -324,7 +354,7 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
     return refuse_usage(common, "--wait: expected 100ms to 24h");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
-    return refuse_usage(common, "--rejects: expected another file than FILE");
+    return refuse_usage(common, "--rejects: expected a path other than FILE");
   RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
@@ -338,22 +368,27 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
 
 void add_form_options(CLI::App& command, FileOptions& file) {
   command
-      .add_option("--column", file.columns, "Read that heading as this column; an empty one: none")
+      .add_option("--column", file.columns,
+                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
       ->type_name("COLUMN=HEADING")
       ->allow_extra_args(false);
-  command.add_option("--decimal", file.decimal, "The mark before the decimals, in 1.234 or 1,234")
+  command
+      .add_option("--decimal", file.decimal,
+                  "Decimal separator, for amounts such as 1.234 or 1,234")
       ->check(CLI::IsMember({"point", "comma"}));
-  command.add_option("--dates", file.dates, "Day or month first, in 03/04/2026")
+  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
       ->check(CLI::IsMember({"dmy", "mdy"}));
-  command.add_option("--encoding", file.encoding, "Like windows-1250 (found out unless given)")
+  command
+      .add_option("--encoding", file.encoding,
+                  "Encoding of FILE, such as windows-1250 (default: detected)")
       ->type_name("NAME");
   command
       .add_option("--bank-codes", file.bank_codes,
-                  "Whether an account number with a bank code is the account BANK/NUMBER")
+                  "Identify accounts as BANK/NUMBER (use), or by NUMBER alone (ignore)")
       ->check(CLI::IsMember({"use", "ignore"}));
   command
       .add_option("--pay-status", file.payable_statuses,
-                  "Pay only the rows that have this status; give it once for each status")
+                  "Pay only rows with this status. Repeat the option for each status")
       ->type_name("STATUS")
       ->allow_extra_args(false);
 }
@@ -363,39 +398,43 @@ void add_form_options(CLI::App& command, FileOptions& file) {
 void add_apply_command(Menu& menu) {
   auto arguments = std::make_shared<ApplyArguments>();
   const std::string help = kApplyForms + describe_columns() + kApplyRules;
-  const CommandText text{"apply", "Send the payments of a file, each exactly once", help.c_str()};
+  const CommandText text{"apply", "Pay the rows of a CSV or pain.001 file", help.c_str()};
   CLI::App& command = add_with_book(menu, menu.root(), text, arguments, apply);
-  command.add_option("FILE", arguments->file, "A table with a header, or pain.001")
+  command.add_option("FILE", arguments->file, "Table with a header row, or pain.001 message")
       ->required()
       ->type_name("");
   command.add_flag("--check", arguments->plan.only_checks,
-                   "Say what would happen, and pay nothing");
+                   "Report what would happen, and pay nothing");
   add_form_options(command, arguments->plan.file);
-  add_whole_number(command, "--processes", arguments->plan.workers, "Processes that send, 1 to 256")
+  add_whole_number(command, "--processes", arguments->plan.workers,
+                   "Number of worker processes, 1 to 256")
       ->default_str(std::to_string(arguments->plan.workers));
   CLI::Option* open = command.add_flag("--open-accounts", arguments->plan.opens_accounts,
-                                       "Open the accounts that are missing, in their row's ledger");
+                                       "Open each missing account, in the ledger of its row");
   add_amount(command, "--min-available", arguments->limits.min_available,
-             "Limit of every account that this opens (no limit unless given)")
+             "Lowest available balance of the accounts that are opened (default: no limit)")
       ->needs(open);
-  command.add_option("--rejects", arguments->rejects, "Where rows that moved no money are listed")
+  command
+      .add_option("--rejects", arguments->rejects,
+                  "File that receives the unpaid and unanswered rows")
       ->type_name("PATH")
       ->default_str("FILE.rejects.csv");
   add_whole_number(command, "--expect-rows", arguments->expected.rows,
-                   "Pay nothing unless the file has so many rows below its header");
+                   "Pay nothing unless the file has this many rows after its header");
   command
-      .add_option("--expect-total", arguments->expected.totals,
-                  "Pay nothing unless the amounts of the file sum up to this; once for each ledger")
+      .add_option(
+          "--expect-total", arguments->expected.totals,
+          "Pay nothing unless the amounts add up to this. Repeat the option for each ledger")
       ->type_name("[LEDGER=]AMOUNT")
       ->allow_extra_args(false);
   add_duration(command, "--wait,--timeout", arguments->level.timeout,
-               "Limit of each wait for a level, and for a leader in a cluster")
+               "Longest time to wait for a level, or for a cluster's leader")
       ->default_str("5s");
   add_level_flags(command, arguments->level);
   command.add_flag("--new-message", arguments->is_new_message,
                    "Confirm that release 0.2 paid no earlier version of this pain.001");
   command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
-                   "Take ids that look as if a spreadsheet had changed them");
+                   "Accept IDs that look as if a spreadsheet had damaged them");
 }
 
 }  // namespace casbook::cli

@@ -52,7 +52,9 @@ class Forecaster {
       if (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older)
         return error;
       forecast_.summary.add_unpaid(
-          plan_, step_, base::error_of(error.code, describe_refusal(error, requests_)), rejects);
+          plan_, step_,
+          base::error_of(error.code, describe_refusal(error, step_, plan_.form.header, requests_)),
+          rejects);
       return {};
     }
     (*is_new ? forecast_.summary.executed : forecast_.summary.replayed) += rows;
@@ -165,7 +167,8 @@ class Forecaster {
     }
     if (answer.content != sent.content)
       return base::error_of(Code::payment_conflict,
-                            "differs from line " + std::to_string(answer.position - kLinePosition));
+                            "differs from the payment with the same ID in line " +
+                                std::to_string(answer.position - kLinePosition));
     if (answer.code != 0) return static_cast<Code>(answer.code);
     return Receipt{};
   }

@@ -39,12 +39,14 @@ std::string explain_leader(const std::string& book, const std::string& directory
   const BookStatus status = observed ? observed->status() : BookStatus{};
   const ClusterStatus& cluster = status.cluster;
   if (!cluster.clustered)
-    return "the disk did not confirm them in time (daemon: " + status.journal.state +
+    return "the rows were not synced to disk in time (daemon: " + status.journal.state +
            "): apply the same file again";
-  if (cluster.leads) return "no majority answered in time: apply the same file again";
+  if (cluster.leads)
+    return "a majority of the cluster did not acknowledge the rows in time: apply the same file "
+           "again";
   if (does_another_lead(cluster))
     return "node " + std::to_string(cluster.leader) + " at " + cluster.leader_address +
-           " leads: apply the same file there";
+           " is the leader: apply the same file there";
   const raft::Configuration members = read_kept_members(status.journal.directory);
   std::string others;
   for (const NodeStatus& node : cluster.nodes) {
@@ -52,9 +54,9 @@ std::string explain_leader(const std::string& book, const std::string& directory
     others += (others.empty() ? "node " : " or node ") + std::to_string(node.id);
     if (const raft::Server* member = members.find(node.id)) others += " at " + member->address;
   }
-  return "no leader is known here (daemon: " + status.journal.state + "): ask " +
-         (others.empty() ? "another host" : others) +
-         " by casbook cluster status, and apply the same file on the leader";
+  return "this host knows of no leader (daemon: " + status.journal.state +
+         "): run casbook cluster status on " + (others.empty() ? "another host" : others) +
+         ", and apply the same file on the leader";
 }
 
 }  // namespace casbook::cli

@@ -42,12 +42,13 @@ class Planner {
       note(*order, row);
     } else {
       row.reject = order.error().code, row.detail = order.error().detail;
-      spoil(row.reject,
-            "it goes together with line " + std::to_string(row.line) + ", which is rejected");
+      spoil(row.reject, "this row must be paid together with line " + std::to_string(row.line) +
+                            ", which is rejected");
     }
     if (auto sound = judge_.check_file(); !sound) return sound;
     if (step_.rows.size() > kLinkedPostingsMax)
-      spoil(Code::bad_argument, "link id: expected at most 64 postings in a list");
+      spoil(Code::bad_argument,
+            "link_id: expected at most 64 postings in one list of linked payments");
     const bool is_complete = !is_list_ && order && order->postings == step_.rows.size();
     if (is_complete) key_.clear();
     return key_.empty() || fault_ ? put_step() : Result<void>();
@@ -59,10 +60,10 @@ class Planner {
       plan_.message_tags.insert(tag_of_message(batch.message_id));
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
     if (is_book_full_ && options_.opens_accounts)
-      return base::error_of(
-          Code::book_full,
-          "the file names more new accounts than the " + std::to_string(*room_) +
-              " that the book has room for: casbook resize gives it more. Nothing is paid");
+      return base::error_of(Code::book_full,
+                            "the file names more new accounts than the " + std::to_string(*room_) +
+                                " that the book has space for. Enlarge it with casbook resize "
+                                "--accounts. This run paid nothing");
     return plan_.steps.flush();
   }
 
@@ -89,14 +90,14 @@ class Planner {
     key_ = key, is_list_ = is_list, fault_.reset();
     if (!is_list) return {};
     if (broken_line != 0)
-      spoil(Code::bad_argument,
-            "it may go together with line " + std::to_string(broken_line) + ", which is rejected");
+      spoil(Code::bad_argument, "this row may be linked to line " + std::to_string(broken_line) +
+                                    ", which is rejected");
     const auto is_new = lists_.insert(key);
     if (!is_new) return is_new.error();
     if (*is_new) return {};
     return base::bad_argument("line " + std::to_string(record.line) +
-                              ": expected the rows of link id " + base::quoted(key) +
-                              " to follow one another. Nothing is paid");
+                              ": expected the rows with link_id " + base::quoted(key) +
+                              " to be consecutive. This run paid nothing");
   }
 
   // A book pays an id again after its window, and exports both payments. This book would replay
@@ -113,10 +114,11 @@ class Planner {
     if (!first->has_value()) return exported_ids_.put(id, {commit, row.line});
     const auto [first_commit, first_line, unused] = **first;
     if (first_commit == commit) return {};
-    return base::bad_argument("line " + std::to_string(row.line) + ": the payment in line " +
-                              std::to_string(first_line) + " also has the id " + base::quoted(id) +
-                              ", but was booked at another position. Nothing is paid. Give one of "
-                              "the two another id, also where related_id refers to it");
+    return base::bad_argument(
+        "line " + std::to_string(row.line) + ": the payment in line " + std::to_string(first_line) +
+        " also has the ID " + base::quoted(id) +
+        ", but was booked at another position. This run paid nothing. Give one of "
+        "the two a different ID, and update any related_id that refers to it");
   }
 
   void note(const Order& order, const PlannedRow& row) {

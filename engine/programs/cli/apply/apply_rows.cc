@@ -12,7 +12,12 @@ namespace casbook::cli {
 
 namespace {
 
+// In the detail of a rejects file, either text keeps the row from being paid. Earlier releases
+// wrote the second one.
 constexpr std::string_view kCutRow =
+    "the file ends in this row without a newline and may be truncated. If the row is complete, add "
+    "a newline after it, or clear this cell in the rejects file";
+constexpr std::string_view kOlderCutRow =
     "the file ends in this row and may be cut; if the row is whole, put a line end behind it (in "
     "the rejects file: empty this cell)";
 constexpr size_t kDetailColumn = 3;
@@ -20,6 +25,11 @@ constexpr size_t kDetailColumn = 3;
 std::pair<char, size_t> find_decimals(std::string_view amount) {
   const char mark = find_decimal_mark(amount);
   return {mark, mark ? amount.size() - amount.find(mark) - 1 : 0};
+}
+
+std::string explain_missing_ledger(std::string_view name) {
+  if (name.empty()) return "the row names no ledger (currency). If it is a totals row, delete it";
+  return "the book has no ledger " + base::quoted(name);
 }
 
 bool is_free_text(const FileHeader& header, size_t place) {
@@ -78,13 +88,14 @@ Result<void> RowJudge::check_fields(const CsvRecord& record) {
   const bool may_be_cut = !record.has_line_end && !is_whole(record);
   // Stays when no row follows.
   plan_.cut_line = may_be_cut || record.fields.size() < header_.count_named() ? record.line : 0;
-  const bool was_cut = header_.is_of_rejects && record.fields.size() > kDetailColumn &&
-                       record.fields[kDetailColumn] == kCutRow;
+  const bool was_cut =
+      header_.is_of_rejects && record.fields.size() > kDetailColumn &&
+      (record.fields[kDetailColumn] == kCutRow || record.fields[kDetailColumn] == kOlderCutRow);
   if (may_be_cut || was_cut) return base::bad_argument(std::string(kCutRow));
   if (record.problem) return base::bad_argument(record.problem);
   for (const size_t place : record.stray_quotes)
     if (!is_free_text(header_, place))
-      return base::bad_argument("a quote inside a field that is not quoted");
+      return base::bad_argument("an unquoted field contains a quotation mark");
   if (has_right_width(record)) return {};
   return base::bad_argument("expected " + std::to_string(header_.count_named()) + " fields, got " +
                             std::to_string(record.fields.size()));
@@ -132,7 +143,7 @@ void RowJudge::settle_amount(PlannedRow& row) {
 // Between commas a point is a decimal point, unless another amount of the file says otherwise.
 Result<void> RowJudge::check_file() const {
   if (first_ambiguous_.empty() || (plan_.form.separator == ',' && !has_decimal_comma_)) return {};
-  return base::bad_argument(first_ambiguous_ + ". Nothing is paid");
+  return base::bad_argument(first_ambiguous_ + ". This run paid nothing");
 }
 
 Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
@@ -175,13 +186,13 @@ bool RowJudge::is_paid(const Order& order) const {
 Result<Order> RowJudge::read(PlannedRow& row) {
   if (!header_.has(&OrderText::amount))
     return base::bad_argument(
-        "this rejects file has only the ids: correct the file that it came from");
+        "this rejects file lists only payment IDs. Correct and apply the original file instead");
   const auto time = read_time(&OrderText::time, row),
              due = read_time(&OrderText::execution_date, row);
   OrderText text = header_.text_of(row.fields);
   row.ledger = static_cast<uint32_t>(find_ledger(text.ledger));
   if (row.ledger == plan_.ledgers.size())
-    return base::error_of(Code::ledger_missing, "ledger " + base::quoted(text.ledger));
+    return base::error_of(Code::ledger_missing, explain_missing_ledger(text.ledger));
   if (auto read = read_amount(text, row); !read) return read.error();
   if (!time || !due) return (time ? due : time).error();
   row.time = *time;

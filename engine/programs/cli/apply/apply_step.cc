@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/error.h"
+#include "base/quote.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -51,6 +52,37 @@ bool is_part_of(const Order& order, const Request& request) {
          order.user_data == payment.user_data() && order.reference == payment.reference();
 }
 
+// Words the refusal of a posting. `posting` counts through all rows of the step.
+std::string describe_refused_posting(const Error& error, const Step& step, const FileHeader& header,
+                                     size_t posting) {
+  for (const PlannedRow& row : step.rows) {
+    const OrderText text = row.text(header);
+    for (const Side side : {Side::debit, Side::credit}) {
+      const std::string_view id = side == Side::debit ? text.debit_account : text.credit_account;
+      if (id.empty() || posting-- != 0) continue;
+      const std::string account =
+          (side == Side::debit ? "debit account " : "credit account ") + base::quoted(id);
+      switch (error.code) {
+        case Code::account_missing:
+          return account + " does not exist";
+        case Code::ledger_mismatch:
+          return account + " is not in ledger " + base::quoted(text.ledger);
+        case Code::account_closed:
+          return account + " is closed";
+        case Code::account_frozen:
+          return account + " is frozen";
+        case Code::insufficient_available:
+          return account + " has insufficient funds";
+        case Code::ceiling_exceeded:
+          return account + " would exceed its maximum balance";
+        default:
+          return account + ": " + (error.detail.empty() ? code_text(error.code) : error.detail);
+      }
+    }
+  }
+  return error.detail;
+}
+
 }  // namespace
 
 OrderText PlannedRow::text(const FileHeader& header) const {
@@ -90,8 +122,8 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
                            std::vector<Request>& requests) {
   const auto not_whole = [] {
     return base::bad_argument(
-        "postings: expected so many rows in a row, with the same id, code, "
-        "time and reference");
+        "postings: expected this number of consecutive rows with the same payment ID, code, time "
+        "and reference");
   };
   requests.clear();
   uint32_t open = 0, all = 0;  // postings: that the last payment is to have, unless it has them
@@ -103,7 +135,8 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
     if (open == 0 && std::ranges::any_of(requests, [&](const Request& one) {
           return one.payment.id() == order->id;
         }))
-      return base::bad_argument("payment id: expected each once in a list");
+      return base::bad_argument(
+          "payment_id: expected each ID only once in a list of linked payments");
     if (open == 0) requests.push_back(request_of(*order));
     Payment& payment = requests.back().payment;
     if (auto added = add_postings(*order, ledgers[row.ledger], find, requests.back()); !added)
@@ -115,19 +148,25 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
   }
   if (open != 0) return not_whole();
   if (all > kLinkedPostingsMax)
-    return base::bad_argument("link id: expected at most 64 postings in a list");
+    return base::bad_argument(
+        "link_id: expected at most 64 postings in one list of linked payments");
   return {};
 }
 
-std::string describe_refusal(const Error& error, std::span<const Request> requests) {
-  const Payment& payment = requests[error.payment.value_or(0)].payment;
+std::string describe_refusal(const Error& error, const Step& step, const FileHeader& header,
+                             std::span<const Request> requests) {
+  const size_t refused = error.payment.value_or(0);
+  const Payment& payment = requests[refused].payment;
   std::string detail = error.detail;
-  if (error.code == Code::account_missing && error.posting)
-    detail =
-        payment.postings()[*error.posting].side == Side::debit ? "debit account" : "credit account";
+  if (error.posting) {
+    size_t posting = *error.posting;
+    for (const Request& earlier : requests.first(refused))
+      posting += earlier.payment.posting_count();
+    detail = describe_refused_posting(error, step, header, posting);
+  }
   if (requests.size() == 1) return detail;
-  return "payment " + payment.id().value.text() +
-         " of its list: " + (detail.empty() ? code_text(error.code) : detail);
+  return "linked payment " + base::quoted(payment.id().value.text()) +
+         " was refused: " + (detail.empty() ? code_text(error.code) : detail);
 }
 
 }  // namespace casbook::cli

@@ -35,6 +35,7 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
                            std::span<const LedgerInfo> ledgers, const FindAccount& find,
                            std::vector<Request>& requests);
 // Words a refusal for the rejects file: of which payment of a list, of which account.
-std::string describe_refusal(const Error& error, std::span<const Request> requests);
+std::string describe_refusal(const Error& error, const Step& step, const FileHeader& header,
+                             std::span<const Request> requests);
 
 }  // namespace casbook::cli

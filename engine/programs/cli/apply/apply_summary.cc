@@ -10,7 +10,8 @@ namespace {
 
 Error why_left(const Plan& plan, const ApplyBoard& board, const std::string& leader) {
   if (leader.empty())
-    return {.code = Code::outcome_unknown, .detail = "not answered: send the same id again"};
+    return {.code = Code::outcome_unknown,
+            .detail = "this row may have been paid: apply it again with the same payment ID"};
   for (size_t i = 0; i < plan.shares.size(); ++i)
     if (board.workers[i].has_sent.load_relaxed())
       return {.code = Code::outcome_unknown, .detail = leader};

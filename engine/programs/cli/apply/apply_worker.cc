@@ -102,7 +102,7 @@ class Worker {
                  {error.position},
                  Answer::refused,
                  error.code,
-                 describe_refusal(error, requests_)});
+                 describe_refusal(error, step_, plan_.form.header, requests_)});
   }
 
   Result<void> note(UnconfirmedStep&& step) {

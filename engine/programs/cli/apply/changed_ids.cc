@@ -25,10 +25,11 @@ enum class Look {
 constexpr size_t kLooks = static_cast<size_t>(Look::ordinary) + 1;
 
 constexpr const char* kCauses[] = {
-    "is what a spreadsheet writes for a value that it could not work out",
-    "is a number that a spreadsheet or a script has shortened: the last digits are lost",
-    "was a whole number until a spreadsheet or a script put decimals behind it",
-    "has lost its last digits: a spreadsheet keeps 15 of a number and makes the others zeros"};
+    "is a spreadsheet's error value",
+    "looks like a number that a spreadsheet or a script has rounded, so its last digits are lost",
+    "looks like a whole number to which a spreadsheet or a script has added decimals",
+    "seems to have lost its last digits: a spreadsheet replaces all digits after the 15th with "
+    "zeros"};
 
 // Takes the digits that `text` begins with.
 std::string_view take_digits(std::string_view& text) {
@@ -92,13 +93,11 @@ Look look_at(const ExternalId& id) {
 }
 
 Error changed(uint64_t line, const char* column, const ExternalId& id, Look look) {
-  return {
-      .code = Code::bad_argument,
-      .detail = "line " + std::to_string(line) + ", column " + column + ": " +
-                base::quoted(id.text()) + " " + kCauses[static_cast<size_t>(look)] +
-                ". Nothing is paid. Export the file again where the ids come from, as text, and "
-                "apply it without saving it in a spreadsheet; ids that are meant so are taken "
-                "with --ids-as-written"};
+  return {.code = Code::bad_argument,
+          .detail = "line " + std::to_string(line) + ", column " + column + ": " +
+                    base::quoted(id.text()) + " " + kCauses[static_cast<size_t>(look)] +
+                    ". This run paid nothing. Export the file again with the IDs as text, and do "
+                    "not save it in a spreadsheet. If the IDs are correct, pass --ids-as-written"};
 }
 
 }  // namespace

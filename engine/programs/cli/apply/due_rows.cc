@@ -71,12 +71,12 @@ Result<void> DueRows::check_execution_date(const std::string& date) const {
   if (date.empty()) return {};
   const auto due_ms = parse_time(date);
   if (!due_ms)
-    return base::bad_argument("execution date: expected one like 2026-03-01, got " +
+    return base::bad_argument("execution_date: expected a date such as 2026-03-01, got " +
                               base::quoted(date));
   if (*due_ms <= local_now_ms(date)) return {};
   return base::error_of(
       Code::payment_from_future,
-      "its execution date is " + date + ": apply the rejects file then, not the whole file");
+      "the row is not due until " + date + ". Apply the rejects file then, not the original file");
 }
 
 // A date like 03/04/2026 passes if neither of its readings is a later day.
@@ -92,12 +92,15 @@ Result<void> DueRows::check_payment_date(const std::string& heading, std::string
   }
   if (is_readable ? !is_later : has_past_year(date)) return {};
   const std::string found = "column " + base::quoted(heading) + " has " + base::quoted(date);
-  const std::string option = "--column execution_date= pays it now, whatever its date";
+  const std::string option = "To pay the row regardless of its date, pass --column execution_date=";
   if (!is_readable)
-    return base::bad_argument(found + ", which may be a later day: write it like 2026-03-01. " +
+    return base::bad_argument(found +
+                              ", which is not a readable date and may be in the future. Write it "
+                              "in the form 2026-03-01. " +
                               option);
-  return base::error_of(Code::payment_from_future,
-                        found + ", a later day: apply the rejects file on that day. " + option);
+  return base::error_of(
+      Code::payment_from_future,
+      found + ", which is in the future. Apply the rejects file on that day. " + option);
 }
 
 Result<void> DueRows::check_status(const PlannedRow& row) const {
@@ -113,13 +116,14 @@ Result<void> DueRows::check_status(const PlannedRow& row) const {
                                       (status.empty() || is_among(kPayableStatuses, status))
                                 : !is_among(kUnpayableStatuses, status);
     if (is_payable) return {};
-    return base::bad_argument(
-        "column " + base::quoted(header.columns[place].name) + " has " + base::quoted(status) +
-        ", so the row is not paid. --pay-status names each status to pay, and --column status= "
-        "pays rows of any status");
+    return base::bad_argument("column " + base::quoted(header.columns[place].name) + " has " +
+                              base::quoted(status) +
+                              ", so the row is not paid. Pass --pay-status for each status to pay, "
+                              "or --column status= to ignore the status");
   };
   if (!options_.payable_statuses.empty() && !header.has(&OrderText::status))
-    return base::bad_argument("--pay-status: expected a column status, or --column status=HEADING");
+    return base::bad_argument(
+        "--pay-status: the file has no status column. Choose one with --column status=HEADING");
   if (header.has(&OrderText::status))
     if (auto checked = check(header.find(&OrderText::status), true); !checked) return checked;
   for (const size_t place : header.possible_statuses)
@@ -137,9 +141,10 @@ Result<void> DueRows::check(const PlannedRow& row, const std::string& execution_
       return due;
   if (!has_warned_of_time_ && !row.time.empty() && is_later_day(row.time)) {
     has_warned_of_time_ = true;
-    plan_.warnings.push_back("line " + std::to_string(row.line) + ": its time " + row.time +
-                             " is on a later day, but a time delays no payment. --column "
-                             "execution_date=HEADING holds rows back until their day");
+    plan_.warnings.push_back(
+        "line " + std::to_string(row.line) + ": the time " + row.time +
+        " is on a later day, but the time column does not delay a payment. To reject rows that are "
+        "not due yet, pass --column execution_date=HEADING");
   }
   return {};
 }

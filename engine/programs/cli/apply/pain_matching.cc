@@ -130,8 +130,9 @@ class TransferMatcher {
         if (!is_new) return is_new.error();
         if (!*is_new)
           return base::bad_argument(
-              "line " + std::to_string(row.line) + ": an earlier transfer also has the id " +
-              base::quoted(id) + ". Nothing is paid. Apply the file without --column payment_id");
+              "line " + std::to_string(row.line) + ": an earlier transfer also has the ID " +
+              base::quoted(id) +
+              ". This run paid nothing. Apply the file without --column payment_id");
       }
       return {};
     });
@@ -276,9 +277,9 @@ class TransferMatcher {
         "FILE: another file with the same MsgId was applied before. Its transfer " +
         base::quoted(first->id.value.text()) + " was paid at " + format_time(first->time_ms) +
         ", and is changed or missing in this file" +
-        (count > 1 ? ", as are " + std::to_string(count - 1) + " more" : "") +
-        ". Nothing is paid. To correct a file, keep its paid transfers unchanged. To pay other "
-        "orders, give them a new MsgId, and leave out the transfers that are paid");
+        (count > 1 ? ", along with " + std::to_string(count - 1) + " more" : "") +
+        ". This run paid nothing. To correct a file, keep its paid transfers unchanged. To pay "
+        "other orders, give them a new MsgId, and leave out the transfers that were already paid");
   }
 
   // A payment without a key, under a hashed id, may be of this message from a batch that has since
@@ -294,8 +295,9 @@ class TransferMatcher {
         return base::bad_argument(
             "line " + std::to_string(transfer.line) + ": payment " + answer.id.value.text() +
             " has the same accounts, amount and reference, and may be this transfer from an "
-            "earlier version of the file. Nothing is paid. If it is, restore the PmtInfId that "
-            "the transfer had then. If it is not, apply the file with --new-message");
+            "earlier version of the file. This run paid nothing. If it is the same transfer, "
+            "restore its earlier PmtInfId. If it is a different one, apply the file with "
+            "--new-message");
       }
     }
     return {};
@@ -349,11 +351,11 @@ class TransferMatcher {
     });
     if (moved_ > 0)
       plan_.warnings.push_back("an earlier file with this MsgId paid " + std::to_string(moved_) +
-                               " of the transfers under other ids. They are not paid again");
+                               " of the transfers under other IDs. They are not paid again");
     if (unkeyed_replays_ > 0)
       plan_.warnings.push_back(
           "the book has " + std::to_string(unkeyed_replays_) +
-          " of the transfers without their EndToEndId, as release 0.2 paid them. They are "
+          " of the transfers without their EndToEndId, because release 0.2 paid them. They are "
           "recognised by MsgId, accounts, amount and reference, and are not paid again");
     return assigned;
   }
@@ -437,7 +439,7 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
     for (PlannedRow& row : step.rows) {
       row.reject = Code::payment_conflict;
       row.detail = "this transfer was already paid as " + base::quoted(paid->second.value.text()) +
-                   ": delete the row, or empty its transfer_key to pay it a second time";
+                   ": delete the row, or clear its transfer_key to pay it a second time";
     }
   });
 }

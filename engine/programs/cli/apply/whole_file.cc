@@ -10,7 +10,7 @@ namespace casbook::cli {
 namespace {
 
 constexpr const char* kNothingPaid =
-    ": the file is cut, or not the one that you mean. Nothing is paid";
+    ". The file is truncated, or it is the wrong file. This run paid nothing";
 
 Error bad_expectation(const std::string& option, const std::string& why) {
   return {.code = Code::bad_argument, .detail = option + ": " + why};
@@ -46,7 +46,7 @@ class Totals {
       const bool is_beyond = found.total == std::numeric_limits<Amount>::max();
       if (*expected_[place] == found.total && !is_beyond) continue;
       return bad_expectation("--expect-total", "expected " + amount_in(place, *expected_[place]) +
-                                                   ", the file has " +
+                                                   ", but the file has " +
                                                    (is_beyond ? "at least " : "") +
                                                    amount_in(place, found.total) + kNothingPaid);
     }
@@ -92,10 +92,11 @@ Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
   if (expected.rows == kAnyRows && expected.totals.empty()) return {};
   if (expected.rows != kAnyRows && expected.rows != plan.rows)
     return bad_expectation("--expect-rows", "expected " + plural(expected.rows) +
-                                                ", the file has " + std::to_string(plan.rows) +
+                                                ", but the file has " + std::to_string(plan.rows) +
                                                 kNothingPaid);
   if (plan.cut_line != 0)
-    return Error{.code = Code::bad_argument, .detail = explain_cut(plan) + ". Nothing is paid"};
+    return Error{.code = Code::bad_argument,
+                 .detail = explain_cut(plan) + ". This run paid nothing"};
   if (expected.totals.empty()) return {};
   Totals totals(plan);
   for (const std::string& text : expected.totals)
@@ -105,7 +106,7 @@ Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
 
 std::string explain_cut(const Plan& plan) {
   return "line " + std::to_string(plan.cut_line) +
-         ": the file seems to be cut in this row, and rows behind it may be missing";
+         ": the file seems to be truncated in this row, so later rows may be missing";
 }
 
 }  // namespace casbook::cli

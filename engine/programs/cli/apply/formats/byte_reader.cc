@@ -58,8 +58,8 @@ Result<size_t> ByteReader::unpack(std::span<char> into) {
   const int status = inflate(stream_.get(), Z_NO_FLUSH);
   if (status != Z_OK && status != Z_STREAM_END)
     return base::bad_argument(
-        "FILE: it is compressed by gzip and is cut or damaged, or other data follows the "
-        "compressed data. Nothing is paid");
+        "FILE: the gzip data is truncated or damaged, or other data follows it. This run paid "
+        "nothing");
   is_in_member_ = status == Z_OK;
   taken_ = buffer_.size() - stream_->avail_in;
   return into.size() - stream_->avail_out;

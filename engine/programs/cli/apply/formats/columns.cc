@@ -104,8 +104,8 @@ class HeaderParser {
     }
     if (understood < chosen.size())
       return base::bad_argument(
-          "--column: expected COLUMN=HEADING, like payment_id=Reference, once "
-          "for a column that casbook apply --help lists");
+          "--column: expected COLUMN=HEADING, such as payment_id=Reference, at most once for each "
+          "COLUMN. See casbook apply --help for the columns");
     for (const KnownColumn& column : kKnownColumns) {
       const auto places = find_column(free_, column);
       if (find_choice(chosen, column))
@@ -155,7 +155,8 @@ class HeaderParser {
     const std::string column = side == Side::debit ? "debit_account" : "credit_account";
     return base::bad_argument("header: both " + base::quoted(heading_of(side)) + " and " +
                               base::quoted(free_[rivals[0]]) + " may hold the " + column +
-                              ". Nothing is paid. --column " + column + "=HEADING chooses one");
+                              ". This run paid nothing. Choose one with --column " + column +
+                              "=HEADING");
   }
 
   // Choosing `execution_date` or `status`, even as no column, settles the question. The headings
@@ -203,8 +204,8 @@ class HeaderParser {
     return base::bad_argument("header: column " + base::quoted(name) +
                               (places.empty() ? " is missing" : " occurs twice") +
                               (others.empty() ? ""
-                                              : "; --column " + std::string(column.name) +
-                                                    "=HEADING takes one of: " + others));
+                                              : ". Pass --column " + std::string(column.name) +
+                                                    "=HEADING with one of: " + others));
   }
 
   std::vector<std::string> free_;  // the headings; emptied when taken
@@ -257,7 +258,7 @@ std::string describe_columns() {
   for (const KnownColumn& column : kKnownColumns) {
     std::string name = column.name;
     name.resize(16, ' ');
-    if (*column.other_names) lines += "  " + name + "or: " + column.other_names + "\n";
+    if (*column.other_names) lines += "  " + name + "Also called: " + column.other_names + "\n";
   }
   return lines;
 }

@@ -22,7 +22,7 @@ void take_quoted(std::string_view& rest, std::string& field, CsvRecord& record) 
     const size_t quote = rest.find('"');
     field += rest.substr(0, quote);
     record.is_in_quotes = quote == rest.npos;
-    if (record.is_in_quotes) record.problem = "a quote is opened and never closed";
+    if (record.is_in_quotes) record.problem = "a quoted field has no closing quote";
     rest.remove_prefix(record.is_in_quotes ? rest.size() : quote + 1);
     if (!rest.starts_with('"')) return;
   }
@@ -51,7 +51,7 @@ size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record)
       rest.remove_prefix(first + 1);
       take_quoted(rest, field, record);
       if (const std::string_view behind = take_bare(rest, dialect); !trim_blanks(behind).empty()) {
-        record.problem = "text after the closing quote of a field";
+        record.problem = "a field has text after its closing quote";
         field.assign(begin, behind.data() + behind.size());  // a part would look right
       }
     } else {
@@ -67,7 +67,8 @@ size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record)
 
 CsvRecord split_line(std::string_view line, char separator) {
   CsvRecord record;
-  if (read_record(line, {separator}, record) < line.size()) record.problem = "several lines";
+  if (read_record(line, {separator}, record) < line.size())
+    record.problem = "expected a single line";
   return record;
 }
 

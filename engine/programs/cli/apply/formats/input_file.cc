@@ -62,12 +62,12 @@ Result<InputFile> InputFile::open(const std::string& path, const std::string& en
   input.path_ = path == "-" ? "standard input" : path;
   if (!is_open) return cannot_read(input.path_, std::strerror(failure));
   if (S_ISDIR(input.at_first_.st_mode))
-    return cannot_read(input.path_, "it is a directory: name one file of that folder");
+    return cannot_read(input.path_, "it is a directory, not a file");
   if (auto read = input.read_piece(); !read) return read.error();
   input.encoding_ = encoding.empty() ? find_wide_encoding(input.raw_) : encoding;
   if (!input.encoding_.empty() && !input.converter_.emplace(input.encoding_, "UTF-8").is_known())
     return base::bad_argument(
-        "--encoding: expected one that iconv --list names, like "
+        "--encoding: expected a name from iconv --list, such as "
         "windows-1250, got " +
         base::quoted(encoding));
   if (auto converted = input.convert(); !converted) return converted.error();
@@ -96,8 +96,8 @@ Result<void> InputFile::expect_unchanged() const {
       now.st_mtim.tv_nsec == at_first_.st_mtim.tv_nsec)
     return {};
   return base::bad_argument("FILE: " + path_ +
-                            " grows or changes while it is read. Nothing is "
-                            "paid: apply it when it is written whole");
+                            " changed while it was being read. This run paid nothing. Apply the "
+                            "file once it is completely written");
 }
 
 Result<void> InputFile::convert() {
@@ -106,8 +106,9 @@ Result<void> InputFile::convert() {
   if (!converter_) text_ += raw_;
   raw_.erase(0, converter_ ? converter_->append(raw_, text_) : raw_.size());
   if (raw_.empty() || (!is_at_end_ && raw_.size() < kCharacterBytesMax)) return {};
-  return base::bad_argument("FILE: it is cut, or no text in " + encoding_ + ", at the bytes " +
-                            base::quoted(raw_.substr(0, 16)) + ". Nothing is paid");
+  return base::bad_argument("FILE: the text is truncated or is not valid " + encoding_ +
+                            " at the bytes " + base::quoted(raw_.substr(0, 16)) +
+                            ". This run paid nothing");
 }
 
 Result<void> InputFile::read_more() {

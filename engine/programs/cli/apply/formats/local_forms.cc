@@ -76,7 +76,7 @@ std::string explain_two_readings(std::string_view amount) {
     return is_point ? " (--decimal point)" : " (--decimal comma)";
   };
   return "amount " + base::quoted(amount) + " is ambiguous: " + to_plain_amount(amount, 0, 3) +
-         " with a mark between the thousands" + option(mark != '.') + ", or " +
+         " with a thousands separator" + option(mark != '.') + ", or " +
          to_plain_amount(amount, mark, 3) + " with three decimals" + option(mark == '.');
 }
 

@@ -91,7 +91,7 @@ class PainReader {
     });
     XML_SetStartDoctypeDeclHandler(
         parser_.get(), [](void* self, const char*, const char*, const char*, int) {
-          of(self).fail("a DOCTYPE, which may declare entities: pain.001 has none");
+          of(self).fail("a DOCTYPE is not allowed in pain.001, because it can declare entities");
         });
   }
 
@@ -117,8 +117,9 @@ class PainReader {
 
   std::string explain_syntax() const {
     const XML_Error error = XML_GetErrorCode(parser_.get());
-    if (error == XML_ERROR_UNKNOWN_ENCODING) return "name the file's encoding by --encoding";
-    return std::string("the XML is cut or broken: ") + XML_ErrorString(error);
+    if (error == XML_ERROR_UNKNOWN_ENCODING)
+      return "the XML declares an unknown encoding. Pass the file's encoding with --encoding";
+    return std::string("the XML is truncated or malformed: ") + XML_ErrorString(error);
   }
   void stop(const Error& error) {
     if (result_) result_ = error;
@@ -133,7 +134,7 @@ class PainReader {
   }
   void fail(const std::string& why) {
     stop(base::bad_argument("line " + std::to_string(current_line()) + ": " + why +
-                            ". Nothing is paid"));
+                            ". This run paid nothing"));
   }
 
   void begin(std::string_view name, const char** attributes) {
@@ -196,7 +197,7 @@ class PainReader {
       field = shorten_reference(field.empty() ? text_ : field + " " + text_);
     else if (!field.empty() ||
              (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
-      fail(path_.substr(3) + " stands twice, or behind its transfers");
+      fail(path_.substr(3) + " occurs twice, or after the transfers of its batch");
     else
       field = text_;
   }
@@ -212,7 +213,8 @@ class PainReader {
   }
 
   void end_transfer() {
-    if (message_.id.empty()) return fail("GrpHdr/MsgId is missing, of which payment ids are made");
+    if (message_.id.empty())
+      return fail("GrpHdr/MsgId is missing, but the payment IDs are made from it");
     for (PainPart* part : {&message_, &batch_})
       ++part->count, part->sum += parse_pain_sum(transfer_.amount).value_or(0);
     if (batch_.count == 1) form_.batches.push_back({message_.id, batch_.id});
@@ -226,7 +228,7 @@ class PainReader {
                    own.empty() ? id : own, batch_.agent.code(), transfer_.agent.code()},
         .has_line_end = true};
     if (transfer_.amount.find(',') != std::string::npos)
-      return fail("InstdAmt: expected a decimal point, no comma");
+      return fail("InstdAmt: expected a decimal point, not a comma");
     const auto key = keys_.take(message_.id, own,
                                 {.debit_account = batch_.debtor,
                                  .credit_account = transfer_.creditor,
@@ -245,16 +247,16 @@ class PainReader {
     if (!is_new) return stop(is_new.error());
     if (!*is_new)
       fail("two batches have the PmtInfId " + base::quoted(batch_.id) +
-           ", of which payment ids are made");
+           ", which must be unique because the payment IDs are made from it");
   }
 
   void check_totals(const PainPart& part) {
     if (!part.said_count.empty() &&
         parse_pain_sum(part.said_count) != parse_pain_sum(std::to_string(part.count)))
-      fail("NbOfTxs is " + base::quoted(part.said_count) + ", and there are " +
+      fail("NbOfTxs is " + base::quoted(part.said_count) + ", but there are " +
            std::to_string(part.count) + " transfers");
     if (!part.said_sum.empty() && parse_pain_sum(part.said_sum) != part.sum)
-      fail("CtrlSum is " + base::quoted(part.said_sum) + ", and the transfers sum up to " +
+      fail("CtrlSum is " + base::quoted(part.said_sum) + ", but the transfers add up to " +
            format_sum(part.sum, kPainScale));
   }
 

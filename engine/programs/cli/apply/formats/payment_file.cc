@@ -16,7 +16,7 @@ constexpr size_t kTitleLinesMax = 50;
 constexpr size_t kTitleBytesMax = 32 << 10;  // with the header
 constexpr size_t kRowBytesMax = 1 << 20;
 constexpr const char* kExpectedHeader =
-    "expected the columns payment_id, debit_account, credit_account, amount, ledger";
+    "the columns payment_id, debit_account, credit_account, amount and ledger are required";
 
 class TableReader {
  public:
@@ -33,11 +33,10 @@ class TableReader {
       const size_t bytes = read_record(input_.text(), dialect_, record);
       record.line = line_;
       if (bytes > kRowBytesMax || (record.is_in_quotes && input_.is_at_end()))
-        return refuse_line(
-            line_,
-            record.is_in_quotes
-                ? "a quote is opened and never closed: the file is cut, or a quote is missing"
-                : "expected a row of at most 1 MiB");
+        return refuse_line(line_,
+                           record.is_in_quotes
+                               ? "a quoted field has no closing quote. The file may be truncated"
+                               : "expected a row of at most 1 MiB");
       if (!record.has_line_end && !input_.is_at_end()) {
         if (auto more = input_.read_more(); !more) return more;
         continue;
@@ -47,7 +46,8 @@ class TableReader {
       if (record.is_blank() || is_header_again(record)) continue;
       if (is_other_header(record))
         return refuse_line(record.line,
-                           "another header than the first: apply each part of the file by itself");
+                           "this header differs from the first one. Split the file here, and apply "
+                           "each part separately");
       if (form_.header.is_escaped)
         for (std::string& field : record.fields) field = unescape_cell(field);
       if (lacks_keys)
@@ -91,7 +91,9 @@ class TableReader {
       if (auto text = form_.code_page->decode(field))
         field = std::move(*text);
       else
-        record.problem = "bytes that are no text in the file's code page: name it by --encoding";
+        record.problem =
+            "the row has bytes that are invalid in the detected code page. Pass the file's "
+            "encoding with --encoding";
       if (form_.first_decoded.empty()) form_.first_decoded = field.substr(0, 64);
     }
   }
@@ -130,7 +132,8 @@ class TableReader {
       const OrderText text = form_.header.text_of(record.fields);
       if (!text.payment_id.empty() && !text.debit_account.empty() && !text.ledger.empty() &&
           text.amount.find_first_of("0123456789") == 0)
-        return refuse_line(line_, "a payment stands above the header: put the header first");
+        return refuse_line(
+            line_, "this payment is above the header. Move the header to the top of the file");
     }
     return {};
   }
@@ -138,7 +141,7 @@ class TableReader {
   Result<void> read_header() {
     const std::string_view head = input_.text().substr(0, kTitleBytesMax);
     if (head.find_first_not_of(" \r\n") == head.npos)
-      return base::bad_argument(std::string("header: the file is empty; ") + kExpectedHeader);
+      return base::bad_argument(std::string("header: the file is empty, but ") + kExpectedHeader);
     const size_t after_break = head.find_first_not_of('\r', head.find_first_of("\r\n"));
     if (after_break != head.npos && head[after_break] != '\n') dialect_.line_end = '\r';
     const Candidate found = find_header(head);
@@ -146,15 +149,18 @@ class TableReader {
       if (const std::string what = explain_foreign_file(input_.text()); !what.empty())
         return base::bad_argument("FILE: " + what);
     if (found.columns == 0)
-      return base::bad_argument(std::string("header: none is in the first 50 lines; ") +
-                                kExpectedHeader + ", or --column payment_id=HEADING for each");
+      return base::bad_argument(
+          std::string("header: the first 50 lines have no header, but ") + kExpectedHeader +
+          ". If they have other headings, pass --column COLUMN=HEADING for each");
     auto header = parse_header(header_.fields, options_.columns);
     if (!header)
       return base::bad_argument(
           header.error().detail +
-          (header_.has_line_end ? "" : " (the file ends in this line: it may be cut)"));
+          (header_.has_line_end ? "" : " (the file ends in this line and may be truncated)"));
     if (header_.is_in_quotes || found.end == kTitleBytesMax)
-      return base::bad_argument("header: it does not end: the file is cut, or a quote is missing");
+      return base::bad_argument(
+          "header: the header row has no end. The file is truncated, or a closing quote is "
+          "missing");
     form_.header = std::move(*header), form_.separator = dialect_.separator;
     if (auto skipped = skip_titles(head.substr(0, found.begin)); !skipped) return skipped;
     take(found.end - found.begin);

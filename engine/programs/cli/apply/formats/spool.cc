@@ -24,9 +24,9 @@ std::string scratch_directory() {
 }
 
 Error scratch_error(int error_number) {
-  return base::error_of(Code::io_error, "a temporary file in " + scratch_directory() + ": " +
-                                            std::strerror(error_number) +
-                                            "; TMPDIR names another directory");
+  return base::error_of(Code::io_error, "cannot use a temporary file in " + scratch_directory() +
+                                            ": " + std::strerror(error_number) +
+                                            ". Set TMPDIR to choose another directory");
 }
 
 }  // namespace

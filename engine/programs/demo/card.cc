@@ -6,11 +6,12 @@ Claim pay_by_card(Book& book, const Economy& economy) {
   constexpr Amount kHeld = 80'00, kCaptured = 62'50, kFee = 1'25;
   Claim claim{
       "a card payment is held, captured in part, and refunded", true,
-      "80.00 held, 62.50 captured and refunded; a second capture and a second refund refused"};
+      "80.00 held, 62.50 captured and refunded; a second capture and a second refund were refused"};
   const Account customer = economy.customers.front(), shop = economy.merchants.front().pending;
   auto session = book.open_session();
   const auto before = book.balance(customer);
-  if (!session || !before) return {claim.text, false, "the book does not answer"};
+  if (!session || !before)
+    return {claim.text, false, "cannot open a session or read the customer's balance"};
   const auto id = [](const char* text) { return *PaymentId::parse(text); };
   const auto sale = [&](const char* text) {
     return Payment(id(text))

@@ -18,9 +18,10 @@ int64_t queued_ns_of(pid_t pid) {
 }
 
 std::string describe_end(const std::string& name, int status) {
-  if (WIFSIGNALED(status)) return name + " was ended by signal " + std::to_string(WTERMSIG(status));
+  if (WIFSIGNALED(status))
+    return name + " was killed by signal " + std::to_string(WTERMSIG(status));
   if (WIFEXITED(status)) return name + " exited with status " + std::to_string(WEXITSTATUS(status));
-  return name + " cannot be forked";
+  return name + " could not be forked";
 }
 
 }  // namespace

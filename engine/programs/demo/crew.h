@@ -61,7 +61,7 @@ class Crew {
   std::vector<Member> members_;
   std::vector<std::string> failures_;
   int64_t silence_ns_ = 0;
-  std::string silent_name_ = "nobody";
+  std::string silent_name_ = "no process";
 };
 
 }  // namespace casbook::demo

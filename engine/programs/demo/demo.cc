@@ -178,7 +178,7 @@ ExitCode run_on(OwnBook& own, const DemoOptions& options, const SignalDelay& sig
   const Records records(payments * 9 / 10, payments / 40);
   Progress progress(records.board(), options.json);
   const BookStatus status = own.book().status();
-  progress.say("book " + own.name() + ": " + with_commas(status.bytes >> 20) + " MiB for " +
+  progress.say("created book " + own.name() + ": " + with_commas(status.bytes >> 20) + " MiB for " +
                with_commas(status.accounts_max) + " accounts and " + with_commas(payments) +
                " payments");
   auto economy = set_up(own.book());
@@ -186,12 +186,12 @@ ExitCode run_on(OwnBook& own, const DemoOptions& options, const SignalDelay& sig
   const Setting setting{own.name(), options.directory, options.seed, *economy, records};
   const Claim card = pay_by_card(own.book(), *economy);  // leaves every balance as it was
   progress.say("a card payment: " + card.evidence);
-  progress.say("a gateway, two settlement workers and a risk process attach to it");
+  progress.say("starting a gateway, two settlement workers and a risk process on this book");
   Run run(options, setting, own.book(), progress);
   run.assemble(signals);
   const Course course = run.course(signals);
   if (signals.has_signal()) return ExitCode::environment;
-  progress.say("all have ended; comparing the book with every answer given");
+  progress.say("all processes have exited; comparing the book with the results that they received");
   std::vector<Claim> claims = judge(setting, own.book(), course);
   claims.insert(claims.begin(), card);
   print_report(setting, course, claims, options.json);
@@ -216,7 +216,7 @@ int main(int argc, char** argv) try {
   signal(SIGPIPE, SIG_IGN);  // a reader that went away is no reason to leave a book behind
   const auto options = DemoOptions::of_words({argv + 1, argv + argc});
   if (!options) {
-    print_error("this program is a part of the command: start it by `casbook demo` (see --help)");
+    print_error("do not start this program directly: run `casbook demo` (see --help)");
     return static_cast<int>(ExitCode::usage);
   }
   const ExitCode code = casbook::demo::run_demo(*options);

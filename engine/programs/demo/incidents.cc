@@ -67,7 +67,8 @@ void Incidents::step_seeking_kill() {
   if (!crew_.kill(first_member_ + worker_)) return enter(State::quiet);
   ++counts_.kills;
   counts_.kills_at_desk += is_at_desk(worker_);
-  tell(std::string(" killed (SIGKILL) ") + (is_at_desk(worker_) ? "at a desk" : "between desks"));
+  tell(std::string(" was killed (SIGKILL) ") +
+       (is_at_desk(worker_) ? "while holding a lease" : "between two leases"));
   enter(State::dead);
 }
 
@@ -81,7 +82,7 @@ void Incidents::step_dead() {
 void Incidents::step_returning() {
   if (is_at_desk(worker_)) {
     ++counts_.comebacks;
-    tell(" is back at a desk");
+    tell(" was restarted and holds a lease again");
     enter(State::quiet);
   } else if (monotonic_ns() - since_ns_ > kPatienceNs) {
     enter(State::quiet);
@@ -98,7 +99,7 @@ void Incidents::step_seeking_stop() {
   desk_ = stopped.desk_1.load() - 1;
   token_ = stopped.token.load();
   before_ = stale_count();
-  tell(" stopped (SIGSTOP) at desk " + std::to_string(desk_ + 1));
+  tell(" was paused (SIGSTOP) while holding lease " + std::to_string(desk_ + 1));
   enter(State::stopped);
 }
 
@@ -108,18 +109,18 @@ void Incidents::step_stopped() {
   if (!taken && stopped_ns < kPatienceNs) return;
   if (taken) ++counts_.stops;
   crew_.resume(first_member_ + worker_);
-  tell(" continued after " + std::to_string(stopped_ns / kMs) + " ms; " +
-       (taken ? "the other has its desk" : "nobody took its desk"));
+  tell(" was resumed after " + std::to_string(stopped_ns / kMs) + " ms; " +
+       (taken ? "the other worker has taken its lease" : "its lease was not taken over"));
   enter(State::awake);
 }
 
 void Incidents::step_awake() {
   if (stale_count() > before_) {
     ++counts_.disproved;
-    tell(" woke up and paid on: refused, its lease is another's");
+    tell(" tried to pay with its stale lease and was refused");
     enter(State::quiet);
   } else if (monotonic_ns() - since_ns_ > kSecond) {
-    tell(" woke up with nothing left to pay");
+    tell(" had nothing left to pay");
     enter(State::quiet);
   }
 }

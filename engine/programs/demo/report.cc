@@ -60,13 +60,13 @@ void print_table(const Figures& f, const Board& board, const Course& course) {
                                        with_commas(f.payouts) + " payouts in " +
                                        ns_text(static_cast<uint64_t>(course.run_ns)) + ")");
   if (const uint64_t paced = board.paced_ns.load(); paced > kPacedNsToMention)
-    print_row("", "the gateway waited " + ns_text(paced) + " so that its orders would last");
+    print_row("", "the gateway waited " + ns_text(paced) + " to spread its orders over the run");
   print_row("latency of pay() p50/p99/p99.9/max", ns_text(f.p50_ns) + " / " + ns_text(f.p99_ns) +
                                                       " / " + ns_text(f.p999_ns) + " / " +
                                                       ns_text(f.max_ns));
-  print_row("refused for lack of money", with_commas(f.refused));
-  print_row("duplicates given the first answer", with_commas(f.duplicates));
-  print_row("stale-lease payments refused", with_commas(f.stale));
+  print_row("refused for insufficient funds", with_commas(f.refused));
+  print_row("retries given the original result", with_commas(f.duplicates));
+  print_row("refused because of a stale lease", with_commas(f.stale));
   print_row("kills survived",
             with_commas(course.incidents.comebacks) + " of " + with_commas(course.incidents.kills));
   print_row("consistent snapshots of the book", with_commas(board.risk.snapshots.load()));

@@ -32,7 +32,7 @@ std::string find_violation(const Economy& economy, const BookSnapshot& snapshot)
 void judge(const Economy& economy, const BookSnapshot& snapshot, RiskBoard& board) {
   std::string violation = find_violation(economy, snapshot);
   if (snapshot.position.value < board.position.load())
-    violation = "the snapshot is older than the one before";
+    violation = "the snapshot is older than the previous one";
   if (!violation.empty()) {
     if (board.violations.load() == 0)
       std::fprintf(stderr, "risk: at position %llu: %s\n",

@@ -56,7 +56,7 @@ class Worker {
     if (!Answer(last.answer.load()).is_none()) return true;
     const uint64_t desk = last.merchant.load() % kDesks;
     auto grant = session_.wait_acquire(desk_name(desk), {.ttl = kTtl}, milliseconds(5000));
-    if (!grant) return fail("waiting for the desk of an unfinished payout", grant.error());
+    if (!grant) return fail("waiting for the lease of an unfinished payout", grant.error());
     bool replayed = false;
     if (!send(count - 1, grant->lease, &replayed)) return false;
     (replayed ? board_.settled_before : board_.settled_again).add();

@@ -39,14 +39,14 @@ Claim conserved_claim(const RiskBoard& risk) {
 
 Claim audit_claim(const Book& book) {
   const auto report = book.audit();
-  Claim claim{"the audit finds nothing", report && report->ok, {}};
+  Claim claim{"the audit finds no problem", report && report->ok, {}};
   if (!report)
     claim.evidence = report.error().message();
   else if (!report->problems.empty())
     claim.evidence = report->problems.front();
   else
     claim.evidence = with_commas(report->accounts) + " accounts sum to zero, " +
-                     with_commas(report->records) + " records chain";
+                     with_commas(report->records) + " log records are consistent";
   return claim;
 }
 
@@ -54,52 +54,53 @@ Claim once_claim(const Reconciliation& found) {
   const uint64_t wrong_lookups = found.missing + found.different;
   const bool holds = wrong_lookups == 0 && found.wrong_balances == 0 && found.executed > 0;
   return {"every acknowledged payment is in the book exactly once", holds,
-          holds
-              ? with_commas(found.executed) + " looked up; every balance is the sum of the answers"
-              : with_commas(wrong_lookups) + " payments and " + with_commas(found.wrong_balances) +
-                    " balances differ: " +
-                    (found.problems.empty() ? "none was paid" : found.problems.front())};
+          holds ? with_commas(found.executed) +
+                      " payments looked up, and every balance matches the receipts"
+                : with_commas(wrong_lookups) + " payments and " +
+                      with_commas(found.wrong_balances) + " balances differ: " +
+                      (found.problems.empty() ? "no payment was made" : found.problems.front())};
 }
 
 Claim duplicates_claim(const Vitals& gateway) {
   const uint64_t right = gateway.duplicates.load();
   const uint64_t wrong = gateway.wrong_duplicates.load();
-  return {"a payment sent again gets its first answer", wrong == 0 && right > 0,
-          with_commas(right) + " did, " + with_commas(wrong) + " did not"};
+  return {"a retried payment returns its original result", wrong == 0 && right > 0,
+          with_commas(right) + " retries did, " + with_commas(wrong) + " did not"};
 }
 
 Claim kill_claim(const Board& board, const IncidentCounts& counts) {
   uint64_t resumed = 0;
   for (const WorkerBoard& worker : board.workers)
     resumed += worker.settled_before.load() + worker.settled_again.load();
-  return {"a killed worker's work goes on",
+  return {"a killed worker's payouts are completed",
           counts.kills_at_desk > 0 && counts.comebacks == counts.kills,
           count_text(counts.kills, "kill", "kills") + ", " + with_commas(counts.kills_at_desk) +
-              " of them at a desk; " + with_commas(counts.comebacks) + " came back; " +
-              count_text(resumed, "payout", "payouts") + " cut off and sent again"};
+              " while holding a lease; " + count_text(counts.comebacks, "restart", "restarts") +
+              "; " + count_text(resumed, "payout", "payouts") + " interrupted and retried"};
 }
 
 Claim stale_claim(const Board& board, const IncidentCounts& counts, const Reconciliation& found) {
   uint64_t superseded = 0;
   for (const WorkerBoard& worker : board.workers) superseded += worker.superseded.load();
   const bool holds = counts.stops > 0 && superseded > 0 && found.stale_in_book == 0;
-  return {"who was stopped past its lease cannot pay", holds,
-          count_text(counts.stops, "stop", "stops") + ", " +
+  return {"a paused worker that has lost its lease cannot pay", holds,
+          count_text(counts.stops, "pause", "pauses") + ", " +
               count_text(superseded, "payment", "payments") + " refused as lease_superseded, " +
-              with_commas(found.stale_in_book) + " in the book"};
+              with_commas(found.stale_in_book) + " of them in the book"};
 }
 
 Claim silence_claim(const Course& course) {
   const bool holds = course.silence_ns < kSilenceNsMax && course.all_ended;
-  return {"nobody was blocked by a dead or stopped process", holds,
-          "longest silence " + ns_text(static_cast<uint64_t>(course.silence_ns)) + " (" +
-              course.silent_name + "), at most " + ns_text(static_cast<uint64_t>(kSilenceNsMax)) +
-              (course.all_ended ? "" : "; not all ended when told to")};
+  return {"a dead or paused process blocked no other process", holds,
+          "longest time without progress " + ns_text(static_cast<uint64_t>(course.silence_ns)) +
+              " (" + course.silent_name + "), limit " +
+              ns_text(static_cast<uint64_t>(kSilenceNsMax)) +
+              (course.all_ended ? "" : "; some processes did not exit when asked to")};
 }
 
 Claim failures_claim(const std::vector<std::string>& failures) {
   return {"no process failed", failures.empty(),
-          failures.empty() ? "every answer was an expected one" : failures.front()};
+          failures.empty() ? "every call returned an expected result" : failures.front()};
 }
 
 }  // namespace

@@ -57,7 +57,8 @@ Result<void> Feed::advance() {
 // The hash seed alone would not do: a group that is founded anew under its name has the same.
 Result<std::string> Feed::identify() const {
   const auto opened = commit::peek_word(core_->store, core_->tables.profile(0), book::kOpenedMs);
-  if (opened.version == 0) return base::error_of(Code::account_missing, "the book has none yet");
+  if (opened.version == 0)
+    return base::error_of(Code::account_missing, "the book has no accounts yet");
   if (auto safe = await_level({opened.version}); !safe) return safe.error();
   const uint64_t words[] = {core_->mapping->geometry().hash_seed, opened.value};
   return std::to_string(base::hash_bytes(words, sizeof words) >> 16);
@@ -70,8 +71,8 @@ Result<void> Feed::check_cursor() const {
   // A deposed leader's book cannot judge what came after it.
   if (store.is_replicated() && shown_.lsn() > safe_lsn() && !ancestry.has_dropped(shown_))
     return base::error_of(Code::wait_timeout,
-                          "the target is ahead of this host; if that stays so, the book was "
-                          "restored, and needs an empty target");
+                          "the target is ahead of this host. If this persists, the book was "
+                          "restored and must be fed into an empty target");
   bool is_held =
       shown_.lsn() < log::log_end(store) &&
       log::standing_of(store, cursor_.history.incarnation, shown_) != log::Standing::undone;
@@ -87,12 +88,13 @@ Result<void> Feed::check_cursor() const {
   if (is_held && cursor_.history.incarnation == 0 &&
       ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
     cli::print_error(
-        "warning: the book was restored, and the position came without its incarnation, so it "
-        "may be from another restore of the same backup (see --incarnation)");
+        "warning: the book was restored, and the target's position has no incarnation, so it may "
+        "come from another restore of the same backup (see --incarnation)");
   if (is_held) return {};
-  return base::error_of(Code::undone, "the target has position " + std::to_string(shown_.value) +
-                                          ", and this book does not, as after a restore: keep that "
-                                          "target to see what was lost, and feed an empty one");
+  return base::error_of(Code::undone,
+                        "the target has position " + std::to_string(shown_.value) +
+                            ", which is not in this book's history, as happens after a restore. "
+                            "Keep that target to see what was lost, and feed into an empty one");
 }
 
 Result<void> Feed::await_level(Position position) const {
@@ -141,15 +143,18 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
 
 // Begins a batch with the gap and with the book as it is now.
 Result<void> Feed::bridge_gap(uint64_t next_kept_lsn) {
-  const std::string lack = "this host no longer has the records from lsn " +
+  const std::string lack = "this host no longer has the records from LSN " +
                            std::to_string(next_lsn()) + " to " + std::to_string(next_kept_lsn - 1);
   const bool may_be_elsewhere = core_->store.is_replicated() && sent_ != Position{};
   if (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused)
-    return base::error_of(Code::past_missing,
-                          lack + ": feed from a host that has, or give --accept-gaps");
+    return base::error_of(
+        Code::past_missing,
+        lack +
+            ". Run the feed on a host that has them, or pass --accept-gaps to skip their payments");
   const auto snapshot = take_snapshot();
   if (!snapshot) return snapshot.error();
-  cli::print_error("gap: " + lack + ": their payments are not sent, balances come from a snapshot");
+  cli::print_error("gap: " + lack +
+                   ". Their payments are not sent, and the balances are taken from a snapshot");
   rows_.add_gap(next_lsn(), next_kept_lsn - 1, snapshot->position);
   const auto written = write_accounts(*snapshot);
   return written ? write_holds() : written;

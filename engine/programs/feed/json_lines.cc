@@ -17,7 +17,8 @@ class JsonLines final : public Target {
 
   Result<Cursor> open(const std::string& book_id) override {
     if (!book_id_.empty() && book_id != book_id_)
-      return base::error_of(Code::foreign_journal, "another book has taken the name");
+      return base::error_of(Code::foreign_journal,
+                            "the book was replaced by another book with the same name");
     book_id_ = book_id;
     batch_.clear();
     return cursor_;
@@ -42,8 +43,8 @@ class JsonLines final : public Target {
                               {"book_id", book_id_}});
     // No io_error: part of it may be out, and must not be written again.
     if (std::fwrite(batch_.data(), batch_.size(), 1, stdout) != 1 || std::fflush(stdout) != 0)
-      return base::error_of(Code::no_space,
-                            std::string("standard output: ") + std::strerror(errno));
+      return base::error_of(
+          Code::no_space, std::string("cannot write to standard output: ") + std::strerror(errno));
     batch_.clear();
     cursor_ = cursor;
     return {};

@@ -25,7 +25,8 @@ Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options) {
     return make_json_lines({.position = {options.after}, .history = options.history});
   }
   if (options.after != 0)
-    return base::bad_argument("--after: expected only with --to -; a store knows its position");
+    return base::bad_argument(
+        "--after: allowed only with --to -, because PostgreSQL and Redis store their own position");
   if (to.starts_with("postgresql://") || to.starts_with("postgres://"))
     return make_postgres(to, options.schema);
   if (to.starts_with("redis://")) return make_redis(to, options.schema + ":" + options.book);
@@ -57,7 +58,7 @@ class Runner {
       if (done || !has_seen_book_ || !may_pass(done.error().code)) return done;
       if (options_.once && failures_ == kOnceRetriesMax) return done;
       if (const std::string why = explain(done.error()); std::exchange(told_, why) != why)
-        cli::print_error(why + "; trying again");
+        cli::print_error(why + ". Retrying");
       std::this_thread::sleep_for(
           std::min(kPollPause * (2 << std::min(failures_, 8u)), kRetryPauseMax));
     }
@@ -83,7 +84,8 @@ class Runner {
       if (auto advanced = feed.advance(); !advanced || options_.once) return advanced;
       if (std::exchange(failures_, 0) == 0) continue;
       told_.clear();
-      cli::print_error("feeding again, at position " + std::to_string(feed.position().value));
+      cli::print_error("the feed has resumed and is at position " +
+                       std::to_string(feed.position().value));
     }
   }
 
@@ -96,7 +98,7 @@ class Runner {
 
 Result<void> run_feed(std::span<const char* const> words) {
   const auto options = FeedOptions::of_words(words);
-  if (!options) return base::bad_argument("this program is started by casbook feed");
+  if (!options) return base::bad_argument("do not start this program directly: run casbook feed");
   const auto target = choose_target(*options);
   return target ? Runner(*options, **target).run() : target.error();
 }

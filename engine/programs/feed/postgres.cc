@@ -63,8 +63,10 @@ Result<Cursor> Postgres::open(const std::string& book_id) {
             {book_id});
   if (!done) return done.error();
   if (!has_row())
-    return base::error_of(Code::foreign_journal,
-                          "schema " + schema_ + " has another book: choose another by --schema");
+    return base::error_of(
+        Code::foreign_journal,
+        "schema " + schema_ +
+            " holds the data of another book. Choose a different schema with --schema");
   incarnation_ = PQgetvalue(answer_.get(), 0, 2);
   const Cursor cursor{.position = {static_cast<uint64_t>(number(0))},
                       .time_ms = number(1),
@@ -112,7 +114,7 @@ Result<void> Postgres::connect() {
   const char* const told = PQparameterStatus(connection_.get(), "server_encoding");
   const std::string encoding = told ? told : "UTF8";
   if (encoding == "UTF8" || encoding == "SQL_ASCII") return {};
-  return base::bad_argument("--to: expected a database of encoding UTF8, not " + encoding);
+  return base::bad_argument("--to: expected a database with the encoding UTF8, got " + encoding);
 }
 
 // Makes the schema only where it is missing: that takes a right on the whole database.
@@ -131,7 +133,9 @@ Result<void> Postgres::migrate() {
   const auto version = read_version();
   if (!version) return version.error();
   if (*version > kMigrations.size())
-    return base::error_of(Code::format_newer, "schema " + schema_ + " is of a later release");
+    return base::error_of(
+        Code::format_newer,
+        "schema " + schema_ + " was written by a later release of casbook. Upgrade this feed");
   for (size_t step = *version; step < kMigrations.size(); ++step)
     if (auto done = run(kMigrations[step]); !done) return done;
   return run("UPDATE @.feed SET version = $1", {std::to_string(kMigrations.size())});
@@ -169,7 +173,8 @@ Result<void> Postgres::run(std::string_view sql, std::initializer_list<std::stri
 Result<std::unique_ptr<Target>> make_postgres(const std::string& url, const std::string& schema) {
   if (schema.empty() || schema.size() > 63 ||
       schema.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != schema.npos)
-    return base::bad_argument("--schema: expected 1 to 63 small letters, digits and '_'");
+    return base::bad_argument(
+        "--schema: expected 1 to 63 lower-case letters, digits or underscores");
   PQconninfoOption* const options = PQconninfoParse(url.c_str(), nullptr);
   if (!options)
     return base::bad_argument(

@@ -27,7 +27,7 @@ constexpr const char* kBatchPrelude = R"(
   local function is_before(a, b) return #a < #b or (#a == #b and a < b) end
   local feed = redis.call('HMGET', KEYS[1], 'life', 'position')
   if feed[1] ~= ARGV[2] or is_before(feed[2], ARGV[3]) then
-    return redis.error_reply('STALE the cache has lost what it had')
+    return redis.error_reply('STALE the cache has lost data and must be refilled')
   end)";
 constexpr const char* kWriteScript = R"(
   for i, row in ipairs(cjson.decode(ARGV[4])) do
@@ -137,8 +137,10 @@ Result<Cursor> Redis::open(const std::string& book_id) {
   Cursor cursor;
   if (field(0) != book_id || !parse_whole(field(1), cursor.position.value) ||
       !parse_whole(field(2), cursor.time_ms))
-    return base::error_of(Code::foreign_journal,
-                          "the keys " + prefix_ + ":* have another book: delete them");
+    return base::error_of(
+        Code::foreign_journal,
+        "the keys " + prefix_ +
+            ":* belong to another book. Delete them, or choose another prefix with --schema");
   cursor.history = cli::FeedHistory::parse(field(4));
   book_id_ = book_id, life_ = field(3);
   return cursor;

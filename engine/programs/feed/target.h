@@ -16,7 +16,7 @@ namespace casbook::feed {
 
 using Json = nlohmann::ordered_json;
 
-// README.md has their fields. A batch writes them in this order.
+// schema.h has their fields. A batch writes them in this order.
 enum class RowKind { gap, account, payment, hold, hold_end, balance };
 constexpr std::array kRowKindNames{"gap", "account", "payment", "hold", "hold_end", "balance"};
 

@@ -15,7 +15,7 @@ std::vector<std::string> Balances::differences_from(const BookSnapshot& snapshot
   for (const AccountBalance& is : snapshot.accounts)
     if (is.available != of(is.account) || is.held != 0)
       differences.push_back("account " + std::to_string(is.account.index) + " has " +
-                            std::to_string(is.available) + ", its payments come to " +
+                            std::to_string(is.available) + ", but its payments add up to " +
                             std::to_string(of(is.account)));
   return differences;
 }

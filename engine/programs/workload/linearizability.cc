@@ -154,8 +154,9 @@ std::string check_linearizable(const std::vector<LinearCall>& calls) {
       }
     }
   }
-  std::string text = "no order goes on behind " + std::to_string(__builtin_popcountll(furthest)) +
-                     " of " + std::to_string(calls.size()) + " calls; left are";
+  std::string text = "no valid order continues after " +
+                     std::to_string(__builtin_popcountll(furthest)) + " of " +
+                     std::to_string(calls.size()) + " calls; the remaining calls are";
   for (size_t i = 0; i < calls.size(); ++i)
     if (!(furthest >> i & 1)) text += " " + std::to_string(i);
   return text;

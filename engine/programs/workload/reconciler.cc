@@ -13,11 +13,11 @@ void Reconciler::take(const Payment& payment, Answer told) {
     note(count, "payment " + payment.id().value.text() + " " + what);
   };
   if (told.is_stale()) {
-    if (found) wrong(result_.stale_in_book, "was refused as stale and is in the book");
+    if (found) wrong(result_.stale_in_book, "was refused as stale but is in the book");
   } else if (!found) {
-    wrong(result_.missing, "was answered and is not in the book");
+    wrong(result_.missing, "was acknowledged but is not in the book");
   } else if (is_executed != told.is_executed() || found->position != told.position()) {
-    wrong(result_.different, "is in the book with another answer");
+    wrong(result_.different, "is in the book with a different result");
   }
 }
 

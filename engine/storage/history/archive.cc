@@ -64,7 +64,7 @@ class ArchiveFiller {
     if (!read) return read;
     if (!added) return added;
     if (next <= range.last)
-      return base::error_of(Code::damaged, "the journal ends before lsn " + std::to_string(next));
+      return base::error_of(Code::damaged, "the journal ends before LSN " + std::to_string(next));
     return writer.finish();
   }
 

@@ -53,14 +53,16 @@ uint64_t sum_incarnation(const ArchiveHeader& header) {
 
 Error damage_in(const journal::Storage& storage, const std::string& name, const std::string& what) {
   return base::error_of(Code::damaged, storage.describe() + "/" + name + ": " + what +
-                                           "; replace it by a copy, or move it away");
+                                           ". Replace the file with a good copy, or move it out of "
+                                           "the archive and accept a gap in the history");
 }
 
 Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
                                           const std::string& name) {
   const auto file = storage.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
-  if ((*file)->bytes() < kBlockBytes) return damage_in(storage, name, "it ends inside its header");
+  if ((*file)->bytes() < kBlockBytes)
+    return damage_in(storage, name, "the file ends inside its header");
   ArchiveHeader header{};
   if (auto read = (*file)->read(0, std::as_writable_bytes(std::span(&header, 1))); !read)
     return read.error();
@@ -69,9 +71,11 @@ Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
   if (header.checksum != sum_header(header, kArchiveMagic) || header.first.lsn() == 0 ||
       header.first.lsn() > header.last.lsn() ||
       header.incarnation_checksum != sum_incarnation(header))
-    return damage_in(storage, name, "its header is damaged");
+    return damage_in(storage, name, "the header is damaged");
   if (header.file_bytes != (*file)->bytes())
-    return damage_in(storage, name, "expected " + std::to_string(header.file_bytes) + " bytes");
+    return damage_in(storage, name,
+                     "expected " + std::to_string(header.file_bytes) + " bytes, but the file has " +
+                         std::to_string((*file)->bytes()));
   const arena::FixedHeader& layout = header.layout;
   if (auto known = arena::check_header(layout, sizeof layout, layout.file_bytes); !known)
     return base::error_of(known.error().code, storage.describe() + "/" + name);
@@ -98,7 +102,7 @@ class FrameReader {
         const size_t count = rest.size() < log::kRecordHeadWords ? 0 : log::encoded_words(rest[1]);
         if (count == 0 || count > rest.size() || !log::is_record(rest.first(count)) ||
             position_in(rest).lsn() != lsn_)
-          return damage("the record at lsn " + std::to_string(lsn_));
+          return damage("the record at LSN " + std::to_string(lsn_));
         if (range.has(lsn_) && !sink(rest.first(count))) return {};
         rest = rest.subspan(count);
       }
@@ -166,7 +170,9 @@ Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage)
     if (!name.starts_with("records-") || name.size() != ArchiveHeader{}.name().size()) continue;
     const auto header = read_archive_header(storage, name);
     if (!header) return header.error();
-    if (header->name() != name) return damage_in(storage, name, "it holds " + header->name());
+    if (header->name() != name)
+      return damage_in(storage, name,
+                       "according to its header, the file should be named " + header->name());
     headers.push_back(*header);
   }
   return headers;

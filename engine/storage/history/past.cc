@@ -146,7 +146,7 @@ Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<i
 
 Result<LogRecord> Past::fetch(Position position) {
   if (position.lsn() == 0 || position.lsn() > book_.position().lsn())
-    return base::bad_argument("position: it lies outside the log");
+    return base::bad_argument("position " + std::to_string(position.value) + " is outside the log");
   LogRecord found;
   const auto read =
       read_records({position.lsn() - 1, position.lsn()}, [&](const LogRecord& record) {
@@ -191,7 +191,7 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
   });
   if (broken_at == Position{}) return read;
   return base::error_of(Code::damaged, "the record at position " + std::to_string(broken_at.value) +
-                                           " does not go on from the balance before it");
+                                           " does not start from the account's previous balance");
 }
 
 Result<std::optional<LogRecord>> Past::find_last(

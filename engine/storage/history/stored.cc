@@ -143,8 +143,8 @@ Result<void> Stored::list_journal(Position last) {
   if (const ArchiveHeader* file = find_foreign_file(files_, landmarks))
     return base::error_of(Code::foreign_journal,
                           archive_->describe() + "/" + file->name() +
-                              " is of another book, or has records that a restore gave up: move "
-                              "it away");
+                              " belongs to another book, or has records that a restore discarded. "
+                              "Move it out of the archive");
   for (const ArchiveHeader& file : files_) {
     stretches_.push_back({{file.first.lsn(), file.last.lsn()}, file.layout, &file});
     landmarks.push_back({file.last, file.layout});
@@ -176,9 +176,10 @@ Result<void> Stored::expect_history_of(const commit::Store& book, Position last)
         ancestry.excludes(is_reached || !book.is_replicated() ? file.incarnation : 0, file.last) ||
         (file.last.term() < last.term() &&
          log::standing_of(book, file.last) == log::Standing::undone))
-      return base::error_of(Code::foreign_journal,
-                            archive_->describe() + "/" + file.name() +
-                                " has records that are not this book's: move it away");
+      return base::error_of(
+          Code::foreign_journal,
+          archive_->describe() + "/" + file.name() +
+              " has records that are not in this book's history. Move it out of the archive");
   }
   return {};
 }
@@ -210,7 +211,8 @@ Result<void> Stored::read(const Stretch& stretch, Range range, const WordSink& s
     });
     if (!is_whole)
       return base::error_of(Code::damaged, journal_->describe() + ": the records of entry " +
-                                               std::to_string((*entry)->header.index));
+                                               std::to_string((*entry)->header.index) +
+                                               " are malformed");
   }
   return {};
 }

@@ -120,7 +120,8 @@ Result<void> Timeline::read(Range range, const RecordSink& sink) {
     if (tries == 0) continue;
     if (tries == kReadTriesMax && !read) return read;
     if (tries == kReadTriesMax)
-      return base::error_of(Code::past_missing, "the record at lsn " + std::to_string(next));
+      return base::error_of(Code::past_missing,
+                            "the record at LSN " + std::to_string(next) + " is missing");
     std::this_thread::sleep_for(kReadPause * tries);
     if (auto listed = list(); !listed) return listed;
   }

@@ -9,11 +9,11 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kDemoText{
-    "demo", "Several processes on one book, killed and stopped, and what remains true",
-    "Makes a book of its own and destroys it at the end. A gateway submits made-up payments and\n"
-    "sends some of them again; two workers settle under leases and guard their payouts with the\n"
-    "token; a risk process reads consistent snapshots. Workers are killed and stopped meanwhile.\n"
-    "Exit code 1 when something that casbook claims does not hold.\n"
+    "demo", "Kill and pause paying processes, then check the money",
+    "The demo creates a temporary book and destroys it at the end. A gateway process submits\n"
+    "generated payments and retries some of them. Two workers make payouts under leases, guarded\n"
+    "by fencing tokens. A risk process reads consistent snapshots. Meanwhile, the demo kills and\n"
+    "pauses the workers. The exit code is 1 if one of the final checks fails.\n"
     "\n"
     "Examples:\n"
     "  casbook demo\n"
@@ -28,12 +28,12 @@ void add_demo_command(Menu& menu) {
     options->json = common.json;
     return become_program("demo", options->words());
   });
-  add_whole_number(command, "--seconds", options->seconds, "How long the processes run")
+  add_whole_number(command, "--seconds", options->seconds, "Duration of the run in seconds")
       ->capture_default_str();
   add_whole_number(command, "--payments", options->payments,
-                   "At most so many; fewer where memory is short")
+                   "Maximum number of payments, reduced if memory is short")
       ->capture_default_str();
-  add_whole_number(command, "--seed", options->seed, "Of the made-up payments")
+  add_whole_number(command, "--seed", options->seed, "Random seed for the generated payments")
       ->capture_default_str();
 }
 

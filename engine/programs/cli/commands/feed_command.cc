@@ -9,11 +9,16 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kFeedText{
-    "feed", "Keep PostgreSQL, a Redis cache or a stream of JSON in step with the book",
-    "Sends what is durable, on any host of the book, and holds no payment back. PostgreSQL gets\n"
-    "accounts, payments, holds and balances, each payment once whatever crashes; Redis gets the\n"
-    "balances. It runs until it is killed, and waits for a store that is away.\n"
-    "Passwords: PGPASSWORD or ~/.pgpass; REDISCLI_AUTH.\n"
+    "feed", "Stream the book's changes to PostgreSQL, Redis or JSON lines",
+    "The feed sends only durable payments, or all committed ones if the book has no journal. It\n"
+    "can run on any host of a cluster, and never delays a payment. PostgreSQL receives accounts,\n"
+    "payments, holds and balances. Each payment is stored exactly once, even after a crash. Redis\n"
+    "receives only the balances. The feed runs until it is killed, and waits for a server that is\n"
+    "down. It reads passwords from PGPASSWORD or ~/.pgpass, and from REDISCLI_AUTH.\n"
+    "\n"
+    "If this host no longer has payments that the target needs, the feed reports a gap, skips\n"
+    "them and takes the balances from a snapshot. In a cluster, once the target has data, the\n"
+    "default is to wait instead, so that a feed on another host can send the missing payments.\n"
     "\n"
     "Examples:\n"
     "  casbook feed demo --to postgresql://casbook@localhost/shop\n"
@@ -36,8 +41,9 @@ CLI::Option* add_incarnation(CLI::App& command, FeedHistory& history) {
   };
   const auto store = [&history](const std::string& text) { history = FeedHistory::parse(text); };
   return command
-      .add_option_function<std::string>("--incarnation", store,
-                                        "With --after: incarnation of that commit line")
+      .add_option_function<std::string>(
+          "--incarnation", store,
+          "Incarnation from the commit line whose position is given as --after")
       ->type_name("ID")
       ->check(check, "", "");
 }
@@ -47,24 +53,27 @@ CLI::Option* add_incarnation(CLI::App& command, FeedHistory& history) {
 void add_feed_command(Menu& menu) {
   auto options = std::make_shared<FeedOptions>();
   CLI::App& command = add_with_book(menu, menu.root(), kFeedText, options, start_feed);
-  command.add_option("--to", options->to, "postgresql://..., redis://..., or - for JSON lines")
+  command
+      .add_option("--to", options->to, "Target: postgresql://..., redis://..., or - for JSON lines")
       ->required()
       ->envname(FeedOptions::kTargetVariable)
       ->type_name("URL");
-  command.add_option("--schema", options->schema, "Of PostgreSQL; in Redis how keys begin")
+  command.add_option("--schema", options->schema, "PostgreSQL schema, or key prefix in Redis")
       ->capture_default_str()
       ->type_name("NAME");
-  CLI::Option* const after = add_whole_number(command, "--after", options->after,
-                                              "With --to -: position of the last commit line");
+  CLI::Option* const after =
+      add_whole_number(command, "--after", options->after,
+                       "Resume JSON lines after the commit line with this position");
   add_incarnation(command, options->history)->needs(after);
   const auto add_gaps = [&](const char* name, Gaps gaps, const char* purpose) {
     return command.add_flag_callback(
         name, [options, gaps] { options->gaps = gaps; }, purpose);
   };
   add_gaps("--accept-gaps", Gaps::accepted, "Skip payments that this host no longer has")
-      ->excludes(
-          add_gaps("--refuse-gaps", Gaps::refused, "Wait instead: a group's default, once begun"));
-  command.add_flag("--once", options->once, "End when all that is durable now is sent");
+      ->excludes(add_gaps("--refuse-gaps", Gaps::refused,
+                          "Wait rather than skip payments that this host no longer has"));
+  command.add_flag("--once", options->once,
+                   "Exit after sending everything that is durable at this moment");
 }
 
 }  // namespace casbook::cli

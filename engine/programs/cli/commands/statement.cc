@@ -10,10 +10,12 @@ namespace casbook::cli {
 namespace {
 
 constexpr CommandText kStatementText{
-    "statement", "Opening balance, lines and closing balance of an account",
-    "Read from the journal and its archive, up to what is on disk; payments go on meanwhile. The\n"
-    "balance is what is available and held together, so a hold is a line with the amount 0. Times\n"
-    "are those of booking. A period of which this host lacks records is refused as past_missing.\n"
+    "statement", "Print an account's statement for a period",
+    "The statement has an opening balance, a line for each movement and a closing balance. It is\n"
+    "read from the journal and its archive, includes only durable payments, and does not delay\n"
+    "new ones. The balance is the sum of available and held funds, so a hold appears with the\n"
+    "amount 0. Each line shows the time at which it was booked. If this host lacks records of the\n"
+    "period, the command fails with past_missing.\n"
     "\n"
     "Examples:\n"
     "  casbook statement demo alice --from 2026-03-01 --to 2026-03-31\n"
@@ -145,7 +147,7 @@ ExitCode print_statement(const StatementArguments& arguments, const Common& comm
 void add_statement_command(Menu& menu) {
   auto arguments = std::make_shared<StatementArguments>();
   CLI::App& command = add_with_book(menu, menu.root(), kStatementText, arguments, print_statement);
-  add_id(command, "ACCOUNT", arguments->account, "Id of the account")->required();
+  add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
   add_period(command, arguments->period);
   add_csv(command, arguments->as_csv);
 }

@@ -46,7 +46,7 @@ TEST(Demo, FailsWhenAProcessDiesThatNobodyKilled) {
   const nlohmann::json report = ended.object();
   EXPECT_EQ(report["ok"], false) << ended.out;
   EXPECT_EQ(report["claims"].back()["ok"], false) << ended.out;
-  EXPECT_EQ(report["claims"].back()["evidence"], "gateway was ended by signal 9");
+  EXPECT_EQ(report["claims"].back()["evidence"], "gateway was killed by signal 9");
   EXPECT_TRUE(is_empty(bench));
 }
 

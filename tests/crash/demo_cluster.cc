@@ -82,11 +82,11 @@ class DemoCluster : public testing::Test {
 TEST_F(DemoCluster, EveryClaimHoldsAndNothingIsLeft) {
   const Ended ended = run(test_support::command_path());
   EXPECT_EQ(ended.exit_code, 0) << ended.out << ended.err;
-  EXPECT_THAT(ended.out, HasSubstr("is killed now (SIGKILL)"));
+  EXPECT_THAT(ended.out, HasSubstr("killing the leader"));
   EXPECT_THAT(ended.out, HasSubstr("ok      another host takes over"));
-  EXPECT_THAT(ended.out, HasSubstr("ok      every answered payment is on all three hosts"));
+  EXPECT_THAT(ended.out, HasSubstr("ok      every acknowledged payment is on all three"));
   EXPECT_THAT(ended.out, HasSubstr("ok      the audit is the same on all three"));
-  EXPECT_THAT(ended.out, HasSubstr("Everything held"));
+  EXPECT_THAT(ended.out, HasSubstr("All checks passed"));
   EXPECT_THAT(ended.out, Not(HasSubstr("FAILED")));
   expect_nothing_left();
 }
@@ -94,10 +94,10 @@ TEST_F(DemoCluster, EveryClaimHoldsAndNothingIsLeft) {
 TEST_F(DemoCluster, FailsWhenAnAnsweredPaymentIsNowhere) {
   const Ended ended = run(liar("*'--id b-2 '*", R"({"id":"b-2","position":"562949953421399"})"));
   EXPECT_EQ(ended.exit_code, 1) << ended.out << ended.err;
-  EXPECT_THAT(ended.out, HasSubstr("FAILED  every answered payment is on all three hosts"));
-  EXPECT_THAT(ended.out, HasSubstr("3 missing, 0 that nobody was told of"));
-  EXPECT_THAT(ended.out, HasSubstr("FAILED  the money is the same on all three"));
-  EXPECT_THAT(ended.out, HasSubstr("2 of these did not hold"));
+  EXPECT_THAT(ended.out, HasSubstr("FAILED  every acknowledged payment is on all three"));
+  EXPECT_THAT(ended.out, HasSubstr("3 missing, 0 unacknowledged"));
+  EXPECT_THAT(ended.out, HasSubstr("FAILED  the balance is the same on all three"));
+  EXPECT_THAT(ended.out, HasSubstr("2 of these checks failed"));
   expect_nothing_left();
 }
 
@@ -116,7 +116,7 @@ TEST_F(DemoCluster, AnInterruptOrADeathEndsIt) {
 TEST_F(DemoCluster, SaysThatItCouldNotBeRun) {
   const Ended no_command = run("/bin/false");
   EXPECT_EQ(no_command.exit_code, 3);
-  EXPECT_THAT(no_command.err, HasSubstr("no cluster key"));
+  EXPECT_THAT(no_command.err, HasSubstr("cannot create the cluster key"));
   expect_nothing_left();
 }
 

@@ -156,7 +156,7 @@ TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
   EXPECT_TRUE(await([&] { return attach().status().journal.checkpoint_ms != 0; }));
   EXPECT_TRUE(goes("thread_refused"));
   EXPECT_TRUE(await([&] {
-    return syncs() && trouble("io_uring_refused").find("no thread") == std::string::npos;
+    return syncs() && trouble("io_uring_refused").find("cannot start") == std::string::npos;
   }));
   expect_nothing_lost();
 }
@@ -193,16 +193,16 @@ TEST_F(ForbiddenCalls, OthersThatOlderProfilesLackAreDoneWithout) {
 TEST_F(ForbiddenCalls, CloneIsRefusedAtTheStart) {
   const Ended ended = start([] { forbid_calls({SYS_clone, SYS_clone3}, EPERM); }).wait();
   EXPECT_EQ(ended.exit_code, 3);
-  EXPECT_THAT(ended.err, HasSubstr("allow clone and clone3"));
+  EXPECT_THAT(ended.err, HasSubstr("Allow clone and clone3"));
 }
 
 // --- files ---
 
 TEST_F(HostLimits, TooFewOrTooSmallFilesAreRefusedAtTheStart) {
   EXPECT_THAT(start([] { set_limit(0, RLIMIT_NOFILE, 48); }).wait().err,
-              HasSubstr("needs 64 open files, 48 are allowed: raise ulimit -n"));
+              HasSubstr("needs 64 open files, but the limit is 48. Raise ulimit -n"));
   EXPECT_THAT(start([] { set_limit(0, RLIMIT_FSIZE, 1 << 20); }).wait().err,
-              HasSubstr("4194304 bytes, a file may have 1048576: raise ulimit -f"));
+              HasSubstr("4194304 bytes, but the file size limit is 1048576. Raise ulimit -f"));
   EXPECT_FALSE(fs::exists(place().journal));
 }
 
@@ -330,7 +330,7 @@ TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithASizeThatServes) {
   ASSERT_FALSE(start_with(180).await_serving());
   const Ended refused = daemon_->wait();
   EXPECT_EQ(refused.exit_code, 3);
-  ASSERT_THAT(refused.err, HasSubstr("MiB of address space, 180 MiB are allowed: raise ulimit -v"));
+  ASSERT_THAT(refused.err, HasSubstr("address space, but the limit is 180 MiB. Raise ulimit -v"));
   EXPECT_FALSE(fs::exists(place().journal));
   const rlim_t needed = std::stoul(refused.err.substr(refused.err.find("needs ") + 6));
   for (const char* how : {"created", "recovered"}) {
@@ -350,7 +350,7 @@ TEST_F(HostLimits, AClockThatStepsIsSaidAndStopsNoPayment) {
   daemon_->signal(SIGUSR1);
   // The trouble itself may be over at once: a book believes a clock that is synchronised.
   EXPECT_TRUE(
-      await([&] { return daemon_->events().find("time of this host") != std::string::npos; }));
+      await([&] { return daemon_->events().find("this host's clock") != std::string::npos; }));
   EXPECT_TRUE(is_paid_through());
 }
 

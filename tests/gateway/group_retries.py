@@ -71,7 +71,7 @@ class AfterMove(PartedCase):
         line = f"pay b --id fx --debit {BANK}=1 --debit {{bank}}yen=5 --credit {ALICE}=1 --credit {{alice}}yen=5"
         self.one.casbook(line)
         self.part()
-        self.assertRegex(self.two.casbook(line, 1), "slot_moved.*send the retry to a gateway")
+        self.assertRegex(self.two.casbook(line, 1), "slot_moved.*Send the retry to a gateway")
 
     def test_a_file_is_replayed(self) -> None:
         file = self.folder / "wages.csv"

@@ -70,7 +70,7 @@ class Levels(Scene):
         durable = self.commands()[-1]
         host.run(durable + " --timeout 60s")
         host.daemon.end()
-        self.expect_level(host, "--timeout 10m", "memory", "its daemon is dead")
+        self.expect_level(host, "--timeout 10m", "memory", "the daemon has died")
         self.assertEqual(host.ask(durable)[0]["level"], "durable")
         for line in self.commands()[0], *self.commands()[-2:]:
             self.assertEqual(host.ask(line + " --durable", 1)[0]["outcome"], "level_unavailable")

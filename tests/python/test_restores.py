@@ -137,11 +137,11 @@ class Incarnations(Scene):
         until(lambda: pay_and_look_up(host, f"f{next(self.fillers)}").position > int(cursor["position"]))
         resume = f"feed till --to - --once --after {cursor['position']}"
         self.assertIn("undone", host.run(f"{resume} --incarnation {cursor['incarnation']}", 1).stderr)
-        self.assertIn("without its incarnation", host.run(resume).stderr)
+        self.assertIn("position has no incarnation", host.run(resume).stderr)
         self.assertIn("16 hexadecimal digits", host.run(f"{resume} --incarnation 12", 2).stderr)
         host.run("statement till alice")
         shutil.copytree(self.folder / "archive", host.journal / "archive", dirs_exist_ok=True)
-        self.assertIn("move it away", host.run("statement till alice", 3).stderr)
+        self.assertIn("Move it out of the archive", host.run("statement till alice", 3).stderr)
 
     def test_a_cursor_is_refused_if_a_restore_dropped_the_snapshot_that_came_with_it(self):
         host = self.host

@@ -14,7 +14,7 @@ class Start(Scene):
         late = group[0]
         late.address = "192.0.2.1"
         group.configure()
-        self.assertIn("no address of this host", late.run(f"serve --check {late.config}", 3).stderr)
+        self.assertIn("does not have that address", late.run(f"serve --check {late.config}", 3).stderr)
         late.start().daemon.await_words("event=address_missing")
         self.assertEqual(late.daemon.stop(), 0)
         self.assertFalse((late.journal / "state").exists(), "the directory is not bound to a node yet")

@@ -1,5 +1,5 @@
 // AppendEntries and their answers that say what is over, in whole nodes. Of the guards that
-// node/README.md lists, by plan what chance does not come to:
+// raft/README.md lists, by plan what chance does not come to:
 //
 //   D2  the answers of a follower are lost, for so long that the leader's log begins behind the
 //   last

@@ -222,7 +222,7 @@ TEST_F(ClusterCatchUp, AHostThatLostItsDiskIsRefused) {
   fs::create_directory(hosts_->disk(3) + "/journal");
   daemons_->start(3);
   EXPECT_TRUE(await([&] { return !daemons_->is_running(3); }, kSeconds)) << all_events();
-  EXPECT_THAT(daemons_->events(3), HasSubstr("one that lost its disk needs a new id"));
+  EXPECT_THAT(daemons_->events(3), HasSubstr("lost its journal needs a new node ID"));
   EXPECT_TRUE(await([&] {
     return (daemons_->events(1) + daemons_->events(2)).find("event=disk_refused node=3") !=
            std::string::npos;

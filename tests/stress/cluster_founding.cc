@@ -125,7 +125,7 @@ TEST_F(ClusterFounding, GrowsWhileASessionPaysAndOutlivesItsFirstHost) {
   for (const uint32_t host : {2u, 3u}) configure(host), join(host);
   ASSERT_TRUE(await([&] { return tally->paid > 20; }, 30));
   const Ended grown = expect_done(1, kGrow);
-  EXPECT_THAT(grown.out, HasSubstr("level memory now ends"));
+  EXPECT_THAT(grown.out, HasSubstr("level memory can be lost"));
   EXPECT_THAT(grown.out, Not(HasSubstr("joining")));
   tally->must_stop = 1;
   ASSERT_TRUE(await([&] { return payer.has_ended(); }, 30));
@@ -218,7 +218,7 @@ TEST_F(ClusterFounding, GivesARestoredGroupsCopyToAHostThatJoins) {
   for (const uint32_t host : {1u, 2u}) restore(host, path(1, "backup")), daemons().start(host);
   plan_.book = "other";
   configure(3), join(3);
-  EXPECT_TRUE(await_event(3, "book: expected the name"));
+  EXPECT_TRUE(await_event(3, "a book with another name"));
   plan_.book = "b";
   configure(3), join(3);
   expect_group_with(1);
@@ -239,10 +239,10 @@ TEST_F(ClusterFounding, GoesOnFromTheLastDiskAndEndsFormerMembers) {
   begin_and_settle();
   const uint64_t settled = run_->truth().token.load();
   daemons().kill(1);
-  EXPECT_THAT(on(1, kRecover).err, HasSubstr("a majority of the voters is there"));
+  EXPECT_THAT(on(1, kRecover).err, HasSubstr("a majority of the voters is available"));
   run_->lose_memory(2);
   daemons().signal(3, SIGSTOP);
-  ASSERT_THAT(on(1, kRecover).err, HasSubstr("node 3 runs, and does not show its log"));
+  ASSERT_THAT(on(1, kRecover).err, HasSubstr("node 3 is running but did not report"));
   run_->lose_memory(3);
   const auto survey = expect_done(1, kSurvey).object();
   EXPECT_GE(std::stoull(survey["position"].get<std::string>()), settled);
@@ -255,11 +255,11 @@ TEST_F(ClusterFounding, GoesOnFromTheLastDiskAndEndsFormerMembers) {
   daemons().start_all();
   for (const uint32_t host : {2u, 3u}) {
     ASSERT_TRUE(await([&] { return !daemons().is_running(host); }, 30));
-    EXPECT_THAT(daemons().events(host), HasSubstr("the group was recovered without"));
+    EXPECT_THAT(daemons().events(host), HasSubstr("cluster was recovered without"));
   }
   EXPECT_EQ(daemons().stop(1).exit_code, 0);
-  EXPECT_THAT(on(2, {"serve", "casbook.toml"}).err, HasSubstr("the group was recovered without"));
-  EXPECT_THAT(on(2, kRecover).err, HasSubstr("the group was recovered without"));
+  EXPECT_THAT(on(2, {"serve", "casbook.toml"}).err, HasSubstr("cluster was recovered without"));
+  EXPECT_THAT(on(2, kRecover).err, HasSubstr("cluster was recovered without"));
   join(2), join(3);
   run_->end({});
 }
@@ -277,7 +277,8 @@ TEST_F(ClusterOfItsOwn, TheSurveyNamesTheDiskThatHasMost) {
   for (const uint32_t host : {2u, 3u, 4u}) daemons().start(host);
   const uint32_t most = run_->await_leader();
   for (const uint32_t host : others(most)) daemons().kill(host);
-  EXPECT_THAT(on(1, kRecover).err, HasSubstr("node " + std::to_string(most) + " has most"));
+  EXPECT_THAT(on(1, kRecover).err,
+              HasSubstr("node " + std::to_string(most) + " has the most recent"));
 }
 
 TEST_F(ClusterOfItsOwn, AGroupWithRoomForOneBookOutlivesItsLeaders) {

@@ -399,7 +399,7 @@ TEST_F(SmallClusterHistories, ReadsThatAreNotConfirmedAreFound) {
   std::string problem;
   while (problem.empty() && round < kRoundsMax) problem = run_round(random, Harm::none, true);
   std::printf("%s\n", problem.c_str());
-  EXPECT_THAT(problem, HasSubstr("no order goes on"));
+  EXPECT_THAT(problem, HasSubstr("no valid order continues"));
 }
 
 }  // namespace

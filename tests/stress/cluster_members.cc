@@ -219,7 +219,7 @@ TEST_F(ClusterMembers, HandTheLeadOver) {
   sleep_us(1'500'000);
   const Ended refused = ask({"transfer", std::to_string(dead)});
   EXPECT_EQ(refused.exit_code, 1);
-  EXPECT_NE(refused.err.find("was not heard of"), std::string::npos) << refused.err;
+  EXPECT_NE(refused.err.find("has not responded"), std::string::npos) << refused.err;
   ASSERT_TRUE(await_progress()) << "it goes on leading";
   daemons_->start(dead);
   check({1, 2, 3});
@@ -233,7 +233,7 @@ TEST_F(ClusterMembers, ComeBackUnderTheirIdWithAnEmptyDisk) {
   daemons_->lose_disk(lost);
   daemons_->start(lost);
   EXPECT_TRUE(await([&] { return !daemons_->is_running(lost); }, kSeconds));
-  EXPECT_TRUE(has_said(lost, "one that lost its disk needs a new id"));
+  EXPECT_TRUE(has_said(lost, "lost its journal needs a new node ID"));
   EXPECT_FALSE(has_said(lost, "event=copy_installed"));
   ASSERT_EQ(ask({"remove", std::to_string(lost)}).exit_code, 0);
   // Those that tell it of its removal know its former disk for so long, and refuse this one: it is
@@ -262,12 +262,12 @@ TEST_F(ClusterMembers, RefuseWhatCannotBe) {
   EXPECT_NE(refusal({"remove", "9"}).find("2 casbook: ID 9: expected a member, one of 1, 2, 3"),
             std::string::npos);
   EXPECT_NE(refusal({"promote", "9"}).find("ID 9: expected a member"), std::string::npos);
-  EXPECT_NE(refusal({"add", "1", "10.0.0.9:7400"}).find("ID 1: node 1 is a member at"),
+  EXPECT_NE(refusal({"add", "1", "10.0.0.9:7400"}).find("node 1 is already a member at"),
             std::string::npos);
   EXPECT_NE(refusal({"add", "9", "nowhere"}).find("ADDRESS: expected an IPv4 address"),
             std::string::npos);
   EXPECT_EQ(ask({"remove", "3"}).exit_code, 0);
-  EXPECT_NE(refusal({"remove", "2"}).find("expected 2 at least"), std::string::npos);
+  EXPECT_NE(refusal({"remove", "2"}).find("at least 2 voters"), std::string::npos);
   const uint32_t other = leader() == 1 ? 2 : 1;
   const Ended elsewhere =
       start_on(hosts_, other, command_path(), {"cluster", "transfer", daemons_->book(), "1"})

@@ -118,11 +118,11 @@ TEST_F(ClusterResize, IsRefusedWithoutAnElection) {
   const uint64_t before = term();
   EXPECT_THAT(run_on(follower(), {"resize", "b", "--accounts", "99"}).err,
               HasSubstr(cluster_address(leader_) + " leads"));
-  EXPECT_THAT(run_on(leader_, {"resize", "b", "--accounts", "1"}).err, HasSubstr("that are open"));
+  EXPECT_THAT(run_on(leader_, {"resize", "b", "--accounts", "1"}).err, HasSubstr("already opened"));
   EXPECT_THAT(run_on(leader_, {"resize", "b", "--sessions", "1"}).err, HasSubstr("at least 4"));
   daemons().stop(follower());
   EXPECT_THAT(run_on(follower(), {"resize", "b", "--accounts", "99"}).err,
-              HasSubstr("start its daemons"));
+              HasSubstr("Start its daemons"));
   await_payments();
   EXPECT_EQ(term(), before);
 }

@@ -69,25 +69,25 @@ class ClusterSetup : public testing::Test {
 TEST_F(ClusterSetup, NamesAnotherKey) {
   const auto key = transport::write_new_key(run_.hosts().disk(3) + "/other.key");
   const std::string id = transport::text_of(key->sealing_id());
-  try_mistake("cluster.key", "other.key", "seals with key " + id, "this host with " + id);
+  try_mistake("cluster.key", "other.key", "uses key " + id, "this host uses " + id);
 }
 
 TEST_F(ClusterSetup, NamesAnotherClusterId) {
-  try_mistake("\"test\"", "\"tset\"", "another cluster.id than this host's, test",
-              "another cluster.id than this host's, tset");
+  try_mistake("\"test\"", "\"tset\"", "cluster.id from this host's, which is test",
+              "cluster.id from this host's, which is tset");
 }
 
 TEST_F(ClusterSetup, NamesAnotherBook) {
-  try_mistake("\"b\"", "\"c\"", "has book=c, this host book=b", "has book=b, this host book=c",
-              "c");
+  try_mistake("\"b\"", "\"c\"", "has book=c, but this host has book=b",
+              "has book=b, but this host has book=c", "c");
 }
 
 TEST_F(ClusterSetup, NamesAWrongAddressAndAHostThatIsNotThere) {
   const std::string wrong = Hosts::address(1) + ":7409";
   edit(3, cluster_address(1), wrong);
   daemons().start(1), daemons().start(3);
-  expect_said(3, "node 1 at " + wrong + " says that its address is " + cluster_address(1));
-  expect_said(1, "node 2 at " + cluster_address(2) + " is not heard");
+  expect_said(3, "node 1 at " + wrong + " reports its address as " + cluster_address(1));
+  expect_said(1, "node 2 at " + cluster_address(2) + " is not responding");
   expect_said(1, "casbook cluster recover");
   daemons().stop(3);
   edit(3, wrong, cluster_address(1));
@@ -143,7 +143,7 @@ TEST_F(ClusterSetup, IsCheckedByOneHostWithoutATrace) {
   const Ended ended = run_on(1, check);
   EXPECT_EQ(ended.exit_code, 3);
   EXPECT_THAT(ended.err, AllOf(HasSubstr("foreign_journal"), HasSubstr("missing.key"),
-                               HasSubstr("no address of this host")));
+                               HasSubstr("does not have that address")));
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 //   casbook-cluster-key-1 64 hexadecimal digits
 //
-// One key, or two while the hosts change from one to the other (README.md of the project). A change
+// One key, or two while the hosts change from one to the other (../node/PROTOCOL.md, 11). A change
 // replaces the file whole: whoever reads it finds the keys before or after, never fewer.
 #pragma once
 

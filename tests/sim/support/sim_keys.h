@@ -1,4 +1,4 @@
-// Whoever changes the key of a simulated cluster, as the README of the project says: a second key
+// Whoever changes the key of a simulated cluster, as node/PROTOCOL.md, 11, says: a second key
 // on all hosts, the second first, the first away; then again. Each host has a key file of its own
 // and its daemon reads that when it is told to, each host at another time, some of them in the
 // middle of a copy. The next step waits until all that are up have loaded this one; who is down

@@ -89,23 +89,21 @@ TEST(ParseAmount, RefusesWhatIsNoPlainDecimal) {
   for (const std::string& text : refused) {
     const Result<Amount> amount = parse_amount(text, 2);
     EXPECT_FALSE(amount) << text;
-    EXPECT_NE(detail_of(amount).find("perhaps with decimals after a point, and no sign"),
-              std::string::npos)
+    EXPECT_NE(detail_of(amount).find("a decimal number without a sign"), std::string::npos)
         << detail_of(amount);
   }
 }
 
 TEST(ParseAmount, NamesTheTextAndWhatWasExpected) {
   EXPECT_EQ(detail_of(parse_amount("1,000", 2)),
-            "amount \"1,000\": expected digits, perhaps with decimals after a point, and no sign");
+            "amount \"1,000\": expected a decimal number without a sign, such as 12.30");
   EXPECT_EQ(detail_of(parse_amount("12.345", 2)), "amount \"12.345\": expected at most 2 decimals");
   EXPECT_EQ(detail_of(parse_amount("0.00", 2)), "amount \"0.00\": expected more than zero");
   EXPECT_EQ(detail_of(parse_amount("92233720368547758.08", 2)),
             "amount \"92233720368547758.08\": expected at most 92233720368547758.07");
   EXPECT_EQ(detail_of(parse_amount("1", 19)), "scale 19: expected at most 18");
   EXPECT_EQ(detail_of(parse_signed_amount("+1", 2)),
-            "amount \"+1\": expected digits, perhaps with decimals after a point and a minus "
-            "before");
+            "amount \"+1\": expected a decimal number such as 12.30 or -12.30");
   EXPECT_EQ(detail_of(parse_signed_amount("-92233720368547758.09", 2)),
             "amount \"-92233720368547758.09\": expected at least -92233720368547758.08");
 }

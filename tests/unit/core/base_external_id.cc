@@ -126,9 +126,9 @@ TEST(ExternalIdParse, LeavesOutTheBlanksAroundAnId) {
 
 TEST(ExternalIdParse, RefusesBlanksAlone) {
   for (const std::string text : {" ", "\t", "\xc2\xa0", "    "})
-    EXPECT_THAT(
-        detail_of(text),
-        testing::EndsWith(": expected 1 to 40 bytes without control characters, got blanks alone"));
+    EXPECT_THAT(detail_of(text),
+                testing::EndsWith(
+                    ": expected 1 to 40 bytes without control characters, but it has only blanks"));
 }
 
 TEST(ExternalIdParse, TakesAUuidAsUrnThoughThatIsLongerThanAnId) {

@@ -205,11 +205,13 @@ TEST(CodeTable, NumberOutsideTheTableIsUnknownAndNotFinal) {
 
 TEST(Error, MessageHasNameSentenceAndDetail) {
   const Error error{.code = Code::insufficient_available, .detail = "account 17"};
-  EXPECT_EQ(error.message(), "insufficient_available: too little is available (account 17)");
+  EXPECT_EQ(error.message(),
+            "insufficient_available: the account has insufficient available funds (account 17)");
 }
 
 TEST(Error, MessageWithoutDetailHasNoParentheses) {
-  EXPECT_EQ(Error{.code = Code::not_leader}.message(), "not_leader: another host leads this book");
+  EXPECT_EQ(Error{.code = Code::not_leader}.message(),
+            "not_leader: this host is not the leader of the cluster");
 }
 
 TEST(Error, MessageOfAnUnknownCodeNamesItsNumber) {
@@ -219,9 +221,9 @@ TEST(Error, MessageOfAnUnknownCodeNamesItsNumber) {
 
 TEST(Error, MessageNamesThePosting) {
   EXPECT_EQ((Error{.code = Code::account_closed, .detail = {}, .posting = 1}.message()),
-            "account_closed: an account is closed (postings[1])");
+            "account_closed: the account is closed (postings[1])");
   EXPECT_EQ((Error{.code = Code::bad_argument, .detail = "amount: x", .posting = 0}.message()),
-            "bad_argument: bad argument (amount: x, postings[0])");
+            "bad_argument: invalid argument (amount: x, postings[0])");
 }
 
 // As programs of earlier releases write it.
@@ -284,7 +286,7 @@ void expect_named(Read read) {
     read();
     FAIL() << "it was read";
   } catch (const std::bad_variant_access& thrown) {
-    EXPECT_STREQ(thrown.what(), "damaged: what was read is damaged (page 7)");
+    EXPECT_STREQ(thrown.what(), "damaged: the data is damaged or inconsistent (page 7)");
     const auto* named = dynamic_cast<const BadResultAccess*>(&thrown);
     ASSERT_NE(named, nullptr);
     EXPECT_EQ(named->error().code, Code::damaged);

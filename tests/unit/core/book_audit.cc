@@ -103,7 +103,9 @@ TEST_F(Audit, APaymentOnTopOfAStrayWriteIsABrokenChain) {
   add(b_, +5);
   pay(1);
   const std::string found = problems();
-  EXPECT_NE(found.find("is not what the record before left, 990"), std::string::npos) << found;
+  EXPECT_NE(found.find("does not match the value after the previous record, 990"),
+            std::string::npos)
+      << found;
 }
 
 TEST_F(Audit, ADamagedRecordIsFound) {

@@ -71,19 +71,20 @@ TEST_F(Check, NamesACellWhoseVersionIsNotThatOfItsWords) {
 
 TEST_F(Check, NamesALockOfASessionThatIsNone) {
   cell_of(a_).state.store_relaxed(commit::make_reference(1000, 0, 5));
-  expect_named("locked by session 1000, which is none");
+  expect_named("locked by session 1000, which does not exist");
 }
 
 TEST_F(Check, NamesAVersionFromTheFuture) {
   commit::Word& word = cell_of(a_).word(book::kAvailable);
   word.hi.store_relaxed(Position::of(1, 1'000'000).value);
-  expect_named("of a word");
+  expect_named("a word has the impossible version");
 }
 
 TEST_F(Check, NamesAnEntryOfADescriptorThatIsOutOfBounds) {
   commit::Descriptor& descriptor = store().descriptor(0, 0);
   descriptor.entries[0].where.store_relaxed(commit::make_where(1ull << 40, 0, commit::Mode::set));
-  expect_named("session 0 descriptor 0: entry 0: word 0 of cell " + std::to_string(1ull << 40));
+  expect_named("session 0 descriptor 0: entry 0: refers to the nonexistent word 0 of cell " +
+               std::to_string(1ull << 40));
 }
 
 TEST_F(Check, NamesAHoleInTheLog) {
@@ -107,7 +108,7 @@ TEST_F(Check, NamesARecordWithOneBitFlipped) {
 TEST_F(Check, NamesABlockOfNobody) {
   auto* states = store().mapping().region<base::AtomicU64>(arena::Region::block_states);
   states[1].store_relaxed(5000 << 1 | 1);
-  expect_named("block 1 is owned by session 4999, which is none");
+  expect_named("block 1 is owned by session 4999, which does not exist");
 }
 
 TEST_F(Check, NamesAnAccountThatIsNotFoundByItsId) {
@@ -124,14 +125,14 @@ TEST_F(Check, NamesAPaymentIdThatStandsWhereItCannotBe) {
     base::AtomicU64& low = bucket.word(book::kEntries + i * book::kIdEntryWords).lo;
     if (low.load_relaxed() == 4711) low.store_relaxed(4712);
   }
-  expect_named("is not of its id");
+  expect_named("does not match the hash of its ID");
 }
 
 TEST_F(Check, NamesALeaseHeldByNobody) {
   const Grant grant = must(book_.session.try_acquire("lease"));
   commit::Cell& cell = store().cell(grant.lease.place);
   cell.word(lease::kHolder).lo.store_relaxed(uint64_t{60'000} << 48 | 1);
-  expect_named("held by attachment 60000, which is none");
+  expect_named("held by attachment 60000, which does not exist");
 }
 
 TEST_F(Check, NamesMoneyFromNowhere) {

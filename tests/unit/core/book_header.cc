@@ -27,19 +27,19 @@ arena::CellTableExtent& table(FixedHeader& header, CellTable which) {
 
 const Fault kFaults[] = {
     {"RecordsNoPowerOfTwo", [](FixedHeader& h) { h.geometry.records -= 1; }, "not a power of two"},
-    {"MoreRecordsThanSlots", [](FixedHeader& h) { h.geometry.records *= 4; }, "records: more than"},
-    {"NoSessions", [](FixedHeader& h) { h.geometry.sessions = 0; }, "sessions: none"},
+    {"MoreRecordsThanSlots", [](FixedHeader& h) { h.geometry.records *= 4; }, "records do not fit"},
+    {"NoSessions", [](FixedHeader& h) { h.geometry.sessions = 0; }, "sessions is zero"},
     {"MoreSessionsThanDescriptors", [](FixedHeader& h) { h.geometry.sessions = 1000; },
      "a region is too small"},
-    {"NoWindow", [](FixedHeader& h) { h.geometry.window_ms = 0; }, "window: not"},
-    {"AnEndlessWindow", [](FixedHeader& h) { h.geometry.window_ms = ~uint64_t{0}; }, "window: not"},
-    {"OtherBlocks", [](FixedHeader& h) { h.geometry.block_bytes *= 2; }, "blocks: of a size"},
-    {"MoreBlocks", [](FixedHeader& h) { h.geometry.blocks *= 100; }, "blocks: more than"},
+    {"NoWindow", [](FixedHeader& h) { h.geometry.window_ms = 0; }, "window is"},
+    {"AnEndlessWindow", [](FixedHeader& h) { h.geometry.window_ms = ~uint64_t{0}; }, "window is"},
+    {"OtherBlocks", [](FixedHeader& h) { h.geometry.block_bytes *= 2; }, "the block size"},
+    {"MoreBlocks", [](FixedHeader& h) { h.geometry.blocks *= 100; }, "blocks do not fit"},
     {"NoPaymentIds", [](FixedHeader& h) { table(h, CellTable::payments).count = 0; }, "too small"},
     {"MoreLeases", [](FixedHeader& h) { table(h, CellTable::leases).count += 32; },
      "larger than its region"},
     {"FewerProfiles", [](FixedHeader& h) { table(h, CellTable::profiles).count -= 1; },
-     "not as many as profiles"},
+     "profiles differ in size"},
     {"TablesThatOverlap",
      [](FixedHeader& h) {
        table(h, CellTable::accounts) = {8, table(h, CellTable::accounts).count};

@@ -246,9 +246,10 @@ TEST_F(OlderBook, HasTwoAccountsWhereTwoFormsWereOpened) {
             "0C0FFEE094d24f3e8a67c20f9be1dABC");
   const AuditReport audit = must(book_->audit());
   EXPECT_TRUE(audit.ok);
-  EXPECT_THAT(audit.notes, testing::ElementsAre(
-                               "accounts \"5b0e7c1a-94d2-4f3e-8a67-c20f9be1d354\" and "
-                               "\"5B0E7C1A94D24F3E8A67C20F9BE1D354\" have one id in two forms"));
+  EXPECT_THAT(audit.notes,
+              testing::ElementsAre(
+                  "accounts \"5b0e7c1a-94d2-4f3e-8a67-c20f9be1d354\" and "
+                  "\"5B0E7C1A94D24F3E8A67C20F9BE1D354\" have the same ID in two different forms"));
 }
 
 }  // namespace

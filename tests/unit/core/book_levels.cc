@@ -125,9 +125,9 @@ TEST_F(Levels, AJournalThatFailedEndsWaitsAtOnceAndTakesNoDurablePayment) {
   publish(first);
   const Position second = must(book_.session.pay(payment(2))).position;
   const std::pair<arena::JournalState, std::string> ends[] = {
-      {arena::JournalState::failed, "the journal has failed: the system call failed"},
-      {arena::JournalState::stopped,
-       "the journal is closed: no daemon serves this book (casbook serve)"}};
+      {arena::JournalState::failed,
+       "the journal has failed: a file, network or system operation failed"},
+      {arena::JournalState::stopped, "the daemon has stopped: start it with casbook serve"}};
   for (const auto& [state, why] : ends) {
     set_state(state, Code::io_error);
     const auto waited = book_.book.wait(second, Level::durable, std::chrono::seconds(100));
@@ -154,8 +154,7 @@ TEST_F(Levels, OfADaemonThatWasKilledADurablePaymentIsRefusedBeforeAnythingIsDon
   sleep_us(11'000);  // its life is looked at every 10 ms
   const auto paid = book_.session.pay(payment(2), Level::durable, std::chrono::seconds(10));
   ASSERT_EQ(code_of(paid), Code::level_unavailable);
-  EXPECT_EQ(paid.error().detail,
-            "its daemon is dead, and no other serves this book yet (casbook serve)");
+  EXPECT_EQ(paid.error().detail, "the daemon has died: start it again with casbook serve");
   EXPECT_EQ(code_of(book_.book.lookup(payment_id(2))), Code::payment_missing);
   EXPECT_EQ(code_of(book_.session.pay(payment(2), Level::memory, milliseconds(0))), kDone);
   daemon = start_daemon();
@@ -262,7 +261,7 @@ TEST_F(Levels, StatusTellsWhatTheJournalSays) {
   EXPECT_EQ(book_.book.status().journal.state, "serving");
   set_state(arena::JournalState::failed, Code::io_error);
   EXPECT_EQ(book_.book.status().journal.state, "failed");
-  EXPECT_EQ(book_.book.status().journal.error, "the system call failed");
+  EXPECT_EQ(book_.book.status().journal.error, "a file, network or system operation failed");
 }
 
 TEST_F(Levels, ACheckpointIsAskedForAndAnswered) {

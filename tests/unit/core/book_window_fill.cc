@@ -137,7 +137,7 @@ TEST(WindowFull, NamesWhatItTakes) {
   while (answer);
   ASSERT_EQ(answer.error().code, Code::payment_window_full);
   EXPECT_EQ(answer.error().detail,
-            "created for 10 payments in 24h, or 2 with ids of more than 16 bytes");
+            "the book was sized for 10 payments in 24h, or 2 with IDs of more than 16 bytes");
 }
 
 }  // namespace

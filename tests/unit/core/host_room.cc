@@ -36,15 +36,16 @@ Ended create_after(const std::string& directory, const std::function<void()>& be
 TEST(HostRoom, ASmallDirectoryIsToldWithBothSizesAndTheWayOut) {
   const SmallMemoryDisk small(1);
   if (!small.is_there()) GTEST_SKIP() << "only root can mount";
-  EXPECT_THAT(create_after(small.path(), [] {}).err,
-              ContainsRegex("needs [0-9]+ bytes, 1048576 are available .*docker --shm-size"));
+  EXPECT_THAT(
+      create_after(small.path(), [] {}).err,
+      ContainsRegex("needs [0-9]+ bytes, but only 1048576 are available .*docker --shm-size"));
 }
 
 TEST(HostRoom, ALimitOnTheSizeOfFilesIsAnErrorAndNoSignal) {
   const ScratchDirectory scratch;
   const rlimit limit{4096, 4096};
   EXPECT_THAT(create_after(scratch.path(), [&] { setrlimit(RLIMIT_FSIZE, &limit); }).err,
-              HasSubstr("4096 are available to one file: raise ulimit -f"));
+              HasSubstr("4096 are available under the limit on file size. Raise ulimit -f"));
 }
 
 // Newer kernels let only fatal signals interrupt it: the filter answers as the older ones do.

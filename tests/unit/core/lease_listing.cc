@@ -89,7 +89,7 @@ TEST_F(LeaseListing, TheCheckCountsShares) {
   const auto core = open_core();
   base::AtomicU64& holder = core->store.cell(take("a", 2).place).word(lease::kHolder).lo;
   holder.store_relaxed(0);
-  EXPECT_THAT(book_.check().problems, testing::Contains(HasSubstr("counts 2 shares of 1")));
+  EXPECT_THAT(book_.check().problems, testing::Contains(HasSubstr("counts 2 shares, but has 1")));
   holder.store_relaxed(lease::kDetached);
 }
 

@@ -39,7 +39,7 @@ TEST(LedgerCopies, OfAnotherSizeAnswerTheSame) {
   for (int i = 0; i < 200; ++i)
     must(session.hold(Payment(small.fresh_id()).debit(small.world, 1), kHoldForever));
   EXPECT_THAT(daemon::resize(small.directory.path(), "book", {.holds = 0}).error().detail,
-              testing::HasSubstr("holds: expected more"));
+              testing::HasSubstr("holds: the limit is too small"));
   EXPECT_EQ(must(small.attach().holds()).size(), 202u);
 }
 

@@ -95,9 +95,9 @@ TEST_F(Holds, NameWhatIsWrong) {
   EXPECT_EQ(session.pay(transfer("h", card_, shop_, 50)).error().detail,
             "differs in: kind: it was a hold");
   EXPECT_EQ(code_of(capture("h", "c", 51)), Code::hold_exceeded);
-  EXPECT_THAT(capture("h", "h", 1).error().detail, HasSubstr("one of its own"));
+  EXPECT_THAT(capture("h", "h", 1).error().detail, HasSubstr("ID of its own"));
   EXPECT_THAT(session.capture(payment_id("h"), transfer("c", world, shop_, 1)).error().detail,
-              HasSubstr("hold's account"));
+              HasSubstr("account of the hold"));
   must(session.set_limits(shop_, {.max_available = 9}));
   EXPECT_EQ(code_of(capture("h", "c", 10)), Code::ceiling_exceeded);
   EXPECT_THAT(on_card(), Pair(50, 50));
@@ -288,7 +288,7 @@ TEST_F(Holds, ThatAreDamagedAreFoundByAuditAndCheck) {
                              .find(book::HoldKey::of_hold(payment_id("h")))
                              .index;
   for (const auto& [word, problem] : {std::pair{book::kHoldAmount, "sum of its open holds"},
-                                      {book::kHoldLinks, "not among the holds"}}) {
+                                      {book::kHoldLinks, "list of holds"}}) {
     base::AtomicU64& value = below.store.cell(below.tables.hold(index)).word(word).lo;
     value.store_relaxed(value.load_relaxed() ^ 1);
     EXPECT_THAT(book.check().problems, ElementsAre(HasSubstr(problem)));

@@ -50,7 +50,8 @@ TEST_F(Lists, AreRefusedAsAWholeAndStaySo) {
   for (const bool is_again : {false, true}) {
     const Error refusal = pay(list).error();
     EXPECT_EQ(refusal.message(),
-              "insufficient_available: too little is available (payments[1], postings[0])");
+              "insufficient_available: the account has insufficient available funds (payments[1], "
+              "postings[0])");
     EXPECT_EQ(refusal.replayed, is_again);
     fund(b_, 5);
   }
@@ -66,7 +67,7 @@ TEST_F(Lists, NameWhatIsWrongAndPayNothing) {
   };
   must(session.pay(transfer("paid", a_, c_, 1)));
   EXPECT_THAT(second(transfer("paid", a_, c_, 1)), HasSubstr("linked with"));
-  EXPECT_THAT(second(transfer("1", a_, b_, 1)), HasSubstr("each once"));
+  EXPECT_THAT(second(transfer("1", a_, b_, 1)), HasSubstr("occurs twice"));
   EXPECT_THAT(second(transfer("2", a_, b_, -1)), HasSubstr("amount"));
   EXPECT_THAT(second(transfer("2", a_, world_usd, 1)), HasSubstr("each ledger"));
   EXPECT_THAT(second(transfer("2", a_, {world_usd.index, 0}, 1)), HasSubstr("ledger_mismatch"));
@@ -92,7 +93,7 @@ TEST_F(Lists, Take64PostingsWithTheLongestIds) {
   EXPECT_THAT(pay(more).error().detail, HasSubstr("at most 64"));
   more = list;
   for (Payment& payment : more) payment.reference(std::string(kReferenceBytesMax, 'r'));
-  EXPECT_THAT(pay(more).error().detail, HasSubstr("fewer or shorter"));
+  EXPECT_THAT(pay(more).error().detail, HasSubstr("too large"));
   base::tuning.begin_slow = 1;  // more busy accounts than there is room for
   EXPECT_EQ(must(pay(list)).back().available[1], 41);
   for (const Payment& payment : list)

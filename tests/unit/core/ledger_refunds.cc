@@ -50,11 +50,11 @@ TEST_F(Refunds, OfSeveralAccountsAreBoundForEach) {
   const std::vector list{transfer("first", world_usd, buyer_, 1),
                          Payment(split).debit(buyer_, 20).credit(shop_, 17).credit(world_usd, 3)};
   must(session.pay_linked(list));
-  EXPECT_THAT(refund("r", {split, 5}).error().detail, HasSubstr("expected postings"));
+  EXPECT_THAT(refund("r", {split, 5}).error().detail, HasSubstr("needs postings"));
   EXPECT_EQ(code_of(session.refund({split}, transfer("r", world_usd, buyer_, 4))),
             Code::refund_exceeded);
   EXPECT_THAT(session.refund({split}, transfer("r", shop_, world_usd, 1)).error().detail,
-              HasSubstr("other side"));
+              HasSubstr("can only credit"));
   must(session.refund({split}, transfer("r", world_usd, buyer_, 3)));
   must(refund("rest", {split}));
   must(refund("mate", {list[0].id()}));

@@ -58,7 +58,7 @@ class LimitsOfIds : public Limits {
 
 TEST_F(Limits, Ledgers) {
   fill([&](int i) { return small_.session.open_ledger("L" + std::to_string(i), 2); },
-       Code::book_full, "casbook resize gives the book more");
+       Code::book_full, "enlarge it with casbook resize");
   EXPECT_EQ(small_.book.ledgers().size(), small_.book.status().ledgers_max);
 }
 
@@ -68,7 +68,7 @@ TEST_F(Limits, Accounts) {
         return small_.session.open_account(account_id("more " + std::to_string(i)),
                                            {.ledger = "EUR"});
       },
-      Code::book_full, "casbook resize gives the book more");
+      Code::book_full, "enlarge it with casbook resize");
   EXPECT_EQ(small_.book.status().accounts, small_.book.status().accounts_max);
   EXPECT_EQ(code_of(small_.session.pay(payment(small_.fresh_id()))), kDone) << "the rest goes on";
 }
@@ -78,7 +78,7 @@ TEST_F(Limits, Leases) {
       [&](int i) {
         return small_.session.try_acquire("lease " + std::to_string(i), {.ttl = hours(1)});
       },
-      Code::book_full, "leases: ");
+      Code::book_full, "resize --leases");
   const std::vector<LeaseInfo> held = small_.book.leases();
   ASSERT_FALSE(held.empty());
   must(small_.session.release(held.front().lease));
@@ -89,7 +89,7 @@ TEST_F(Limits, Leases) {
 TEST_F(Limits, ReEntriesOfALease) {
   const AcquireOptions options{.ttl = hours(1)};
   fill([&](int) { return small_.session.try_acquire("lease", options); }, Code::book_full,
-       "release some");
+       "release it first");
   const LeaseInfo info = must(small_.book.lease("lease"));
   EXPECT_EQ(info.count, kLeaseCountMax);
   must(small_.session.release(info.lease));
@@ -103,7 +103,7 @@ TEST_F(LimitsOfIds, PaymentIdsOfTheWindow) {
         refused = small_.fresh_id();
         return small_.session.pay(payment(refused));
       },
-      Code::payment_window_full, "more payments");
+      Code::payment_window_full, "casbook resize");
   const Amount before = small_.available(a_);
   EXPECT_EQ(code_of(small_.session.pay(payment(refused))), Code::payment_window_full);
   EXPECT_EQ(small_.available(a_), before);
@@ -115,7 +115,7 @@ TEST_F(LimitsOfIds, PaymentIdsOfTheWindow) {
 TEST_F(Limits, RecordsThatAFollowerHolds) {
   LogFollower follower = must(small_.book.follow("slow", FullPolicy::refuse_payments));
   fill([&](int) { return small_.session.pay(payment(small_.fresh_id())); }, Code::backpressure,
-       "follower");
+       "subscriber");
   const PaymentId refused = small_.fresh_id();
   EXPECT_EQ(code_of(small_.session.pay(payment(refused))), Code::backpressure);
   EXPECT_EQ(code_of(small_.book.lookup(refused)), Code::payment_missing);
@@ -131,7 +131,7 @@ TEST_F(Limits, Followers) {
         if (follower) all.push_back(std::move(*follower));
         return follower ? Result<void>() : Result<void>(follower.error());
       },
-      Code::followers_full, "registration");
+      Code::followers_full, "casbook unfollow");
   EXPECT_EQ(all.size(), kFollowersMax);
   all.back().remove();
   EXPECT_EQ(code_of(small_.book.follow("another", FullPolicy::drop_follower)), kDone);
@@ -145,7 +145,7 @@ TEST_F(Limits, Sessions) {
         if (session) all.push_back(std::move(*session));
         return session ? Result<void>() : Result<void>(session.error());
       },
-      Code::sessions_full, "more sessions");
+      Code::sessions_full, "casbook resize");
   all.pop_back();
   EXPECT_EQ(code_of(small_.book.open_session()), kDone);
 }
@@ -158,7 +158,7 @@ TEST_F(Limits, Attachments) {
         if (book) all.push_back(std::move(*book));
         return book ? Result<void>() : Result<void>(book.error());
       },
-      Code::attachments_full, "observing");
+      Code::attachments_full, "more sessions");
   EXPECT_EQ(code_of(Book::observe("book", small_.directory.path())), kDone) << "readers need none";
   all.pop_back();
   EXPECT_EQ(code_of(Book::attach("book", small_.directory.path())), kDone);
@@ -188,7 +188,7 @@ TEST_F(Limits, Terms) {
     const Result<void> opened = small_.book.set_quarantine(false);
     if (opened) continue;
     EXPECT_EQ(opened.error().code, Code::book_full);
-    EXPECT_THAT(opened.error().message(), HasSubstr("terms: "));
+    EXPECT_THAT(opened.error().message(), HasSubstr("32,767 terms"));
     break;
   }
   EXPECT_EQ(small_.book.status().term, kTermMax);

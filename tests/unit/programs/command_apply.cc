@@ -82,15 +82,18 @@ TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
             "line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
             "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 "
             "decimals\",true,alice,bob,0.005,CZK\n"
-            "4,self,bad_argument,credit account: expected another account than the one debited,"
-            "true,alice,alice,1,CZK\n"
-            "5,none,account_missing,credit account,false,alice,carol,1,CZK\n"
-            "6,gold,ledger_missing,\"ledger \"\"XAU\"\"\",false,alice,bob,1,XAU\n"
-            "7,poor,insufficient_available,too little is available,true,alice,bob,1000,CZK\n"
+            "4,self,bad_argument,credit account: expected a different account from the debit "
+            "account,true,alice,alice,1,CZK\n"
+            "5,none,account_missing,\"credit account \"\"carol\"\" does not exist\","
+            "false,alice,carol,1,CZK\n"
+            "6,gold,ledger_missing,\"the book has no ledger \"\"XAU\"\"\","
+            "false,alice,bob,1,XAU\n"
+            "7,poor,insufficient_available,the account has insufficient available "
+            "funds,true,alice,bob,1000,CZK\n"
             "8,less,bad_argument,\"expected 5 fields, got 4\",true,alice,bob,1\n"
             "9,good,payment_conflict,differs in: posting 1: amount,true,alice,bob,11,CZK\n"
-            "10,\"st\"\"ay\",bad_argument,a quote inside a field that is not "
-            "quoted,true,alice,bob,1,CZK\n"
+            "10,\"st\"\"ay\",bad_argument,an unquoted field contains a quotation "
+            "mark,true,alice,bob,1,CZK\n"
             "11,,bad_argument,\"payment id: id \"\"\"\": expected 1 to 40 bytes without control "
             "characters\",true,alice,bob,1,CZK\n");
   EXPECT_EQ(available("bob"), "11.00");
@@ -289,7 +292,7 @@ TEST_F(CommandApplyKilled, WorkersThatDieWithoutAnAnswerAreGivenUp) {
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("unanswered"), 2);
   EXPECT_EQ(ended.object().at("workers_killed"), 5);
-  EXPECT_NE(ended.err.find("again and again"), ended.err.npos) << ended.err;
+  EXPECT_NE(ended.err.find("died repeatedly"), ended.err.npos) << ended.err;
   EXPECT_EQ(apply(text).object().at("executed"), 2);
 }
 

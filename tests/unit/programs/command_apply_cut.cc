@@ -57,7 +57,7 @@ TEST_F(CommandApplyCut, ALastRowIsPaidOnlyWhenItsLastFieldCannotBeCut) {
     const auto rows = ended.object().at("rows").get<int>();
     EXPECT_EQ(ended.object().at("executed"), rows - (is_cut ? 1 : 0)) << text;
     const std::string line = std::to_string(rows + 1);
-    EXPECT_EQ(ended.err.find("line " + line + ": the file seems to be cut") != ended.err.npos,
+    EXPECT_EQ(ended.err.find("line " + line + ": the file seems to be truncated") != ended.err.npos,
               is_cut)
         << text << ended.err;
     EXPECT_EQ(rejects().find("\n" + line + ",") != std::string::npos, is_cut) << text << rejects();
@@ -95,7 +95,7 @@ TEST_F(CommandApplyCut, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
     const Ended ended = apply(text);
     EXPECT_EQ(ended.exit_code, 2) << text;
     EXPECT_NE(ended.err.find(message), ended.err.npos) << ended.err;
-    EXPECT_NE(ended.err.find(text.empty() ? "empty" : "cut"), ended.err.npos) << ended.err;
+    EXPECT_NE(ended.err.find(text.empty() ? "empty" : "truncated"), ended.err.npos) << ended.err;
   }
   EXPECT_EQ(available("bob"), "0.00");
 }
@@ -110,9 +110,9 @@ TEST_F(CommandApplyCut, OtherRowsOrTotalsThanExpectedPayNothing) {
     std::string message;
   };
   const Case refused[] = {
-      {one, {"--expect-rows", "3"}, "--expect-rows: expected 3 rows, the file has 2"},
-      {one, {"--expect-rows", "1"}, "--expect-rows: expected 1 row, the file has 2"},
-      {one, {"--expect-total", "3.26"}, "expected 3.26 CZK, the file has 3.25 CZK"},
+      {one, {"--expect-rows", "3"}, "--expect-rows: expected 3 rows, but the file has 2"},
+      {one, {"--expect-rows", "1"}, "--expect-rows: expected 1 row, but the file has 2"},
+      {one, {"--expect-total", "3.26"}, "expected 3.26 CZK, but the file has 3.25 CZK"},
       {one, {"--expect-total", "3,25"}, "--expect-total: amount \"3,25\""},
       {one, {"--expect-total", "EUR=3.25"}, "no ledger \"EUR\""},
       {one, {"--expect-total", "3.25", "--expect-total", "CZK=3.25"}, "given twice for CZK"},
@@ -120,8 +120,8 @@ TEST_F(CommandApplyCut, OtherRowsOrTotalsThanExpectedPayNothing) {
       {one, {"--expect-total", "3.25", "--expect-rows", "1"}, "--expect-rows"},
       {two, {"--expect-total", "3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
       {two, {"--expect-total", "CZK=3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
-      {one + "d,bank,bob,1", {"--expect-rows", "3"}, "line 4: the file seems to be cut"},
-      {kApplyHeader, {"--expect-total", "1"}, "expected 1.00 CZK, the file has 0.00 CZK"}};
+      {one + "d,bank,bob,1", {"--expect-rows", "3"}, "line 4: the file seems to be truncated"},
+      {kApplyHeader, {"--expect-total", "1"}, "expected 1.00 CZK, but the file has 0.00 CZK"}};
   for (const auto& [text, options, message] : refused) {
     Words all = options;
     all.push_back("--open-accounts");

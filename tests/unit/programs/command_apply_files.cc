@@ -27,7 +27,7 @@ TEST_F(CommandApplyFiles, AFolderIsNoFile) {
 TEST_F(CommandApplyFiles, TheRejectsNeverReplaceTheFileOrADevice) {
   const Ended itself = apply(kApplyHeader, {"--rejects", bench_.directory() + "/./rows.csv"});
   EXPECT_EQ(itself.exit_code, 2);
-  EXPECT_NE(itself.err.find("--rejects: expected another file"), itself.err.npos) << itself.err;
+  EXPECT_NE(itself.err.find("--rejects: expected a path other"), itself.err.npos) << itself.err;
   EXPECT_EQ(read(file()), kApplyHeader);
   const std::string device = bench_.directory() + "/device";
   std::filesystem::create_symlink("/dev/null", device);

@@ -57,7 +57,7 @@ TEST_F(ApplyForms, NoPartOfAFileIsReadByTheRulesOfAnother) {
   expect_refused(kCommas + "p,bank,bob,1.500,CZK\nq,bank,bob,1.250.000,CZK\n", "ambiguous");
   expect_refused(
       kCommas + "p,bank,bob,1,CZK\n\xef\xbb\xbfid,to,from,amount,ledger\nq,bob,bank,9,CZK\n",
-      "line 3: another header");
+      "line 3: this header differs");
   EXPECT_EQ(available("bob"), "0.00");
   run({"ledger", "open", "b", "CLP", "--scale", "0"});
   expect_refused(kCommas + "p,x,y,15.000,CLP\n", "ambiguous", 1);
@@ -84,7 +84,7 @@ TEST_F(ApplyForms, ACheckWarnsOfMoreRowsThanTheWindowTakes) {
   run({"resize", "b", "--payments", "100"});
   std::string rows = kCommas;
   for (int i = 0; i < 500; ++i) rows += "p" + std::to_string(i) + ",bank,bob,1,CZK\n";
-  EXPECT_THAT(apply(rows, {"--check"}).err, HasSubstr("the window has room for about"));
+  EXPECT_THAT(apply(rows, {"--check"}).err, HasSubstr("has space for only about"));
 }
 
 TEST_F(ApplyForms, OrdinaryFormsAreTheSamePayment) {
@@ -93,7 +93,7 @@ TEST_F(ApplyForms, OrdinaryFormsAreTheSamePayment) {
       fields_of(apply(kCommas + row + "\n", {"--open-accounts"}), "accounts_opened first_opened/0"),
       "1 Gärtner");
   EXPECT_EQ(fields_of(shell("gzip <rows.csv | $0 apply b - --json"), "replayed"), "1");
-  EXPECT_THAT(shell("gzip <rows.csv | head -c -4 | $0 apply b -").err, HasSubstr("cut or damaged"));
+  EXPECT_THAT(shell("gzip <rows.csv | head -c -4 | $0 apply b -").err, HasSubstr("truncated"));
   std::string utf16 = "\xff\xfe";
   for (const char c : "id\tfrom\tto\tamount\tledger\np\tbank\tG\xe4rtner\t1480.25\tCZK\n"s)
     utf16 += {c, '\0'};
@@ -136,7 +136,7 @@ TEST_F(ApplyForms, NamesInCodePagesStayReadableAndNoIdIsPaidUnderTwoReadings) {
 
 TEST_F(ApplyForms, WhatCanBeReadInTwoWaysIsNotPaid) {
   expect_refused(kSemicolons + "a;bank;bob;1;CZK\nb;bank;bob;1.230;CZK\n",
-                 "1230 with a mark between the thousands (--decimal comma), or 1.230 with");
+                 "1230 with a thousands separator (--decimal comma), or 1.230 with");
   expect_refused(kCommas + "a,bank,bob,1.000,CZK\nb,bank,bob,\"1,50\",CZK\n", "line 2: amount");
   expect_refused(kCommas + "a,bank,bob,\"1,000\",CZK\n", "ambiguous", 1);
   expect_refused("id,from,to,amount,ledger,date\na,bank,bob,1,CZK,03/04/2026\n",
@@ -144,7 +144,8 @@ TEST_F(ApplyForms, WhatCanBeReadInTwoWaysIsNotPaid) {
   expect_refused("id,from,to,ledger,amount,note\na,bank,bob,CZK,1,480.25,\n", "expected 6 fields",
                  1);
   expect_refused("id,from,to,ledger,amount,\na,bank,bob,CZK,1,480.25\n", "expected 5 fields", 1);
-  expect_refused("id;from;to;ledger;amount\na;bank;none;CZK;2,50\nb;bank;bob;CZK;1.48", "cut", 1);
+  expect_refused("id;from;to;ledger;amount\na;bank;none;CZK;2,50\nb;bank;bob;CZK;1.48", "truncated",
+                 1);
   expect_refused("id,from,payer,to,amount,ledger\n", "one of: from, payer");
   expect_refused("a,bank,bob,1,CZK\n" + kCommas, "above the header");
   EXPECT_EQ(available("bob"), "0.00");
@@ -194,7 +195,7 @@ TEST_F(ApplyForms, OtherFilesAreNamedAndPayNothing) {
   std::string deep;
   for (int i = 0; i < 300; ++i) deep += "<a>";
   const std::pair<std::string, const char*> files[] = {
-      {xml.substr(0, xml.size() - 5), "cut or broken"},
+      {xml.substr(0, xml.size() - 5), "truncated or malformed"},
       {"<!DOCTYPE a [<!ENTITY b 'c'>]>" + xml, "DOCTYPE"},
       {replaced(xml, ">4<", ">5<"), "NbOfTxs"},
       {replaced(xml, ">6<", ">6.01<"), "CtrlSum"},
@@ -220,7 +221,7 @@ TEST_F(ApplyForms, AFileThatGrowsIsRefused) {
       [&] {
         Started started(bench_.program(), check);
         await([&] { return writer << std::endl, started.has_ended(); });
-        return started.wait().err.find("grows") != std::string::npos;
+        return started.wait().err.find("changed while") != std::string::npos;
       },
       30));
 }

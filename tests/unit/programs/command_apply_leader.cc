@@ -67,7 +67,7 @@ TEST_F(ApplyInAGroup, EndsWithWhoLeadsWhenAnotherWins) {
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("refused"), 0);
   EXPECT_EQ(ended.object().at("executed").dump() + ".00", available("bob"));
-  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 leads: apply the same file there"));
+  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
 }
 
 TEST_F(ApplyInAGroup, CallsNoRowExecutedThatAMajorityLacks) {
@@ -82,9 +82,9 @@ TEST_F(ApplyInAGroup, IsRefusedWholeWhereThisHostNeverLed) {
   const Ended ended = apply(rows(3), {"--wait", "1h"});
   EXPECT_EQ(ended.exit_code, 1);
   EXPECT_EQ(ended.object().at("reasons").at("not_leader"), 3);
-  EXPECT_THAT(rejects(), HasSubstr("node 2 at 10.0.0.2:7400 leads"));
+  EXPECT_THAT(rejects(), HasSubstr("node 2 at 10.0.0.2:7400 is the leader"));
   replicate::announce_leader(*store_, {0, 0, ""});
-  EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("no leader is known here"));
+  EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("knows of no leader"));
 }
 
 TEST_F(ApplyInAGroup, ABookIsNeverMissingWhileItsFileIsExchanged) {

@@ -48,8 +48,8 @@ TEST_F(CommandBooks, CreateTakesThePaymentsOfADay) {
   EXPECT_EQ(made.at("payments_long_ids"), 300);
   EXPECT_EQ(made.at("payments"), 1500);
   EXPECT_NE(create({"create", "d", "--payments-per-day", "864"})
-                .out.find("payments  4320 in 24h, 0.05 per second; with ids of more than 16 bytes "
-                          "864"),
+                .out.find("payments  4320 in 24h, 0.05 per second, or 864 with IDs of more than "
+                          "16 bytes"),
             std::string::npos);
   for (const Words& wrong :
        {Words{"--payments-per-day", "0"}, Words{"--payments-per-day", "5", "--payments", "5"}}) {

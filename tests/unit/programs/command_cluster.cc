@@ -133,7 +133,7 @@ TEST_F(CommandCluster, AKeyGetsItsDirectory) {
 TEST_F(CommandCluster, StatusOfABookWithoutOneSaysSo) {
   const Ended text = run({"cluster", "status", "b"});
   EXPECT_EQ(text.exit_code, 0) << text.err;
-  EXPECT_EQ(text.out, "cluster  none: this host alone keeps the book\n");
+  EXPECT_EQ(text.out, "cluster  none: the book is on this host only\n");
   const nlohmann::json object = run({"cluster", "status", "b", "--json"}).object();
   EXPECT_EQ(object, (nlohmann::json{{"book", "b"}, {"cluster", nullptr}}));
   const Ended missing = run({"cluster", "status", "nobody"});
@@ -147,7 +147,8 @@ TEST_F(CommandCluster, QuorumWithoutOneIsRefusedAndNothingMoves) {
   EXPECT_EQ(refused.exit_code, 1);
   EXPECT_EQ(refused.object().at("outcome"), "level_unavailable");
   EXPECT_EQ(refused.object().at("final"), false);
-  EXPECT_EQ(refused.object().at("detail"), "no other host keeps this book");
+  EXPECT_EQ(refused.object().at("detail"),
+            "the level quorum needs a cluster, and this book is on a single host");
   EXPECT_EQ(run({"payment", "show", "b", "p"}).exit_code, 1);
   EXPECT_EQ(available("bob"), "0.00");
   EXPECT_EQ(pay("p", "bank", "bob", "1.00").object().at("replayed"), false);
@@ -173,10 +174,11 @@ TEST_F(CommandCluster, StatusSaysHowOftenAnotherDiskWasRefused) {
   ASSERT_TRUE(mapping);
   test_support::announce_leading(commit::Store(**mapping), 1);
   const auto status = [this] { return run({"cluster", "status", "b"}).out; };
-  EXPECT_THAT(status(), HasSubstr("0 answers of other disks\n"));
+  EXPECT_THAT(status(), HasSubstr("0 replies from nodes with an unexpected disk\n"));
   (*mapping)->replication().refused_disks.store_relaxed(3);
   EXPECT_THAT(status(),
-              HasSubstr("3 answers of other disks: a host that lost its disk needs a new id\n"));
+              HasSubstr("3 replies from nodes with an unexpected disk: a host that lost its disk "
+                        "needs a new node ID\n"));
   const nlohmann::json object = run({"cluster", "status", "b", "--json"}).object();
   EXPECT_EQ(object.at("cluster").at("network").at("refused_disks"), 3);
 }
@@ -216,8 +218,8 @@ TEST_F(CommandCluster, AKeyThatOthersMayReadServesNobody) {
     const Ended ended = serve(path("key"));
     EXPECT_EQ(ended.exit_code, 3) << std::oct << mode;
     EXPECT_THAT(ended.err, HasSubstr("no_permission"));
-    EXPECT_THAT(ended.err, HasSubstr("key file " + path("key") +
-                                     " is open to group or others; expected mode 0600 or 0400"));
+    EXPECT_THAT(ended.err,
+                HasSubstr("key file " + path("key") + " is accessible to the group or to others"));
   }
   EXPECT_FALSE(fs::exists(path("casbook.till"))) << "no book is made";
 }

@@ -218,7 +218,7 @@ TEST_F(CommandLedger, PostingsHaveToBalanceAndARetryNeedsItsTime) {
 
 TEST_F(CommandLedger, ALedgerSaysWhatItsScaleHolds) {
   EXPECT_THAT(type("ledger open b ETH --scale 18 --largest 1000", 2).err,
-              HasSubstr("--scale 15 holds it"));
+              HasSubstr("would fit with --scale 15"));
   EXPECT_EQ(ask("ledger list b", "ledger"), "CZK");
   EXPECT_EQ(ask("ledger open b ETH --scale 18 --largest 9", "largest"), "9.223372036854775807");
 }

@@ -106,7 +106,7 @@ TEST_F(CommandLog, SaysHowManyRecordsAFollowerMissed) {
   follower.signal(SIGINT);
   const Ended ended = follower.wait();
   EXPECT_EQ(ended.exit_code, 0);
-  EXPECT_NE(ended.err.find("records left the ring"), ended.err.npos) << ended.err;
+  EXPECT_NE(ended.err.find("records were skipped"), ended.err.npos) << ended.err;
 }
 
 TEST_F(CommandLog, HistoryIsThePaymentsOfOneAccount) {

@@ -136,7 +136,7 @@ TEST_F(CommandPast, WithoutAnArchiveSaysWhatIsGone) {
   EXPECT_EQ(fields_of(run("account list b --at " + first, 1), "outcome"), "past_missing");
   const Ended rest = run("statement b shop");
   EXPECT_EQ(fields_of(rest, "behind_gap payment balance"), "true 1; p2 3; 3");
-  EXPECT_THAT(rest.err, HasSubstr("missing are the records 1 to"));
+  EXPECT_THAT(rest.err, HasSubstr("missing the records 1 to"));
   EXPECT_THAT(fields_of(run("payment show b p1"), "record_missing"), HasSubstr("past_missing"));
 }
 

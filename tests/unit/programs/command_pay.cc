@@ -47,7 +47,9 @@ TEST_F(CommandPay, ARefusalSaysWhenToSendAgainAndWhichAccount) {
   EXPECT_EQ(refused.at("posting"), 0);
   EXPECT_EQ(refused.at("account"), "bob");
   EXPECT_EQ(refused.at("final"), true);
-  EXPECT_NE(poor.err.find("too little is available: account bob"), std::string::npos) << poor.err;
+  EXPECT_NE(poor.err.find("the account has insufficient available funds: account bob"),
+            std::string::npos)
+      << poor.err;
   const json missing = pay("q", "alice", "carol", "1").object();
   EXPECT_EQ(missing.at("retry"), "after_change");
   EXPECT_EQ(missing.at("account"), "carol");

@@ -62,6 +62,7 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
 TEST_F(CommandUsage, AMistypedWordIsNamedWithTheNearest) {
   expect_usage({"blaance", "b"}, {"did you mean casbook balance?"});
   expect_usage({"freeze", "b"}, {"casbook account freeze?"});
+  expect_usage({"transfer", "b"}, {"did you mean casbook pay", "casbook cluster transfer"});
   expect_usage({"ledger", "open", "b", "EUR", "--sacle", "2"}, {"\"--sacle\"", "mean --scale?"});
   expect_usage({"help", "hold", "viod"}, {"casbook hold void?"});
 }

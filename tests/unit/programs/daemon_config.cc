@@ -96,8 +96,8 @@ level = "warn"
 TEST_F(DaemonConfig, ARefusalNamesFileLineKeyAndWhatWasExpected) {
   const std::pair<const char*, const char*> wrong[] = {
       {"[journal]\nsegments = \"8MiB\"\n",
-       ":5: journal.segments: no such key; expected one of dir"},
-      {"[log]\nlevel = 3\n", ":5: log.level: expected a text in quotes, got 3"},
+       ":5: journal.segments: unknown key, expected one of dir"},
+      {"[log]\nlevel = 3\n", ":5: log.level: expected a string in quotes, got 3"},
       {"[arena]\naccounts = \"many\"\n",
        ":5: arena.accounts: expected a whole number, got \"many\""},
       {"[arena]\naccounts = -1\n", ":5: arena.accounts: expected a whole number, got -1"},
@@ -105,22 +105,22 @@ TEST_F(DaemonConfig, ARefusalNamesFileLineKeyAndWhatWasExpected) {
       {"[arena]\naccounts = 0\n", ":5: arena.accounts: expected 1 to 268435456, got 0"},
       {"[arena]\npayments_per_day = 0\n", ":5: arena.payments_per_day: expected 1 to"},
       {"[arena]\npayments = 5\npayments_per_day = 5\n",
-       ":5: arena.payments: expected it or arena.payments_per_day, not both"},
+       ":5: arena.payments: cannot be combined with arena.payments_per_day"},
       {"[arena]\nsessions = 1025\n", ":5: arena.sessions: expected 1 to 1024, got 1025"},
-      {"[arena]\nwindow = \"10\"\n", ":5: arena.window: expected a time like"},
+      {"[arena]\nwindow = \"10\"\n", ":5: arena.window: expected a duration like"},
       {"[arena]\nwindow = \"10ms\"\n", ":5: arena.window: expected 1s to 8784h, got 10ms"},
       {"[arena]\nmode = 640\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nmode = \"0999\"\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nowner = \"no such user\"\n", ":5: arena.owner: expected the name or number"},
       {"[checkpoint]\nevery_bytes = \"1GB\"\n", ":5: checkpoint.every_bytes: expected a size like"},
       {"[metrics]\naddress = \"0.0.0.0:9464\"\n",
-       ":5: metrics.address: expected an address of the l"},
-      {"[metrics]\naddress = \"127.0.0.1\"\n", ":5: metrics.address: expected an address of the l"},
+       ":5: metrics.address: expected a loopback address"},
+      {"[metrics]\naddress = \"127.0.0.1\"\n", ":5: metrics.address: expected a loopback address"},
       {"[metrics]\naddress = \"127.0.0.1:0\"\n",
-       ":5: metrics.address: expected an address of the l"},
+       ":5: metrics.address: expected a loopback address"},
       {"[log]\nlevel = \"loud\"\n",
        ":5: log.level: expected debug, info, warn or error, got \"loud\""},
-      {"[metric]\naddress = \"\"\n", ":4: metric: no such key; expected one of book, [arena], [jo"},
+      {"[metric]\naddress = \"\"\n", ":4: metric: unknown key, expected one of book, [arena], [jo"},
       {"[log\n", ":4: "},
   };
   for (const auto& [text, expected] : wrong) {
@@ -199,24 +199,24 @@ TEST_F(DaemonConfig, HostsOfAClusterAreRead) {
 
 TEST_F(DaemonConfig, ARefusalOfAClusterNamesFileLineKeyAndWhatWasExpected) {
   const std::pair<const char*, const char*> wrong[] = {
-      {"id = 7", ":5: cluster.id: expected a text in quotes, got 7"},
+      {"id = 7", ":5: cluster.id: expected a string in quotes, got 7"},
       {"id = \"\"", ":5: cluster.id: expected the name of the cluster"},
       {"id = \"0123456789012345678901234567890123456789012345678901234567890123x\"",
        ":5: cluster.id: expected up to 64 bytes, got 65"},
       {"node = \"1\"", ":6: cluster.node: expected a whole number, got \"1\""},
-      {"node = 4", ":6: cluster.node: expected the id of one of cluster.nodes, got 4"},
-      {"node = 0", ":6: cluster.node: expected the id of one of cluster.nodes, got 0"},
-      {"key_file = 0", ":8: cluster.key_file: expected a text in quotes, got 0"},
-      {"key_file = \"\"", ":8: cluster.key_file: expected a file made by casbook cluster keygen"},
+      {"node = 4", ":6: cluster.node: expected the ID of one of the nodes in cluster.nodes, got 4"},
+      {"node = 0", ":6: cluster.node: expected the ID of one of the nodes in cluster.nodes, got 0"},
+      {"key_file = 0", ":8: cluster.key_file: expected a string in quotes, got 0"},
+      {"key_file = \"\"", ":8: cluster.key_file: expected the path of a key file"},
       {"mode = \"broadcast\"",
        ":9: cluster.mode: expected \"multicast\" or \"unicast\", got \"broadcast\""},
-      {"interface = 0", ":9: cluster.interface: expected a text in quotes, got 0"},
+      {"interface = 0", ":9: cluster.interface: expected a string in quotes, got 0"},
       {"group = \"10.0.0.9:7401\"", ":9: cluster.group: expected a multicast address with a port"},
       {"group = \"239.192.7.1\"", ":9: cluster.group: expected a multicast address with a port"},
       {"group = \"239.192.7.1:0\"", ":9: cluster.group: expected a multicast address with a port"},
       {"group = \"224.0.0.251:7401\"",
        ":9: cluster.group: expected a multicast address with a port"},
-      {"election_timeout = 150", ":9: cluster.election_timeout: expected a time like"},
+      {"election_timeout = 150", ":9: cluster.election_timeout: expected a duration like"},
       {"election_timeout = \"49ms\"",
        ":9: cluster.election_timeout: expected 50ms to 1m, got 49ms"},
       {"election_timeout = \"61s\"", ":9: cluster.election_timeout: expected 50ms to 1m, got 61s"},
@@ -232,19 +232,17 @@ TEST_F(DaemonConfig, ARefusalOfAClusterNamesFileLineKeyAndWhatWasExpected) {
       {"catch_up_bytes_per_second = -1",
        ":9: cluster.catch_up_bytes_per_second: expected a size like \"64MiB\", got -1"},
       {"lag_soft_bytes = true", ":9: cluster.lag_soft_bytes: expected a size like"},
-      {"lag_soft_bytes = 65535",
-       ":9: cluster.lag_soft_bytes: expected 64KiB to 1TiB, got 65535B"},
+      {"lag_soft_bytes = 65535", ":9: cluster.lag_soft_bytes: expected 64KiB to 1TiB, got 65535B"},
       {"lag_soft_bytes = \"512MiB\"",
        ": cluster.lag_hard_bytes: expected 512MiB to 1TiB, got 256MiB"},
-      {"lag_hard_bytes = \"8MiB\"",
-       ":9: cluster.lag_hard_bytes: expected 16MiB to 1TiB, got 8MiB"},
+      {"lag_hard_bytes = \"8MiB\"", ":9: cluster.lag_hard_bytes: expected 16MiB to 1TiB, got 8MiB"},
       {"lag_hard_bytes = \"1025GiB\"",
        ":9: cluster.lag_hard_bytes: expected 16MiB to 1TiB, got 1025GiB"},
       {"digest_bytes_per_second = \"8MB\"",
        ":9: cluster.digest_bytes_per_second: expected a size like"},
       {"digest_bytes_per_second = \"1025MiB\"",
        ":9: cluster.digest_bytes_per_second: expected 0B to 1GiB, got 1025MiB"},
-      {"keyfile = \"/etc/till.key\"", ":9: cluster.keyfile: no such key; expected one of id, node"},
+      {"keyfile = \"/etc/till.key\"", ":9: cluster.keyfile: unknown key, expected one of id, node"},
   };
   for (const auto& [line, expected] : wrong)
     EXPECT_THAT(refusal(cluster_with(line)), HasSubstr(path() + expected)) << line;
@@ -270,9 +268,9 @@ TEST_F(DaemonConfig, NodesAreThreeOrFiveThatDiffer) {
       {list_of_nodes({{1, one}, {2, two}, {3, three}, {4, "10.0.0.4:7400"}}),
        "expected three or five nodes, got 4"},
       {list_of_nodes({{1, one}, {2, two}, {2, three}}),
-       "expected ids and addresses that differ, got id 2"},
+       "each node needs its own ID and address, but node 2"},
       {list_of_nodes({{1, one}, {2, two}, {3, two}}),
-       "expected ids and addresses that differ, got id 3, address \"10.0.0.2:7400\" twice"},
+       "each node needs its own ID and address, but node 3 at \"10.0.0.2:7400\" repeats"},
       {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3"}}),
        "expected an IPv4 address with a port, like \"10.0.0.1:7400\", got \"10.0.0.3\""},
       {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3:0"}}), "expected an IPv4 address"},
@@ -302,8 +300,9 @@ TEST_F(DaemonConfig, ANodeThatJoinsNamesOneToSixteen) {
     EXPECT_EQ(must(read(joining(count))).cluster.nodes.size(), static_cast<size_t>(count));
   for (const int count : {1, 17})
     EXPECT_THAT(refusal(joining(count)),
-                HasSubstr(path() + ":7: cluster.nodes: expected this node and those that it may "
-                                   "ask, up to 16, got " +
+                HasSubstr(path() +
+                          ":7: cluster.nodes: expected 2 to 16 nodes (this node and the "
+                          "members that it may ask for a copy of the book), got " +
                           std::to_string(count)));
 }
 
@@ -321,7 +320,8 @@ TEST_F(DaemonConfig, AClusterWithoutANameIsNone) {
               HasSubstr(":1: cluster: expected a table"));
   Config config{.book = "till", .journal = {.directory = "here"}};
   config.cluster.node = 1;
-  EXPECT_EQ(check_config(config).error().detail, "cluster.id: expected the name of the cluster");
+  EXPECT_THAT(check_config(config).error().detail,
+              testing::StartsWith("cluster.id: expected the name of the cluster"));
 }
 
 TEST_F(DaemonConfig, SegmentsHaveTheirRangeAndGranule) {
@@ -335,7 +335,7 @@ TEST_F(DaemonConfig, SegmentsHaveTheirRangeAndGranule) {
 }
 
 TEST_F(DaemonConfig, WhatIsMissingIsNamedToo) {
-  EXPECT_THAT(refusal("book = \"till\"\n"), HasSubstr("till.toml: journal.directory: expected"));
+  EXPECT_THAT(refusal("book = \"till\"\n"), HasSubstr("till.toml: journal.directory: this key"));
   EXPECT_THAT(refusal("[journal]\ndirectory = \"/srv\"\n"), HasSubstr("till.toml: book: expected"));
   EXPECT_THAT(refusal("journal = 1\nbook = \"till\"\n"),
               HasSubstr(":1: journal: expected a table"));
@@ -343,7 +343,7 @@ TEST_F(DaemonConfig, WhatIsMissingIsNamedToo) {
 
 TEST_F(DaemonConfig, AFileThatCannotBeReadIsNoBadArgument) {
   EXPECT_EQ(code_of(read_config(path())), Code::io_error);
-  EXPECT_THAT(read_config(path()).error().detail, HasSubstr(path()));
+  EXPECT_THAT(read_config(path()).error().detail, HasSubstr(path() + " does not exist"));
   EXPECT_EQ(code_of(read_config(directory_.path())), Code::io_error) << "a directory";
 }
 

@@ -39,7 +39,7 @@ TEST(JournalPlace, InSharedMemoryIsRefusedWithItsNameAndWhatIsExpected) {
   const auto placed = expect_disk(shm.path() + "/journal");  // to be made yet
   ASSERT_EQ(code_of(placed), Code::bad_argument);
   EXPECT_THAT(placed.error().detail, HasSubstr(shm.path() + "/journal is on a tmpfs"));
-  EXPECT_THAT(placed.error().detail, HasSubstr("expected a disk"));
+  EXPECT_THAT(placed.error().detail, HasSubstr("Use a directory on a disk"));
 
   Config config;
   config.book = "book";

@@ -78,7 +78,7 @@ TEST_F(LiveKeysOfAFile, StayWhereItIsNotRight) {
   refused("format_newer");
   // Another key from one moment to the next: the other hosts would not be heard any more.
   std::ofstream(path_, std::ios::trunc) << "casbook-cluster-key-1 " << std::string(64, 'a') << "\n";
-  refused("swap before you drop");
+  refused("Reload after `keygen --swap` and before `keygen --drop`");
   ASSERT_EQ(chmod(path_.c_str(), 0644), 0);
   refused("no_permission");
   ASSERT_EQ(unlink(path_.c_str()), 0);

@@ -222,7 +222,7 @@ TEST_F(DaemonMetrics, AnAddressInUseIsATroubleUntilItIsFree) {
   const auto server = serve(address);
   ASSERT_EQ(standing_troubles().size(), 1u);
   EXPECT_THAT(standing_troubles()[0].text,
-              HasSubstr("cannot listen at " + address + ": Address already in use"));
+              HasSubstr("cannot listen on " + address + ": Address already in use"));
   other.reset();
   ASSERT_TRUE(await([] { return standing_troubles().empty(); }));
   EXPECT_THAT(get_page(port, "/healthz"), HasSubstr("200 OK"));

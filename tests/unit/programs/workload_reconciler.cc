@@ -72,8 +72,8 @@ TEST_F(Reconciliation, FindsMoneyThatMovedTwice) {
   const Answer told = pay(payment(1));
   pay(payment(2));
   EXPECT_THAT(judge(payment(1), told).problems,
-              ElementsAre(HasSubstr("has 80, its payments come to 90"),
-                          HasSubstr("has 20, its payments come to 10")));
+              ElementsAre(HasSubstr("has 80, but its payments add up to 90"),
+                          HasSubstr("has 20, but its payments add up to 10")));
 }
 
 TEST_F(Reconciliation, HoldsABookAgainstTheJournalsOfClients) {
@@ -94,7 +94,7 @@ TEST_F(Reconciliation, HoldsABookAgainstTheJournalsOfClients) {
   EXPECT_THAT(problems(), IsEmpty());
   EXPECT_FALSE(journal->end(3, {1})) << "it was told of another position";
   EXPECT_TRUE(journal->end(4, {1}));
-  EXPECT_THAT(problems(), ElementsAre(HasSubstr("is in the book with another answer")));
+  EXPECT_THAT(problems(), ElementsAre(HasSubstr("is in the book with a different result")));
 }
 
 }  // namespace

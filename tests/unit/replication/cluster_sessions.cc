@@ -361,7 +361,7 @@ TEST_F(Moving, SessionsAndBooksGoToTheNewFile) {
   move([&] {
     const auto refused = pay(3);
     EXPECT_EQ(code_of(refused), Code::not_leader);
-    EXPECT_THAT(refused.error().detail, HasSubstr("on its way"));
+    EXPECT_THAT(refused.error().detail, HasSubstr("rebuilding"));
     EXPECT_EQ(code_of(book_.session.try_acquire("till")), Code::not_leader);
     EXPECT_EQ(book_.available(a_), 2) << "as before, until the new file is there";
     EXPECT_EQ(must(attached.balance(a_)).available, 2);

@@ -1,5 +1,5 @@
 // Consensus while its members change: what libraft leaves open, each with the guard and without
-// (node/README.md, D1 and D22 to D25), and by chance, under loss, crashes and slow disks.
+// (raft/README.md, D1 and D22 to D25), and by chance, under loss, crashes and slow disks.
 //
 //   CASBOOK_CONSENSUS_SEEDS=N   so many (200)
 //   CASBOOK_SEED=N              only this one
@@ -196,7 +196,7 @@ TEST(ChangeToOneVoter, IsRefused) {
   const auto refused =
       cluster.at(leads).submit(std::make_shared<LogEntry>(entry), cluster.now_ms());
   ASSERT_FALSE(refused);
-  EXPECT_THAT(refused.error().detail, HasSubstr("1 voters"));
+  EXPECT_THAT(refused.error().detail, HasSubstr("would leave 1"));
 }
 
 TEST(StandBy, VotesWhereACandidateCountsIt) {

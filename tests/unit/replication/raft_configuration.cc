@@ -31,7 +31,7 @@ TEST(ConsensusConfiguration, RefusesWhatCannotVote) {
   EXPECT_THAT(detail({{1, "a", ServerRole::standby}}), HasSubstr("0 voters of 1 members"));
   EXPECT_THAT(detail({{0, "a"}, {2, "b"}}), HasSubstr("ascending"));
   EXPECT_THAT(detail({{2, "a"}, {2, "b"}}), HasSubstr("ascending"));
-  EXPECT_THAT(detail({{1, "a"}, {2, "a"}}), HasSubstr("twice"));
+  EXPECT_THAT(detail({{1, "a"}, {2, "a"}}), HasSubstr("used by two nodes"));
   EXPECT_THAT(detail({{1, ""}, {2, "b"}}), HasSubstr("printable"));
   EXPECT_THAT(detail({{1, "a\n"}, {2, "b"}}), HasSubstr("\"a\\x0a\""));
   EXPECT_THAT(detail({{1, std::string(256, 'a')}, {2, "b"}}), HasSubstr("1 to 255"));

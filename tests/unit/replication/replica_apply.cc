@@ -200,30 +200,30 @@ TEST_F(ReplicaDivergence, OfWhatIsThereAlreadyIsNamed) {
   const std::string detail =
       error_of(follower_, with_record(last_, 1, [](log::Record& record) { ++record.time_ms; }));
   EXPECT_THAT(detail, HasSubstr("lsn " + std::to_string(last_.first_lsn + 1)));
-  EXPECT_THAT(detail, HasSubstr("other content"));
+  EXPECT_THAT(detail, HasSubstr("different content"));
 }
 TEST_F(ReplicaDivergence, AHoleIsNamed) {
   leader_.pay(10);
   EXPECT_THAT(error_of(follower_, leader_.entries(3000).back()),
-              HasSubstr("the next one here is lsn " + std::to_string(last_.first_lsn)));
+              HasSubstr("book expects lsn " + std::to_string(last_.first_lsn)));
 }
 TEST_F(ReplicaDivergence, AnEarlierTermIsNamed) {
   LogEntry entry = with_record(last_, 0, [](log::Record& record) {
     record.position = Position::of(2, record.position.lsn());
   });
   entry.term = 2;
-  EXPECT_THAT(error_of(follower_, entry), HasSubstr("this arena is in term 3"));
+  EXPECT_THAT(error_of(follower_, entry), HasSubstr("book is in term 3"));
 }
 TEST_F(ReplicaDivergence, BytesThatAreNoRecordsAreNamed) {
   LogEntry entry = last_;
   entry.body[entry.body.size() - 9] ^= std::byte{1};
-  EXPECT_THAT(error_of(follower_, entry), HasSubstr("not the records"));
+  EXPECT_THAT(error_of(follower_, entry), HasSubstr("its count of records"));
   entry = last_;
   entry.body.resize(entry.body.size() - 8);
-  EXPECT_THAT(error_of(follower_, entry), HasSubstr("not the records"));
+  EXPECT_THAT(error_of(follower_, entry), HasSubstr("its count of records"));
   entry = last_;
   --entry.count;
-  EXPECT_THAT(error_of(follower_, entry), HasSubstr("not the records"));
+  EXPECT_THAT(error_of(follower_, entry), HasSubstr("its count of records"));
 }
 TEST_F(ReplicaDivergence, WriteSetsThatNobodyMakesAreNamed) {
   const auto first = [&](const std::function<void(log::Record&)>& change) {
@@ -233,7 +233,7 @@ TEST_F(ReplicaDivergence, WriteSetsThatNobodyMakesAreNamed) {
   EXPECT_THAT(first([](log::Record& r) { std::swap(r.changes[0], r.changes[1]); }),
               HasSubstr("out of order"));
   EXPECT_THAT(first([](log::Record& r) { r.changes[1] = r.changes[0]; }), HasSubstr("named twice"));
-  EXPECT_THAT(first([](log::Record& r) { r.changes[0].where |= 7; }), HasSubstr("a mode"));
+  EXPECT_THAT(first([](log::Record& r) { r.changes[0].where |= 7; }), HasSubstr("invalid mode"));
 }
 // And is applied as it is after all of them: nothing was changed by what was refused.
 TEST_F(ReplicaDivergence, LeavesTheArenaAsItWas) {
@@ -357,7 +357,7 @@ TEST_F(ReplicaApply, WhoLedAndLostNothingFollowsInPlace) {
 TEST_F(ReplicaApply, AnOpenBookIsNotAppliedTo) {
   EXPECT_THAT(
       error_of(leader_.replica, {.index = 1, .term = 3, .first_lsn = 1, .count = 1, .body = {}}),
-      HasSubstr("not the records"));
+      HasSubstr("its count of records"));
   leader_.pay(1);
   auto entries = leader_.entries(1);
   apply_all(follower_, {entries.begin(), entries.end() - 1});

@@ -133,9 +133,9 @@ TEST(Add, OfAMemberIsDoneOrRefused) {
   EXPECT_EQ(node.next().kind, Step::Kind::none);
   EXPECT_EQ(node.answer(*same), "done");
   EXPECT_THAT(node.refusal({.kind = Kind::add, .id = 3, .address = kFourth}),
-              HasSubstr("ID 3: node 3 is a member at 10.0.0.3:7400; expected another id"));
+              HasSubstr("ID 3: node 3 is already a member at 10.0.0.3:7400. Choose another ID"));
   EXPECT_THAT(node.refusal({.kind = Kind::add, .id = 4, .address = "10.0.0.3:7400"}),
-              HasSubstr("is there twice"));
+              HasSubstr("is used by two nodes"));
 }
 
 TEST(Remove, LeavesTwoVotersAtLeast) {
@@ -144,7 +144,7 @@ TEST(Remove, LeavesTwoVotersAtLeast) {
   node.take(node.next());
   EXPECT_EQ(node.next().kind, Step::Kind::none);
   EXPECT_EQ(node.answer(*ticket), "done");
-  EXPECT_THAT(node.refusal({.kind = Kind::remove, .id = 2}), HasSubstr("1 voters; expected 2"));
+  EXPECT_THAT(node.refusal({.kind = Kind::remove, .id = 2}), HasSubstr("at least 2 voters"));
   EXPECT_THAT(node.refusal({.kind = Kind::remove, .id = 3}),
               HasSubstr("ID 3: expected a member, one of 1, 2"));
 }
@@ -230,12 +230,12 @@ TEST(Transfer, ThatNobodyTakesIsGivenUp) {
   EXPECT_EQ(node.next().kind, Step::Kind::none);
   node.is_transferring = false;
   EXPECT_EQ(node.next().kind, Step::Kind::none);
-  EXPECT_THAT(node.answer(*ticket), HasSubstr("node 3 did not take the lead"));
+  EXPECT_THAT(node.answer(*ticket), HasSubstr("node 3 did not become the leader"));
   node.away.insert(2);
   const auto dead = node.ask({.kind = Kind::transfer, .id = 2});
   EXPECT_EQ(node.next().kind, Step::Kind::drain);
   EXPECT_EQ(node.next().kind, Step::Kind::none);
-  EXPECT_THAT(node.answer(*dead), HasSubstr("node 2 was not heard of"));
+  EXPECT_THAT(node.answer(*dead), HasSubstr("node 2 has not responded"));
   EXPECT_FALSE(node.membership.holds_payments());
 }
 

@@ -208,7 +208,7 @@ TEST_F(Sockets, NameTheFieldThatIsWrong) {
   EXPECT_TRUE(starts(refused([](auto& o) { o.peers[1].node = 2; }), "node 2 is named twice"));
   const auto first = open(1);
   EXPECT_NE(refused([](auto&) {}).find(addresses_[1]), std::string::npos) << "taken already";
-  EXPECT_NE(refused([](auto& o) { o.address = "192.0.2.1:7400"; }).find("no address of this host"),
+  EXPECT_NE(refused([](auto& o) { o.address = "192.0.2.1:7400"; }).find("not have that address"),
             std::string::npos);
 }
 

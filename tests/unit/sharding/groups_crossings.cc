@@ -183,7 +183,7 @@ TEST_F(Crossing, LeavesNoCellBehindAndALateRequestCreditsNothing) {
 
 TEST_F(Crossing, ThatIsCreditedTwiceIsFoundByTheAudit) {
   base::probes.mutant = base::Mutant::credit_stale_taken;
-  EXPECT_THAT(repeat_late(*books), HasSubstr("ledger EUR does not sum to zero over the groups"));
+  EXPECT_THAT(repeat_late(*books), HasSubstr("ledger EUR does not sum to zero across the groups"));
 }
 
 TEST_F(Crossing, WithoutRoomIsRefusedWholeAndTheOthersGoOn) {

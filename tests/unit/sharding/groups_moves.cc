@@ -252,7 +252,8 @@ TEST_F(SlotMove, GoesBackAndSaysWhyWhereTheTargetCannotTakeIt) {
   for (int n = 0; books[2].session.open_account(account_id("{bob}" + std::to_string(n)), {"EUR"});)
     ++n;
   books.open("{a}3");
-  EXPECT_THAT(books.try_move().error().message(), HasSubstr("group 2: accounts: casbook resize"));
+  EXPECT_THAT(books.try_move().error().message(),
+              HasSubstr("group 2: the table of accounts is full"));
   EXPECT_EQ(books.group_of("{a}"), 1u);
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "100/0");
 }
@@ -276,7 +277,7 @@ TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAfterItsWindow) {
   books.found();
   EXPECT_TRUE(must(books.pay(payment_id("before"), "bank", "alice", 100)).replayed);
   books.want("alice", 2, 1);
-  EXPECT_THAT(books.try_move().error().message(), HasSubstr("have left its window of 24h"));
+  EXPECT_THAT(books.try_move().error().message(), HasSubstr("have left the window of 24h"));
   pass_window(books[1].book, books[1].session);
   must(books.try_move());
   EXPECT_EQ(books.group_of("alice"), 2u);
@@ -289,13 +290,13 @@ TEST(Founding, TakesNoBookWithAccountsButTheFirstAndNoneTwice) {
   must(books[2].session.open_ledger("EUR", 2));
   must(books[2].session.open_account(account_id("alice"), {"EUR"}));
   EXPECT_THAT(books.ask(kTestCluster, 2, sharding::Join{}, {}).error().detail,
-              HasSubstr("without accounts"));
+              HasSubstr("the book has accounts"));
   must(books.ask(kTestCluster, 1, sharding::Join{}, {}));
   EXPECT_THAT(books.ask(kTestCluster + 1, 1, sharding::Join{}, {}).error().detail,
-              HasSubstr("another cluster"));
+              HasSubstr("another sharded deployment"));
   const std::string as_second = sharding::encode({kTestCluster, 2, sharding::Credits{}});
   EXPECT_THAT(sharding::decode_answer(books.answer(1, as_second)).error().detail,
-              HasSubstr("is group 1"));
+              HasSubstr("joined as group 1"));
 }
 
 }  // namespace

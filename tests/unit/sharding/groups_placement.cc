@@ -48,7 +48,7 @@ TEST(Layout, IsReadAsItWasWrittenAndAnyOtherTextIsRefused) {
                                           {"\"format\":1", "\"format\":2"},
                                           {"]]}", ""}}) {
     const std::string spoilt = std::string(text).replace(text.find(right), right.size(), wrong);
-    EXPECT_THAT(sharding::Layout::parse(spoilt).error().detail, HasSubstr("layout: expected"))
+    EXPECT_THAT(sharding::Layout::parse(spoilt).error().detail, HasSubstr("etcd is invalid"))
         << wrong;
   }
 }

@@ -113,19 +113,19 @@ TEST_P(BlockFiles, HaveTheBytesOfTheFormat) {
 TEST_P(BlockFiles, SayWhatIsWrongWithThem) {
   const Error magic = refusal([](Bytes& b) { b[0] ^= std::byte{1}; });
   EXPECT_EQ(magic.code, Code::damaged);
-  EXPECT_THAT(magic.detail, HasSubstr(": it is no "));
+  EXPECT_THAT(magic.detail, HasSubstr(": the file is not a "));
   const Error newer = refusal([](Bytes& b) { b[8] = std::byte{2}; });
   EXPECT_EQ(newer.code, Code::format_newer);
-  EXPECT_THAT(newer.detail, HasSubstr(": format 2, this program knows 1"));
+  EXPECT_THAT(newer.detail, HasSubstr("has format 2, but this release reads format 1"));
   EXPECT_EQ(refusal([](Bytes& b) { b[8] = std::byte{0}; }).code, Code::format_older);
   for (size_t at = 12; at < GetParam().checksum_at + 8; ++at) {
     const Error flipped = refusal([at](Bytes& b) { b[at] ^= std::byte{0x10}; });
     ASSERT_EQ(flipped.code, Code::damaged) << at;
-    ASSERT_THAT(flipped.detail, HasSubstr(": its checksum does not fit")) << at;
+    ASSERT_THAT(flipped.detail, HasSubstr(": the checksum does not match")) << at;
   }
   const Error cut = refusal([](Bytes& b) { b.clear(); });
   EXPECT_EQ(cut.code, Code::damaged);
-  EXPECT_THAT(cut.detail, HasSubstr(std::string("/") + GetParam().name + ": it is too short"));
+  EXPECT_THAT(cut.detail, HasSubstr(std::string("/") + GetParam().name + ": the file is too"));
 }
 
 TEST_P(BlockFiles, LeaveNothingBesideOrRoomForTheNext) {

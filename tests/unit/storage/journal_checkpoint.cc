@@ -335,7 +335,7 @@ TEST_F(DamagedCheckpoint, IsRefusedWhereItWasCutOff) {
   }
   std::vector<std::byte> longer = sound_;
   longer.resize(longer.size() + kBlockBytes);
-  EXPECT_THAT(refusal(longer).detail, HasSubstr("goes on behind its end"));
+  EXPECT_THAT(refusal(longer).detail, HasSubstr("continues after the end chunk"));
 }
 
 TEST_F(DamagedCheckpoint, SaysWhatItIs) {
@@ -375,11 +375,11 @@ TEST_F(DamagedCheckpoint, IsRefusedWhereItsPiecesWereNotWrittenTogether) {
   ASSERT_EQ(contents[0].size(), contents[1].size());
   std::vector<std::byte> old_header = contents[1], old_chunk = contents[1];
   std::copy_n(contents[0].begin(), kBlockBytes, old_header.begin());
-  EXPECT_THAT(refusal(old_header).detail, HasSubstr("its header says that it is of position"));
+  EXPECT_THAT(refusal(old_header).detail, HasSubstr("does not match the header"));
   ChunkHeader cells;
   std::memcpy(&cells, contents[0].data() + kBlockBytes, sizeof cells);
   std::copy_n(contents[0].begin() + kBlockBytes, cells.bytes, old_chunk.begin() + kBlockBytes);
-  EXPECT_THAT(refusal(old_chunk).detail, HasSubstr("not written together"));
+  EXPECT_THAT(refusal(old_chunk).detail, HasSubstr("do not all belong to this checkpoint"));
 }
 
 TEST_F(DamagedCheckpoint, IsNotLoadedIntoABookOfAnotherShape) {
@@ -389,7 +389,7 @@ TEST_F(DamagedCheckpoint, IsNotLoadedIntoABookOfAnotherShape) {
   const Twin twin(other.arena.mapping());
   const auto loaded = load_checkpoint(disk_, name_, twin.store());
   ASSERT_FALSE(loaded);
-  EXPECT_THAT(loaded.error().detail, HasSubstr("other tables"));
+  EXPECT_THAT(loaded.error().detail, HasSubstr("tables do not match"));
 }
 
 TEST_F(JournalCheckpoint, IsNotWrittenOfADamagedBook) {

@@ -215,16 +215,16 @@ class JournalReplayOf : public JournalReplay {
 TEST_F(JournalReplayOf, AGap) {
   EncodedRecords records = all();
   records.erase(records.begin() + 20);
-  expect_damage(records, "a record of another position, at lsn 21");
+  expect_damage(records, "the record has the wrong position, at lsn 21");
 }
 
 TEST_F(JournalReplayOf, ASpoiledRecord) {
   EncodedRecords records = all();
   records[30][9] ^= 1;
-  expect_damage(records, "its checksum does not fit, at lsn 31");
+  expect_damage(records, "its checksum does not match, at lsn 31");
   records = all();
   records[30].pop_back();
-  expect_damage(records, "its checksum does not fit, at lsn 31");
+  expect_damage(records, "its checksum does not match, at lsn 31");
 }
 
 TEST_F(JournalReplayOf, ACellThatIsNotThere) {
@@ -239,7 +239,7 @@ TEST_F(JournalReplayOf, ACellThatIsNotThere) {
     log::encode(image, encoded);
     EncodedRecords spoiled = records;
     spoiled[40].assign(encoded.words, encoded.words + encoded.count);
-    expect_damage(spoiled, "names a cell which is not there, at lsn 41");
+    expect_damage(spoiled, "names a cell that the book does not have, at lsn 41");
     EXPECT_EQ(code_of(apply_record(twin_.store(), spoiled[40])), Code::damaged);
   }
 }

@@ -1,0 +1,55 @@
+"""Compares the table of engine/docs/errors.md with the library and the command."""
+import ctypes
+
+from manual import read_rows
+from scene import LIBRARY, ROOT, Host, Scene, main, need, open_accounts, payment, run
+
+from casbook import Retry
+
+ROWS = {row["Code"].strip("`"): row for row in read_rows("engine/docs/errors.md", "Code")}
+PRINT_EXIT_STATUSES = r"""
+#include <cstdio>
+#include "shared/exit_code.cc"
+#define PRINT(name, ...) std::printf(#name " %d\n", static_cast<int>(casbook::cli::exit_code_of(casbook::Code::name)));
+int main() { CASBOOK_CODES(PRINT) }
+"""
+
+
+class ErrorsPage(Scene):
+    def test_names_numbers_and_retry_classes_are_those_of_the_library(self) -> None:
+        library = ctypes.CDLL(LIBRARY)
+        library.casbook_code_name.restype = ctypes.c_char_p
+        codes = [(library.casbook_code_name(number).decode(), str(number),
+                  Retry(library.casbook_code_retry(number)).name.lower()) for number in range(1, 2**16)]
+        listed = [(row["Code"].strip("`"), row["Number"], row["Retry"].strip("`"))
+                  for row in read_rows("engine/docs/errors.md", "Code")]
+        self.assertEqual(listed, [code for code in codes if code[0] != "unknown"])
+
+    def test_exit_statuses_are_those_of_the_source(self) -> None:
+        program = self.make_folder("/var/tmp") / "statuses"
+        run(need("g++"), "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,
+            input=PRINT_EXIT_STATUSES)
+        statuses = dict(line.split() for line in run(program).stdout.splitlines())
+        self.assertEqual({name: row["Exit"] for name, row in ROWS.items()}, statuses)
+
+    def test_the_command_ends_as_the_table_says(self) -> None:
+        open_accounts(host := Host(self).start())
+
+        def expect(name: str, line: str) -> None:
+            answer = host.ask(line, int(ROWS[name]["Exit"]))[0]
+            self.assertEqual((answer["outcome"], answer["retry"]), (name, ROWS[name]["Retry"].strip("`")))
+
+        expect("bad_argument", "pay till --id 1 --debit bank --credit alice --amount 0.001")
+        expect("insufficient_available", "pay till --id 2 --debit alice --credit bob --amount 1")
+        expect("account_missing", payment(3, to="carol"))
+        expect("level_unavailable", payment(4, "--quorum"))
+        expect("book_missing", "balance other alice")
+        host.daemon.pause()
+        expect("outcome_unknown", payment(5, "--durable --timeout 100ms"))
+
+    def test_each_code_has_a_cause_and_a_remedy(self) -> None:
+        self.assertTrue(ROWS)
+        self.assertEqual([name for name, row in ROWS.items() if not row["Cause"] or not row["Remedy"]], [])
+
+
+main()

@@ -16,6 +16,7 @@ from decimal import Decimal
 from typing import Any, Iterator
 from unittest import mock
 
+from manual import read_blocks
 from scene import PATIENCE, ROOT, Host, Process, Scene, main, run, until
 
 import casbook
@@ -350,10 +351,14 @@ class Distribution(Scene):
         for words in ["init"], ["add", "."], ["commit", "-m", "all"]:
             run("git", "-C", clone, "-c", "user.name=t", "-c", "user.email=t@example.org", *words)
         example = "\n".join(re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.S))
-        for source in clone / inside, f"git+file://{clone}#subdirectory={inside}":
+        commands = [block.text for block in read_blocks("engine/docs/c-and-python.md")
+                    if block.test == "tests/python/test_package.py"]
+        self.assertEqual(len(commands), 2)
+        for command in commands:
             target = self.make_folder("/dev/shm")
-            run(sys.executable, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-cache-dir",
-                "--disable-pip-version-check", "--target", target, source, env={"PATH": os.environ["PATH"]})
+            offline = f"--no-index --no-build-isolation --no-cache-dir --disable-pip-version-check --target {target}"
+            run("bash", "-euc", f'python3() {{ {sys.executable} "$@" {offline}; }}\n{command}', cwd=clone,
+                env={"PATH": os.environ["PATH"], "REPOSITORY": f"file://{clone}"})
             self.assertTrue((target / "casbook/py.typed").exists())
             env = {"PYTHONPATH": target, "CASBOOK_DIR": target,
                    "LD_LIBRARY_PATH": os.path.dirname(os.environ["CASBOOK_LIBRARY"])}

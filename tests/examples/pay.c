@@ -1,4 +1,4 @@
-// One payment from C, sent again under its id until the book has answered.
+// Makes one payment from C, and retries it with the same payment ID while the error is transient.
 //
 //   cc pay.c $(pkg-config --cflags --libs casbook) -o pay && ./pay shop order-17 alice bob 25.00
 #include <stdio.h>
@@ -10,7 +10,7 @@
 
 enum { BOOK = 1, ID, FROM, TO, AMOUNT, WORDS };
 
-// Attaches each time, which also finds a book that has moved. A service would keep its session.
+// Attaches for each attempt, which also handles book_moved. A service would keep its session.
 static int try_to_pay(char** words, casbook_receipt* receipt) {
   casbook_book* book = NULL;
   casbook_session* session = NULL;
@@ -32,17 +32,23 @@ static int try_to_pay(char** words, casbook_receipt* receipt) {
 }
 
 int main(int count, char** words) {
-  if (count != WORDS) return fputs("usage: pay BOOK ID FROM TO AMOUNT\n", stderr), 2;
+  if (count != WORDS) {
+    fputs("usage: pay BOOK ID FROM TO AMOUNT\n", stderr);
+    return 2;
+  }
   int may_be_paid = 0;
   for (int pause_ms = 10; pause_ms < 30000; pause_ms *= 2) {
     casbook_receipt receipt = {.size = sizeof receipt};
     const int code = try_to_pay(words, &receipt);
-    if (code == CASBOOK_OK) return puts(receipt.replayed ? "paid before" : "paid"), 0;
+    if (code == CASBOOK_OK) {
+      puts(receipt.replayed ? "paid before" : "paid");
+      return 0;
+    }
     fprintf(stderr, "%s\n", casbook_message());
     may_be_paid |= code == CASBOOK_OUTCOME_UNKNOWN;
     if (casbook_code_retry(code) == CASBOOK_RETRY_NEVER) return 1;
     if (casbook_code_retry(code) != CASBOOK_RETRY_NOW && code != CASBOOK_BOOK_MOVED) break;
     poll(NULL, 0, pause_ms);
   }
-  return may_be_paid ? 4 : 1;  // 4: run it again, with the same id
+  return may_be_paid ? 4 : 1;  // 4: the outcome is unknown, so run it again with the same ID
 }

@@ -14,7 +14,7 @@ const book = new Cluster(
 );
 book.on("error", (error) => console.error(error.message));
 
-// Sends the same id until the book says yes or no: however often it arrives, it is paid once.
+// Retries with the same payment ID, the idempotency key, until the result is final or 60 s have passed.
 async function pay(id, ledger, payer, payee, amount) {
   const deadline = performance.now() + 60000;
   for (let pause = 50; performance.now() < deadline; pause = Math.min(2 * pause, 1000)) {
@@ -23,13 +23,13 @@ async function pay(id, ledger, payer, payee, amount) {
       return [200, { position: receipt[receipt.indexOf("position") + 1] }];
     } catch (error) {
       const [source, code, retry] = error.message.split(" ");
-      // Only "never" is a no: an earlier try, also one of the client library's, may have paid.
+      // Only "never" is a refusal. Otherwise an earlier attempt, even a hidden one, may have paid.
       if (source === "CASBOOK" && retry !== "retry=now") return [retry === "retry=never" ? 422 : 503, { error: code }];
       console.error(error.message);
     }
     await sleep(pause);
   }
-  return [503, { error: "outcome_unknown" }]; // not "failed": the caller sends the same id again
+  return [503, { error: "outcome_unknown" }]; // the caller must retry with the same ID
 }
 
 const server = createServer(async (request, response) => {

@@ -16,7 +16,7 @@ book = RedisCluster(startup_nodes=gateways, decode_responses=True, socket_timeou
 
 
 def pay(payment_id: str, ledger: str, payer: str, payee: str, amount: str) -> tuple[int, dict[str, str]]:
-    """Sends the same id until the book says yes or no: however often it arrives, it is paid once."""
+    """Retries with the same payment ID, the idempotency key, until the result is final or 60 s have passed."""
     deadline, pause = time.monotonic() + 60, 0.05
     while time.monotonic() < deadline:
         try:
@@ -27,11 +27,11 @@ def pay(payment_id: str, ledger: str, payer: str, payee: str, amount: str) -> tu
         except (RedisError, RedisClusterException) as error:
             words = str(error).split()
             if words[:1] == ["CASBOOK"] and words[2] != "retry=now":
-                # Only "never" is a no: an earlier try, also one of the client library's, may have paid.
+                # Only "never" is a refusal. Otherwise an earlier attempt, even a hidden one, may have paid.
                 return (422 if words[2] == "retry=never" else 503), {"error": words[1]}
             print(error, file=sys.stderr)
         time.sleep(pause := min(2 * pause, 1))
-    return 503, {"error": "outcome_unknown"}  # not "failed": the caller sends the same id again
+    return 503, {"error": "outcome_unknown"}  # the caller must retry with the same ID
 
 
 class Handler(BaseHTTPRequestHandler):

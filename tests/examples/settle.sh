@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# A settlement job: pays out to the account "bank" what each merchant has, once for a day. It may be
-# started twice, killed and started again, as long as the book's window remembers that day's ids.
+# A settlement job that pays each merchant's balance to the account "bank", once a day. It is safe to start it
+# twice, or to kill and restart it, while that day's payment IDs are still in the book's window.
 #
 #   settle.sh BOOK DAY MERCHANT...
 set -euo pipefail
 (($# >= 3)) || { echo "usage: settle.sh BOOK DAY MERCHANT..." >&2 && exit 2; }
 book=$1 day=$2
 
-# One at a time. The lease is renewed while the job runs, and the job is ended when it is lost.
+# Only one job runs at a time. `lease run` renews the lease, and ends the job if the lease is lost.
 [[ ${CASBOOK_LEASE-} == settlement ]] || exec casbook lease run "$book" settlement --wait 10m -- "$0" "$@"
 
 field() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p"; }
@@ -17,13 +17,13 @@ pay_out() {
   amount=$(casbook balance "$book" "$merchant" --json | field available)
   [[ $amount == *[1-9]* && $amount != -* ]] || { echo "$merchant: nothing to pay" && return; }
   for pause in 0.1 0.2 0.5 1 2 4 8 15 30; do
-    # The id makes it once a day, the token stops a job that has lost its lease.
+    # The payment ID allows one payout a day. The fencing token stops a job that has lost its lease.
     if answer=$(casbook pay "$book" --id "$day/$merchant" --debit "$merchant=$amount" --credit "bank=$amount" \
       --lease "$CASBOOK_LEASE" --token "$CASBOOK_LEASE_TOKEN" --durable --json); then
       [[ $answer == *'"replayed":true'* ]] && echo "$merchant: settled already" || echo "$merchant: paid $amount"
       return
     fi
-    # An earlier run has used the id for another amount: what came in since is tomorrow's.
+    # An earlier run paid another amount under this ID. Money that arrived since is paid out tomorrow.
     if [[ $(field outcome <<<"$answer") == payment_conflict &&
       $(casbook payment show "$book" "$day/$merchant" --json | field outcome) == executed ]]; then
       echo "$merchant: settled already"

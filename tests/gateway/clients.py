@@ -27,14 +27,6 @@ class DebianRedisPy(BookCase):
     def test_lock(self) -> None:
         run(sys.executable, HERE / "redis_py_lock.py", f"redis://{self.gateway.endpoint}")
 
-    def test_the_example_for_those_who_come_from_redis(self) -> None:
-        self.host.open_accounts()
-        example = (HERE / "../../engine/docs/migrating.md").read_text().split("```")[1].removeprefix("python")
-        self.assertIn("port=7379", example)
-        address = 'host="{}", port={}'.format(*self.gateway.address)
-        run(sys.executable, "-c", "import redis" + example.replace("port=7379", address))
-        self.assertEqual(self.available("alice"), "25.00")
-
 
 @needs_new_redis_py
 class NewRedisPy(BookCase):

@@ -1,13 +1,29 @@
-"""The payment services of tests/examples, across a failover."""
+"""The payment services of tests/examples and the client of engine/docs/gateway.md, across a failover."""
 import contextlib
 import http.client
+import importlib.util
 import json
+import os
 import sys
+import unittest
 from typing import Any
 
 from cases import HERE, WITH_CLIENTS, GroupCase, needs_new_redis_py, needs_node
 from harness.wire import fields
+from manual import read_blocks
 from scene import PATIENCE, Process
+
+PAY_IN_A_LOOP = """
+import itertools, pathlib, sys
+from pay import Payments
+payments = Payments(sys.argv[1:], None)
+for number in itertools.count(1):
+    payments.pay(f"order-{number}", "EUR", "bank", "alice", "1.00")
+    print("paid", number, flush=True)
+    if pathlib.Path("stop").exists():
+        break
+print("total", number, flush=True)
+"""
 
 
 def put(port: int, name: str, **order: Any) -> tuple[int, Any]:
@@ -41,3 +57,27 @@ class PythonService(GroupCase):
 class NodeService(GroupCase):
     def test_pays_once(self) -> None:
         check_service(self, "node", HERE / "../examples/payment_service.js")
+
+
+def check_manuals_client(case: GroupCase, env: dict[str, str]) -> None:
+    (source,) = [block.text for block in read_blocks("engine/docs/gateway.md") if block.file == "pay.py"]
+    (case.folder / "pay.py").write_text(source)
+    payer = Process(case, sys.executable, "-B", "-c", PAY_IN_A_LOOP, *case.endpoints, env=env, cwd=case.folder)
+    payer.expect("paid", 20)
+    case.leader().kill()
+    payer.expect("paid", payer.count("paid") + 20)
+    (case.folder / "stop").touch()
+    total = payer.expect(r"total (\d+)\n")
+    case.assertEqual(fields(case.ask_leader("CASBOOK.BALANCE alice"))["available"], f"{total}.00")
+
+
+@needs_new_redis_py
+class ManualsClient(GroupCase):
+    def test_pays_once(self) -> None:
+        check_manuals_client(self, WITH_CLIENTS)
+
+
+@unittest.skipUnless(importlib.util.find_spec("redis"), "python3-redis is missing")
+class ManualsClientOnDebian(GroupCase):
+    def test_pays_once(self) -> None:
+        check_manuals_client(self, dict(os.environ))

@@ -1,0 +1,109 @@
+"""Compares the tables of engine/docs/gateway.md with a gateway, and uses the page's configuration in a cluster."""
+import re
+
+from manual import read_blocks, read_rows
+from scene import BUILD, Group, Host, Scene, main, run, until
+
+from harness.addresses import GATEWAY_PORT
+from harness.wire import Refusal, Wire
+
+PAGE = "engine/docs/gateway.md"
+PERMISSIONS = ["read", "lease", "pay", "operate", "cluster"]
+# A placeholder that is not listed here is sent as it is printed.
+EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
+            "ms": "60000", "seconds": "60", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
+            "level": "best", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+
+
+def list_quoted(cell):
+    return re.findall(r"`([^`]+)`", cell)
+
+
+def list_commands():
+    """Returns (synopsis, permission) for each form of a command."""
+    return [(synopsis, row["Permission"].strip("`"))
+            for row in read_rows(PAGE, "Command") for synopsis in list_quoted(row["Command"])]
+
+
+def make_request(synopsis):
+    """Returns the shortest request that the synopsis allows."""
+    required = re.sub(r"\[.*\] (?=[a-z])|\[.*", "", synopsis)
+    return " ".join(EXAMPLES.get(word, word) for word in required.split()).split()
+
+
+class Tables(Scene):
+    def setUp(self):
+        super().setUp()
+        users = self.folder / "users"
+        users.write_text("none nopass\n" + "".join(f"{name} nopass {name}\n" for name in PERMISSIONS))
+        self.gateway = self.served_host().start_gateway("--listen", "127.0.0.1:0", "--users", users)
+
+    def ask(self, user, *request):
+        wire = Wire(self.gateway.address)
+        try:
+            self.assertEqual(wire("AUTH", user, "any"), "OK")
+            return wire(*request)
+        finally:
+            wire.close()
+
+    def test_the_page_has_exactly_the_commands_of_the_gateway(self):
+        documented = {synopsis.split()[0] for synopsis, _ in list_commands()}
+        self.assertEqual(documented, {name.upper() for name, *_ in self.ask("none", "COMMAND")})
+
+    def test_each_synopsis_is_accepted_with_its_permission_and_no_less(self):
+        for synopsis, permission in list_commands():
+            with self.subTest(synopsis):
+                request = make_request(synopsis)
+                reply = self.ask(permission, *request)
+                if isinstance(reply, Refusal):
+                    self.assertNotRegex(reply, "^NOPERM|bad_argument|^ERR (unknown|wrong|syntax)")
+                if permission != "none":
+                    self.assertRegex(self.ask("none", *request), "^NOPERM")
+
+    def test_the_page_has_exactly_the_options_of_each_command(self):
+        compared = 0
+        for synopsis, _ in list_commands():
+            name = synopsis.split()[0]
+            if not name.startswith("CASBOOK.") or name in ("CASBOOK.TOKEN", "CASBOOK.GROUP"):
+                continue
+            documented = set(re.findall(r" \[?([A-Z]+)\b", synopsis.replace("postings", "DEBIT CREDIT")))
+            for row in read_rows(PAGE, "Option"):
+                if name.removeprefix("CASBOOK.") in list_quoted(row["Commands"]):
+                    documented |= {option.split()[0] for option in list_quoted(row["Option"])}
+            refusal = self.ask("lease", *make_request(synopsis), "NO-SUCH-OPTION")
+            parsed = set(re.findall(r"\w+", re.search("expected one of (.*), got", refusal)[1].upper()))
+            if name == "CASBOOK.HOLD":
+                parsed.remove("CREDIT")  # the book refuses a hold that has one
+            self.assertEqual(documented, parsed, name)
+            compared += 1
+        self.assertGreater(compared, 10)
+
+
+class Redirects(Scene):
+    def test_a_follower_names_the_leader_as_peers_does(self):
+        (example,) = [block.text for block in read_blocks(PAGE) if block.language == "toml"]
+        users = self.folder / "users"
+        password = run(BUILD / "casbook", "gateway", "--hash-password", input="secret").stdout.strip()
+        users.write_text(f"default {password} read")
+        example = example.replace("127.0.0.1:7379", "127.0.0.1:0").replace("/etc/casbook/shop.users", str(users))
+        cluster = Group(Host(self, node) for node in (1, 2, 3))
+        cluster.configure()
+        for host in cluster:
+            host.configure(example.replace("10.0.0.1:7379", host.gateway_endpoint))
+            host.start()
+        wires = {}
+        for host in cluster:
+            host.start_gateway()
+            wires[host] = Wire((host.address, GATEWAY_PORT))
+            self.addCleanup(wires[host].close)
+            self.assertEqual(wires[host]("AUTH secret"), "OK")
+
+        def followers_redirect():
+            leader = cluster.leader()
+            replies = {wires[host]("GET foo") for host in cluster if host is not leader}
+            return replies == {f"MOVED 12182 pay-{leader.node}.example:7379"}
+
+        until(followers_redirect)
+
+
+main()

@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. Scrape each daemon under a job with "casbook" in its name, and add:
+# Alert rules for Prometheus. Scrape each daemon in a job whose name contains "casbook",
+# and add this line to prometheus.yml:
 #   rule_files: [/usr/share/casbook/alerts.yml]
 groups:
   - name: casbook
@@ -8,8 +9,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The daemon on {{ $labels.instance }} does not answer"
-          action: "Read why it ended (journalctl -u casbook@BOOK), and start it."
+          summary: "The daemon on {{ $labels.instance }} is not responding"
+          action: "Find out from its log why it stopped (journalctl -u casbook@BOOK, or the file that casbook serve writes to). Then start it with systemctl start casbook@BOOK or casbook serve CONFIG."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookNoLeader
@@ -17,24 +18,24 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No host leads {{ $labels.book }}, so nothing is paid"
-          action: "Start the hosts that are down. Recover only if most disks are lost for good."
+          summary: "The cluster of book {{ $labels.book }} has no leader and accepts no payments"
+          action: "Start the hosts that are down. Run casbook cluster recover only if a majority of the disks is permanently lost."
           runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-majority
 
       - alert: CasbookDiverged
         expr: casbook_cluster_diverged == 1
         labels: {severity: critical}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} differs from the others'"
-          action: "Keep its journal, test the host's memory, and have it come back empty."
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} differs from the rest of the cluster"
+          action: "Keep the host's journal and test its memory. Rebuild the book as described under 'A diverged book' in the runbook. If only this host diverges again, treat its disk as lost."
           runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-disk
 
       - alert: CasbookDiskFull
         expr: casbook_journal_state{state="no_space"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "The journal of {{ $labels.book }} on {{ $labels.instance }} has no room"
-          action: "Remove the reserve file and take checkpoints. Remove no file of the journal."
+          summary: "The journal of book {{ $labels.book }} on {{ $labels.instance }} has run out of disk space"
+          action: "Delete the reserve file, then run casbook checkpoint twice so that the daemon can delete old segments. Do not delete any file of the journal yourself."
           runbook: /usr/share/casbook/RUNBOOK.md#a-full-disk
 
       - alert: CasbookBackpressure
@@ -42,16 +43,16 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} refuses payments, for its record ring is full"
-          action: "Find in casbook status which subscriber lags; restart it, or casbook unfollow."
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} is refusing payments because its record ring is full"
+          action: "Run casbook status to find the subscriber that lags. Restart it, or remove it with casbook unfollow. If its name is journal, check the daemon and its disk."
           runbook: /usr/share/casbook/RUNBOOK.md#a-stuck-subscriber
 
       - alert: CasbookFull
         expr: increase(casbook_unrecorded_refusals_total{reason=~"payment_window_full|book_full|sessions_full"}[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} refuses calls with {{ $labels.reason }}"
-          action: "Give that table more room by casbook resize."
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} is refusing calls with {{ $labels.reason }}"
+          action: "Run casbook status to see which limit was reached, and raise it with casbook resize."
           runbook: /usr/share/casbook/RUNBOOK.md#size
 
       - alert: CasbookError
@@ -59,7 +60,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} reports {{ $labels.name }}"
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} reports the error {{ $labels.name }}"
           action: "{{ $labels.text }}"
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
@@ -68,7 +69,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} reports {{ $labels.name }}"
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} reports the warning {{ $labels.name }}"
           action: "{{ $labels.text }}"
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
@@ -77,8 +78,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Table {{ $labels.table }} of {{ $labels.book }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          action: "Give it more room by casbook resize."
+          summary: "The {{ $labels.table }} table of book {{ $labels.book }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          action: "Raise the limit with casbook resize before the table is full."
           runbook: /usr/share/casbook/RUNBOOK.md#size
 
       - alert: CasbookWindowFullSoon
@@ -86,8 +87,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The window of {{ $labels.book }} on {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
-          action: "Give it more room by casbook resize --payments."
+          summary: "The payment ID window of book {{ $labels.book }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          action: "Enlarge the window with casbook resize --payments. A full window refuses new payments."
           runbook: /usr/share/casbook/RUNBOOK.md#size
 
       - alert: CasbookSubscriberLagging
@@ -95,8 +96,8 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Subscriber {{ $labels.follower }} of {{ $labels.book }} on {{ $labels.instance }} holds much of the ring"
-          action: "Restart it, or casbook unfollow, before payments are refused."
+          summary: "Subscriber {{ $labels.follower }} of book {{ $labels.book }} on {{ $labels.instance }} lags by {{ $value | humanizePercentage }} of the record ring"
+          action: "Restart the subscriber, or remove it with casbook unfollow, before the ring fills and payments are refused."
           runbook: /usr/share/casbook/RUNBOOK.md#a-stuck-subscriber
 
       - alert: CasbookHostLagging
@@ -104,16 +105,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.book }} is more than a minute behind"
-          action: "Look at its daemon, disk and network. The group cannot count on it meanwhile."
+          summary: "Node {{ $labels.node }} of book {{ $labels.book }} lags by more than a minute"
+          action: "Check that node's daemon, disk and network. Until it catches up, the cluster tolerates one failure fewer."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookElections
         expr: max by (job, book) (changes(casbook_term[15m])) > 4
         labels: {severity: warning}
         annotations:
-          summary: "Book {{ $labels.book }} keeps changing its leader, or restarting"
-          action: "Look for lost datagrams and overloaded hosts, or raise cluster.election_timeout."
+          summary: "Book {{ $labels.book }} keeps changing its leader or restarting"
+          action: "Check the daemons' logs for restarts, and look for packet loss and overloaded hosts. If the hosts are only slow, raise cluster.election_timeout."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookSlowDisk
@@ -121,8 +122,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs of {{ $labels.book }} on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          action: "Look at the disk (iostat, dmesg). If it fails, replace it."
+          summary: "The slowest 1% of the journal syncs of book {{ $labels.book }} on {{ $labels.instance }} take at least {{ $value | humanizeDuration }}"
+          action: "Check the disk with iostat and dmesg, and replace it if it is failing."
           runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-disk
 
       - alert: CasbookClockWrong
@@ -131,5 +132,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          action: "Synchronise it (timedatectl). Payments get wrong dates meanwhile."
+          action: "Synchronise the clock (timedatectl). Until then, payments are recorded with wrong timestamps."
           runbook: /usr/share/casbook/RUNBOOK.md#a-wrong-clock

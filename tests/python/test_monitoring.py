@@ -2,8 +2,10 @@
 import json
 import re
 
+from manual import read_blocks, read_rows
 from scene import ROOT, Scene, main, need, run, until
 
+PAGE = "engine/docs/monitoring.md"
 ALERTS = ROOT / "scripts/package/monitoring/alerts.yml"
 RULES = {text.split()[0]: text for text in ALERTS.read_text().split("- alert: ")[1:]}
 QUERIES = [target["expr"].replace("$__rate_interval", "5m").replace("$book", "till")
@@ -54,6 +56,16 @@ class Monitoring(Scene):
         anchors = "|".join(heading.lower().replace(" ", "-") for heading in headings)
         for text in RULES.values():
             self.assertRegex(text, rf"action: .+\n +runbook: \S+/RUNBOOK.md#({anchors})\n")
+
+    def test_the_manual_lists_each_alert_with_its_severity(self) -> None:
+        self.assertEqual({row["Alert"].strip("`"): row["Severity"] for row in read_rows(PAGE, "Alert")},
+                         {alert: re.findall(r"{severity: (\w+)}", text)[0] for alert, text in RULES.items()})
+
+    def test_prometheus_accepts_the_configuration_in_the_manual(self) -> None:
+        block, = (block for block in read_blocks(PAGE) if block.test)
+        config = self.folder / "prometheus.yml"
+        config.write_text(block.text.replace("/usr/share/casbook/", f"{ALERTS.parent}/"))
+        self.assertIn(f"{len(RULES)} rules found", run(need("promtool"), "check", "config", config).stdout)
 
     def test_a_sound_group_raises_no_alert_and_fills_the_dashboard(self) -> None:
         group = self.served_group()

@@ -1,0 +1,238 @@
+"""Compares the tables of configuration.md and monitoring.md with the product and its source, in both directions."""
+import itertools
+import re
+
+from manual import read_rows
+from scene import ROOT, Host, Scene, main, payment, until
+
+from casbook import Book, Level, Payment, retrying
+
+CONFIGURATION = "engine/docs/configuration.md"
+MONITORING = "engine/docs/monitoring.md"
+DAEMON = "engine/programs/daemon/"
+GATEWAY = "engine/programs/gateway/"
+
+UNITS = {"": 1, "ms": 1, "s": 1000, "h": 3_600_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+TYPE_OF_READER = {"text": "string", "parsed": "string", "number": "integer", "flag": "boolean", "servers": "list",
+                  "duration": "duration", "bytes": "size", "set_path": "string", "set_time": "duration",
+                  "set_size": "size", "parse_within": "integer", "add_address": "list", "add_peer": "list",
+                  "add_etcd": "list"}
+
+
+def read_source(path):
+    """Returns C++ without comments, on one line."""
+    code = re.sub(r"(^|\s)//.*", "", (ROOT / path).read_text(), flags=re.M)
+    return " ".join(code.split()).replace("( ", "(")
+
+
+def read_struct(path, name):
+    return re.search(rf"struct {name} {{(.*?) }};", read_source(path))[1]
+
+
+def index_rows(page, first_column):
+    rows = read_rows(page, first_column)
+    by_name = {row[first_column].strip("`"): row for row in rows}
+    assert len(by_name) == len(rows), f"{page} has a row twice"
+    return by_name
+
+
+def evaluate_member(struct, member):
+    """Returns the initial value of a member, or None if it is empty. Durations are in milliseconds."""
+    found = re.search(rf"\b{member} ?(?:= ([^,;]+)|{{([^}}]*)}})", struct)
+    text = (found[1] or found[2]) if found else ""
+    if not text or text.startswith('"'):
+        return text.strip('"') or None
+    if text in ("true", "false"):
+        return text == "true"
+    if hours := re.fullmatch(r"std::chrono::hours\((\d+)\)", text):
+        return int(hours[1]) * UNITS["h"]
+    number, _, shift = text.replace("'", "").replace("ull", "").partition("<<")
+    return int(number) << int(shift or 0)
+
+
+def evaluate_default(row):
+    """Returns the value in the column Default, or None if that has words instead of a value."""
+    found = re.fullmatch(r"`([^`]*)`", row["Default"])
+    if not found:
+        return None
+    text = found[1].strip('"')
+    if row["Type"] == "boolean":
+        return {"true": True, "false": False}[text]
+    if row["Type"] in ("string", "list"):
+        return text
+    number, unit = re.fullmatch(r"(\d+)(\w*)", text).groups()
+    return int(number) * UNITS[unit]
+
+
+def list_daemon_keys():
+    """Returns {key: (type, default)}."""
+    header = DAEMON + "runtime/config.h"
+    structs = {name: read_struct(header, name.title() + "Config")
+               for name in ("journal", "checkpoint", "cluster", "metrics")}
+    structs["arena"] = read_struct("include/casbook/book.h", "CreateOptions")
+    structs["top"] = structs["log"] = read_struct(header, "Config")
+    keys = {}
+    calls = re.findall(r'(\w+)\.(\w+)\("(\w+)", [^;]*?(\w+)\);', read_source(DAEMON + "runtime/config.cc"))
+    for section, reader, name, member in calls:
+        table = "cluster" if section == "section" else section
+        key = name if table == "top" else f"{table}.{name}"
+        keys[key] = (TYPE_OF_READER[reader], evaluate_member(structs[table], member))
+    # These three are stored in another form than the file has.
+    keys["arena.mode"] = ("string", f"{keys['arena.mode'][1]:04}")
+    keys["cluster.mode"] = ("string", "multicast" if keys["cluster.mode"][1] else "unicast")
+    keys["cluster.node"] = ("integer", keys["cluster.node"][1] or None)
+    return keys
+
+
+def list_gateway_keys():
+    """Returns {key: (type, default)}."""
+    source = read_source(GATEWAY + "protocol/config.cc")
+    struct = (read_struct(GATEWAY + "protocol/config.h", "GatewayConfig")
+              + read_struct(GATEWAY + "protocol/request_reader.h", "RequestLimits"))
+    keys = {}
+    for name, statement in re.findall(r'if \(key == "(\w+)"\) (return [^;]*);', source):
+        reader = re.match(r"return (\w+)\(", statement)
+        member = re.search(r"\bto(?:\.\w+)?\.(\w+)", statement)
+        keys["gateway." + name] = (TYPE_OF_READER[reader[1]] if reader else "string",
+                                   evaluate_member(struct, member[1]) if member else None)
+    keys["gateway.listen"] = ("list", re.search(r'insert\({"listen", {"(.*?)"}', source)[1])
+    return keys
+
+
+class Keys(Scene):
+    def setUp(self):
+        super().setUp()
+        self.rows = index_rows(CONFIGURATION, "Key")
+
+    def test_types_and_defaults_are_those_of_the_source(self):
+        documented = {key: (row["Type"], evaluate_default(row)) for key, row in self.rows.items()}
+        self.assertEqual(documented, list_daemon_keys() | list_gateway_keys())
+
+    def test_the_daemon_knows_just_these_keys(self):
+        host = Host(self)
+
+        def ask_for_keys(heading):
+            host.config.write_text(heading + "\nunknown = 1\n")
+            return host.run(f"serve --check {host.config}", 2).stderr.split("one of ")[1].strip().split(", ")
+
+        known = set()
+        for name in ask_for_keys(""):
+            if not name.startswith("["):
+                known.add(name)
+            elif name != "[gateway]":
+                known |= {f"{name.strip('[]')}.{key}" for key in ask_for_keys(name)}
+        self.assertEqual({key for key in self.rows if not key.startswith("gateway.")}, known)
+
+    def test_the_gateway_has_an_option_for_just_these_keys(self):
+        options = set(re.findall(r"^ +--([\w-]+)", Host(self).run("gateway --help").stdout, re.M))
+        documented = {key.split(".")[1].replace("_", "-") for key in self.rows if key.startswith("gateway.")}
+        self.assertEqual(documented, options - {"help", "json", "dir", "hash-password"})
+
+    def test_a_file_without_limits_gives_the_documented_book(self):
+        host = Host(self)
+        host.config.write_text(f'book = "till"\narena.directory = "{host.shm}"\n'
+                               f'journal = {{directory = "{host.journal}", in_memory = true}}\n')
+        status, = host.start().ask("status till")
+        for table in "accounts", "payments", "leases", "ledgers", "sessions":
+            self.assertEqual(status[table + "_max"], evaluate_default(self.rows["arena." + table]), table)
+        self.assertEqual(status["window_seconds"] * 1000, evaluate_default(self.rows["arena.window"]))
+
+    def test_the_keys_that_hosts_compare_are_listed(self):
+        compared = re.findall(r'{"(\w+\.\w+)",', read_source(DAEMON + "cluster/host_settings.cc"))
+        paragraph = (ROOT / CONFIGURATION).read_text().split("`config_differs`")[1].split("\n## ")[0]
+        self.assertCountEqual(re.findall(r"`(\w+\.\w+)`", paragraph), compared)
+
+
+def parse_metrics(text):
+    """Returns {name: (type, labels)}, without the labels that all metrics of a type have."""
+    metrics = {}
+    for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.M):
+        series = " ".join(re.findall(rf"^{name}(?:_bucket)?{{(.*)}} \S+$", text, re.M))
+        labels = set(re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', series))
+        assert ("book" in labels) == name.startswith("casbook_"), name
+        metrics[name] = (kind, labels - {"book", "le", "quantile"})
+    return metrics
+
+
+class Metrics(Scene):
+    def setUp(self):
+        super().setUp()
+        self.rows = index_rows(MONITORING, "Metric")
+
+    def scrape_a_single_host(self):
+        """Returns its metrics, with those that appear only after a checkpoint, with a waiter, or as a window fills."""
+        host = self.served_host()
+        host.run(payment("first"))
+        host.run("checkpoint till")
+        host.run("lease acquire till job --ttl 1h")
+        host.spawn("lease acquire till job --ttl 1s --wait 10m")
+        until(lambda: "casbook_lease_holder_waiters" in host.get("/metrics"))
+        numbers = itertools.count()
+
+        def pay_and_scrape():
+            for number in itertools.islice(numbers, 100):
+                order = Payment(str(number)).debit("bank", 1).credit("bob", 1)
+                retrying(lambda: book.pay(order, level=Level.MEMORY))
+            text = host.get("/metrics")
+            return "casbook_payment_window_full_seconds" in text and parse_metrics(text)
+
+        with Book.attach("till", host.shm) as book:
+            return until(pay_and_scrape)
+
+    def scrape_a_cluster_in_trouble(self):
+        group = self.served_group()
+        group.follower().daemon.end()
+
+        def scrape():
+            text = group.leader().get("/metrics")
+            return "casbook_trouble{" in text and "casbook_node_heard_seconds" in text and parse_metrics(text)
+
+        return until(scrape)
+
+    def test_the_daemon_has_just_these_metrics_with_these_types_and_labels(self):
+        documented = {name: (row["Type"], set(re.findall(r"`(\w+)`", row["Labels"])))
+                      for name, row in self.rows.items() if "Labels" in row}
+        self.assertEqual(documented, self.scrape_a_single_host() | self.scrape_a_cluster_in_trouble())
+
+    def test_no_metric_of_the_source_is_missing(self):
+        # A metric may appear only under a condition that the test above does not bring about.
+        names = re.findall(r'\badd\w*\("(\w+)", "', read_source(DAEMON + "metrics/figures.cc"))
+        self.assertGreater(len(names), 40)
+        self.assertEqual([name for name in names if "casbook_" + name not in self.rows], [])
+
+    def test_the_gateway_reports_just_these_fields(self):
+        fields = re.findall(r'\bfield\("(\w+)", ([^;]*);', read_source(GATEWAY + "commands/server_commands.cc"))
+        documented = {name: row["Type"] == "counter" for name, row in self.rows.items() if "Labels" not in row}
+        self.assertEqual(documented, {name: value.startswith("counters.") for name, value in fields})
+
+
+def find_events(source):
+    """Yields (name, severity) for each way in which the source logs an event or raises a trouble."""
+    for severity, event in re.findall(r"\blog_event\(((?:(?!Severity )[^,;])*), ([^,;)]*)", source):
+        severities = re.findall(r"Severity::(\w+)", severity)
+        names = re.findall(r'"(\w+)"', event)
+        assert severities and (names or event in ("event", "event_")), f"cannot read log_event({severity}, {event}"
+        yield from zip(names, itertools.cycle(severities))
+    for name, rest in re.findall(r'\.name = "(\w+)",([^;]*?)\.text =', source):
+        yield name, "warn" if "Severity::warn" in rest else "error"
+    yield from re.findall(r'\braise\("(\w+)", [\w.]+, Severity::(\w+)', source)
+    for pattern, severity in [(r'\bsay\("(\w+)"', "error"),
+                              (r'standing_\.emplace\((?:is_newer \? )?"(\w+)"', "error"),
+                              (r'standing_\.emplace\(is_newer \? "\w+" : "(\w+)"', "warn"),
+                              (r'limits_?\.report\("(\w+)"', "warn"),
+                              (r'kRingRefused = "(\w+)"', "warn"),
+                              (r'\btell\("(keys\w*)"', "info")]:
+        yield from ((name, severity) for name in re.findall(pattern, source))
+    for declaration in re.findall(r"\bFailureLogger \w+\([^;]*", source):
+        yield from ((name, "warn") for name in re.findall(r'"(\w+)"', declaration))
+
+
+class Events(Scene):
+    def test_the_source_logs_just_these_events_with_these_severities(self):
+        logged = {event for path in (ROOT / "engine").rglob("*.cc") for event in find_events(read_source(path))}
+        documented = {(name, severity) for name, row in index_rows(MONITORING, "Event").items()
+                      for severity in row["Severity"].split(", ")}
+        self.assertEqual(documented, logged)
+
+
+main()

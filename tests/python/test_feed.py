@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from scene import Host, Process, Scene, main, open_accounts, payment, until
+from manual import is_shown_by, read_blocks
+from scene import Host, Process, Scene, main, need, open_accounts, payment, run, until
 from stores import Postgres, Redis
 
 from casbook import Book, Level, Payment, Refused, retrying
@@ -42,6 +43,16 @@ class ToPostgres(Scene):
         until(lambda: self.sql("SELECT count(*), count(DISTINCT id) FROM payments", None) == [f"{count} {count}"],
               feed.said)
         self.assertEqual(self.sql(UNEXPLAINED) + self.sql("TABLE gaps"), [])
+
+    def test_the_manual_runs_as_printed(self) -> None:
+        need("psql")
+        set_up, *blocks = read_blocks("engine/docs/history-and-feed.md")
+        commands, shown = (block.text for block in blocks if block.test)
+        host = Host(self, book="shop").start()  # in place of the page's own daemon
+        payments = set_up.text.partition("--background\n")[2]
+        run("bash", "-ec", payments, env=host.env)
+        printed = run("bash", "-ec", commands, env={**host.env, "DATABASE": self.postgres.url}).stdout
+        self.assertTrue(is_shown_by(printed, shown), printed)
 
     def test_each_kind_of_record_is_in_its_table(self) -> None:
         host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"

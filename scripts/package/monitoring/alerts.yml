@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: "Book {{ $labels.book }} on {{ $labels.instance }} differs from the rest of the cluster"
           action: "Keep the host's journal and test its memory. Rebuild the book as described under 'A diverged book' in the runbook. If only this host diverges again, treat its disk as lost."
-          runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-disk
+          runbook: /usr/share/casbook/RUNBOOK.md#a-diverged-book
 
       - alert: CasbookDiskFull
         expr: casbook_journal_state{state="no_space"} == 1

@@ -27,18 +27,64 @@ echo ready
 while sleep 1; do :; done
 """
 
-# Does what casbook@.service says: it runs the daemon as the user casbook.
+# Does what the units say: it runs the daemon and the gateway as the user casbook.
 SYSTEMCTL = r"""#!/bin/bash -eu
-book=${*: -1}
-book=${book#casbook@}
-pid=$(cat /run/$book.pid 2>/dev/null || true)
-[[ $1 != reload ]] || exec bash -c "kill -HUP $pid"
-while [[ -n $pid ]] && kill $pid 2>/dev/null; do sleep 0.1; done
-rm -f /run/$book.pid
-[[ $1 != stop ]] || exit 0
-[[ -d /var/lib/casbook ]] || install -d -o casbook -g casbook -m 0750 /var/lib/casbook
-said=$(setpriv --reuid=casbook --regid=casbook --init-groups casbook serve /etc/casbook/$book.toml --background)
-awk '$1 == "pid" { print $2 }' <<<"$said" >/run/$book.pid
+as_service=(setpriv --reuid=casbook --regid=casbook --init-groups)
+for unit in "${@:2}"; do
+  [[ $unit != --* ]] || continue
+  config=/etc/casbook/${unit#*@}.toml
+  pid=$(cat /run/$unit.pid 2>/dev/null || true)
+  kill -0 $pid 2>/dev/null || pid=
+  case $1 in
+    reload) kill -HUP $pid; continue ;;
+    try-restart) [[ -n $pid ]] || continue ;;
+    enable) [[ $2 == --now && -z $pid ]] || continue ;;
+    start) [[ -z $pid ]] || continue ;;
+    stop | disable | restart) ;;
+    *) exit 2 ;;
+  esac
+  while [[ -n $pid ]] && kill $pid 2>/dev/null; do sleep 0.1; done
+  rm -f /run/$unit.pid
+  [[ $1 != stop && $1 != disable ]] || continue
+  if [[ $unit == casbook-gateway@* ]]; then
+    : >/run/$unit.log
+    "${as_service[@]}" casbook gateway $config </dev/null >>/run/$unit.log 2>&1 &
+    echo $! >/run/$unit.pid
+    until grep -q gateway_ready /run/$unit.log; do
+      kill -0 $! || { cat /run/$unit.log >&2; exit 1; }
+      sleep 0.05
+    done
+  else
+    [[ $unit == casbook@* ]]
+    [[ -d /var/lib/casbook ]] || install -d -o casbook -g casbook -m 0750 /var/lib/casbook
+    said=$("${as_service[@]}" casbook serve $config --background)
+    awk '$1 == "pid" { print $2 }' <<<"$said" >/run/$unit.pid
+  fi
+done
+"""
+
+# Copies between the machines of connect_machines(), through the directory that they share.
+SCP = r"""#!/bin/bash -eu
+words=()
+for word in "$@"; do
+  if [[ $word =~ ^root@([0-9.]+):(.*) ]]; then
+    path=${BASH_REMATCH[2]}
+    [[ $path == /* ]] || path=/root/$path
+    word=/run/shared/${BASH_REMATCH[1]}$path
+  fi
+  words+=("$word")
+done
+exec cp "${words[@]}"
+"""
+
+# Gives a machine its address, and lets SCP reach its /srv and root's directory.
+CONNECT = r"""
+ip address add $ADDRESS/24 dev eth0
+ip link set eth0 up
+mkdir -p $ADDRESS/{root,srv}
+mount --bind $ADDRESS/srv /srv
+printf %s "$SCP" >/run/bin/scp
+chmod 755 /run/bin/scp
 """
 
 INSTALL = r"""
@@ -53,9 +99,9 @@ cp -r "$PACKAGE" "$modules"
 
 
 class Machine:
-    """The machines of one test share a network, and the directory /run/shared."""
+    """The machines of one test share the directory /run/shared, and by default one network namespace."""
 
-    def __init__(self, scene, neighbour=None):
+    def __init__(self, scene, neighbour=None, has_own_network=False):
         unshare = [need("unshare"), "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
         if run(*unshare, "--net", "true", code=None).returncode != 0:
             scene.skipTest("users and namespaces of its own need root")
@@ -64,7 +110,11 @@ class Machine:
         (folder / "systemctl").write_text(SYSTEMCTL)
         self.shared = neighbour.shared if neighbour else scene.make_folder("/var/tmp")
         self.shared.chmod(0o1777)
-        network = ["nsenter", f"--net=/proc/{neighbour.holder.pid}/ns/net"] if neighbour else ["unshare", "--net"]
+        self.address = "127.0.0.1"
+        self.root_directory = "/run/shared"
+        network = ["unshare", "--net"]
+        if neighbour and not has_own_network:
+            network = ["nsenter", f"--net=/proc/{neighbour.holder.pid}/ns/net"]
         self.holder = Process(scene, *network, *unshare, "bash", "-ec", SET_UP, "set-up", folder, BUILD, self.shared)
         self.holder.await_words("ready")
 
@@ -73,9 +123,9 @@ class Machine:
         self.type(INSTALL, BUILD=str(BUILD), CMAKE=need("cmake"), PACKAGE=str(ROOT / "engine/bindings/python/casbook"))
 
     def type(self, script, user="root", code=0, **variables):
-        """Runs a shell script in the user's home directory, or as root in /run/shared."""
+        """Runs a shell script in the user's home directory, or as root in `root_directory`."""
         spaces = f"/proc/{self.holder.pid}/ns"
-        start = "cd /run/shared" if user == "root" else "cd /home/ann" if user == "ann" else "cd /"
+        start = f"cd {self.root_directory}" if user == "root" else "cd /home/ann" if user == "ann" else "cd /"
         return run("nsenter", f"--mount={spaces}/mnt", f"--pid={spaces}/pid_for_children", f"--net={spaces}/net",
                    "setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups", "bash", "-euc",
                    f"{start}\n{script}", code=code, env={"PATH": PATH, **variables})
@@ -86,3 +136,18 @@ class Machine:
 
     def log(self):
         return self.type("cat /var/lib/casbook/*.log", code=None).stdout
+
+
+def connect_machines(scene, count):
+    """Returns machines with the addresses 10.0.0.1, 10.0.0.2 and so on, on a bridge that only they can reach."""
+    machines = [first := Machine(scene)]
+    machines += [Machine(scene, first, has_own_network=True) for _ in range(count - 1)]
+    in_first = ["nsenter", f"--net=/proc/{first.holder.pid}/ns/net", need("ip", "/sbin/ip"), "link"]
+    run(*in_first, "add", "switch", "up", "type", "bridge")
+    for number, machine in enumerate(machines, 1):
+        run(*in_first, "add", f"port{number}", "type", "veth", "peer", "name", "eth0", "netns", machine.holder.pid)
+        run(*in_first, "set", f"port{number}", "master", "switch", "up")
+        machine.address = f"10.0.0.{number}"
+        machine.type(CONNECT, ADDRESS=machine.address, SCP=SCP)
+        machine.root_directory = f"/run/shared/{machine.address}/root"
+    return machines

@@ -7,6 +7,7 @@ import struct
 from pathlib import Path
 from typing import Any
 
+from manual import read_sections
 from scene import BUILD, PATIENCE, ROOT, Group, Host, Process, Scene, main, need, open_accounts, payment, run, until
 
 FOLDER = ROOT / "scripts/package/container"
@@ -17,6 +18,13 @@ IMAGE = {instruction: rest for instruction, rest in RECIPE}
 # For seccomp: load the call's number; 425 to 427 are io_uring's, and get EPERM; allow the others.
 NO_IO_URING = struct.pack("=" + "HBBI" * 5, 0x20, 0, 0, 0, 0x35, 0, 2, 425, 0x25, 1, 0, 427,
                           0x06, 0, 0, 0x50000 | errno.EPERM, 0x06, 0, 0, 0x7FFF0000)
+
+
+def record_docker_calls(block_number: int) -> list[list[str]]:
+    """Runs a block of engine/docs/install.md with a stand-in for docker."""
+    block = read_sections("engine/docs/install.md")["Containers"][block_number]
+    printed = run(need("bash"), "-euc", f'PATH=/nonexistent; docker() {{ echo "$@"; }}\n{block}', cwd=ROOT).stdout
+    return [line.split() for line in printed.splitlines()]
 
 
 class Container(Host):
@@ -75,10 +83,19 @@ class Containers(Scene):
     def test_the_image_serves_stops_and_recovers(self) -> None:
         if self.ran_in_namespaces():
             return
+        build, start, wait, client = record_docker_calls(0)
+        options = dict(zip(start, start[1:]))
+        self.assertEqual(build, ["build", "-f", str((FOLDER / "Dockerfile").relative_to(ROOT)), "-t", start[-1], "."])
+        self.assertEqual(options["-v"].split(":")[1], IMAGE["VOLUME"])
+        self.assertIn(options["-p"].split(":")[-1], IMAGE["EXPOSE"].split())
+        self.assertEqual(wait[:2], ["exec", options["--name"]])
+        self.assertEqual(client[:5], ["run", "--rm", "--ipc", f"container:{options['--name']}", start[-1]])
         service = {"entrypoint": json.loads(IMAGE["ENTRYPOINT"]), "command": json.loads(IMAGE["CMD"]),
-                   "volumes": [f"till:{IMAGE['VOLUME']}:rw"]}
+                   "volumes": [options["-v"] + ":rw"], "shm_size": options["--shm-size"]}
         container = Container(self, service, self.make_folder("/var/tmp"))
         container.start().daemon.await_words("event=serving")
+        run(*wait[2:], env=container.env)
+        run(*service["entrypoint"], *client[5:], env=container.env)
         open_accounts(container)
         container.run(payment(1))
         container.daemon.await_words("io_uring_refused")
@@ -101,7 +118,16 @@ class Containers(Scene):
             self.assertEqual(key.start().daemon.wait(PATIENCE), 0, key.daemon.said())
         for service in services.values():
             run(need("ip", "/sbin/ip"), "address", "add", service["networks"]["group"]["ipv4_address"], "dev", "lo")
-        open_accounts(group := Group(Container(self, service, volumes).start() for service in services.values()))
+        group = Group(Container(self, service, volumes) for service in services.values())
+        for host in group:
+            host.start().daemon.await_words("event=started")
+        open_accounts(group)
+        up, *commands = record_docker_calls(1)
+        self.assertEqual(up, ["compose", "up", "-d"])
+        for command in commands:
+            self.assertEqual(command[:2], ["compose", "exec"])
+            host = dict(zip(services, group))[command[2]]
+            until(lambda: run(*command[3:], env=host.env, code=None).returncode == 0, host.daemon.said)
         group.run(payment(1))
         former = group.leader()
         assert isinstance(former, Container)

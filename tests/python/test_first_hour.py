@@ -6,7 +6,7 @@ from manual import RUNBOOK, read_sections
 from scene import Scene, main, until
 
 FIRST_PAYMENT = read_sections("README.md")["A first durable payment"][0].splitlines()
-VARIABLES = {"BOOK": "shop", "CONFIG": "/etc/casbook/shop.toml", "JOURNAL": "/var/lib/casbook/shop"}
+VARIABLES = RUNBOOK["Before you begin"][0][1].replace("till", "shop")  # of engine/docs/runbook.md
 
 
 def pay(id):
@@ -17,7 +17,7 @@ class FirstHour(Scene):
     def follow(self, section, places, **variables):
         for place, block in RUNBOOK[section]:
             for machine in places[place]() if callable(places[place]) else places[place]:
-                machine.type(block, **VARIABLES, **variables)
+                machine.type(VARIABLES + block, **variables)
 
     def expect_all_owned_by_the_service(self, machine):
         self.assertEqual(machine.type("find /var/lib/casbook ! -user casbook").stdout, "")
@@ -85,30 +85,9 @@ class FirstHour(Scene):
         self.assertEqual(machine.ask(pay("after-the-backup"))["level"], "durable")
         self.expect_all_owned_by_the_service(machine)
 
-    def test_root_grows_a_host_and_copies_its_history(self):
-        old = Machine(self)
-        joiners = [Machine(self, old), Machine(self, old)]
-        old.type("\n".join(["casbook init shop; systemctl start casbook@shop", *FIRST_PAYMENT[2:]]))
-        grow = read_sections("engine/docs/operating.md")["From one host to a group"]
-        prepare, join, found = (block.replace("till", "shop").replace("10.0.0.", "127.0.0.") for block in grow)
-        old.type(prepare.replace("127.0.0.3\n", "127.0.0.3\nsed -i '/^mode = .unicast/a election_timeout = \"1s\"' */*/shop.toml\n"))
-        for node, machine in enumerate(joiners, 2):
-            machine.type(f"cd shop-hosts/{node}\n{join}")
-        until(lambda: old.type(found, code=None).returncode == 0, old.log)
-        self.assertEqual(len({machine.type("cat /etc/casbook/shop.users").stdout for machine in [old, *joiners]}), 1)
-
-        new = joiners[0]
-        until(lambda: new.type("casbook backup shop /srv/first", code=None).returncode == 0, new.log)
-        self.assertIn("history has gaps", new.type("casbook backup shop /srv/short").stderr)
-        self.follow("Complete a host's history", {"a host that has it": [old], "the new host": [new]},
-                    BACKUP="/run/shared/history")
-        self.assertEqual(new.type("casbook backup shop /srv/whole").stderr, "")
-        self.assertIn("order-1", new.type("casbook statement shop alice").stdout)
-        self.expect_all_owned_by_the_service(new)
-
     def test_a_restore_from_a_wrong_backup_stops_nothing(self):
         machine = self.start_as_root()
-        machine.type(RUNBOOK["Restore"][0][1], **VARIABLES, BACKUP="/srv/none", code=2)
+        machine.type(VARIABLES + RUNBOOK["Restore"][0][1], BACKUP="/srv/none", code=2)
         self.assertEqual(machine.ask(pay("still-served"))["level"], "durable")
 
     def test_the_service_can_follow_a_daemon_that_root_ran(self):
@@ -146,6 +125,7 @@ class FirstHour(Scene):
         for node, machine in enumerate(machines, 1):
             # These hosts share a processor and a disk with other tests.
             machine.type(f"cd shop-hosts/{node}; sed -i '/^mode = .unicast/a election_timeout = \"1s\"' shop.toml")
+            machine.type(f"sed -i s/:9464/:946{node}/ shop-hosts/{node}/shop.toml")  # and one network
             machine.type(f"cd shop-hosts/{node}; {said['next']}")
         for line in FIRST_PAYMENT[2:]:
             on_leader(line)

@@ -1,0 +1,97 @@
+"""Runs the blocks of engine/docs/operating.md as they are printed, on machines with the page's addresses."""
+from datetime import datetime, timezone
+
+from administrator import Administrator
+from machine import connect_machines
+from scene import main, need, until
+
+
+def pay(id):
+    return f"casbook pay till --id {id} --debit bank --credit alice --amount 1.00 --durable --timeout 30s"
+
+
+class OperatingPage(Administrator):
+    page = "engine/docs/operating.md"
+
+    def install_machines(self, count):
+        need("redis-cli")
+        machines = connect_machines(self, count)
+        for machine in machines:
+            machine.type("install -d -o casbook -g casbook -m 0750 /var/lib/casbook")  # as the package does
+        return machines
+
+    def expect_paid_through_each_gateway(self, id, password):
+        """Sends the same payment of 1.00 to each gateway."""
+        for host in self.hosts:
+            line = f"redis-cli -c -h {host.address} -p 7379 CASBOOK.PAY {id} EUR DEBIT bank 1.00 CREDIT alice 1.00"
+            until(lambda: "durable" in self.hosts[0].type(line, REDISCLI_AUTH=password).stdout.split(),
+                  lambda: self.hosts[0].type(line, REDISCLI_AUTH=password))
+
+    def test_each_section_is_followed_here(self):
+        self.expect_each_section_followed()
+
+    def test_one_host_is_restored_to_a_time_and_grows(self):
+        machines = self.install_machines(3)
+        self.hosts = [first := machines[0]]
+        self.follow("One host")
+        password = first.type("cat /etc/casbook/till.password").stdout.strip()
+        self.follow("Backup and restore")
+        self.assertEqual(first.type("ls /dev/shm /srv").stdout.count("drill"), 0)
+
+        self.type_on_leader(pay("kept"))
+        moment = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+        until(lambda: first.type("date -u +%FT%T").stdout > moment)  # a second later, even by a coarse clock
+        self.type_on_leader(pay("mistake"))
+        self.follow("Restoring to a point in time", UNTIL=moment)
+        self.follow_runbook("Restore", BACKUP="/srv/backup/till-until")
+        self.expect_available("alice", "26.00")
+
+        self.hosts = machines
+        self.follow("From one host to a cluster")
+        self.expect_paid_through_each_gateway("grown", password)
+        self.expect_available("alice", "27.00")
+
+        last = self.hosts[-1]
+        until(lambda: last.type("casbook backup till /srv/first", code=None).returncode == 0, last.log)
+        self.assertIn("gaps", last.type("casbook backup till /srv/short").stderr)
+        self.follow_runbook("Complete a host's history", BACKUP="/run/shared/history")
+        self.assertEqual(last.type("casbook backup till /srv/whole").stderr, "")
+        self.assertIn("order-1", last.type("casbook statement till alice").stdout)
+        self.assertEqual(last.type("find /var/lib/casbook ! -user casbook").stdout, "")
+
+    def test_three_hosts_pay_change_their_key_are_restored_and_get_a_fourth(self):
+        *self.hosts, fourth = self.install_machines(4)
+        first = self.hosts[0]
+        self.follow("Three hosts")
+        self.expect_available("alice", "30.00")
+        password = first.type("cat till-hosts/till.password").stdout.strip()
+        self.follow("Failover and maintenance")
+
+        old_key = first.type("cat /etc/casbook/till.key").stdout
+        for reloads, step in enumerate(["--append", "--swap", "--drop"], 1):
+            self.follow("Changing the key", STEP=step)
+            for host in self.hosts:
+                until(lambda: host.log().count("event=keys_reloaded") == reloads, host.log)
+        self.assertNotIn(old_key, [host.type("cat /etc/casbook/till.key").stdout for host in self.hosts])
+
+        self.follow("Backup and restore")
+        self.type_on_leader(pay("after-the-backup"))
+        first.type("for n in 2 3; do scp -rp /srv/backup root@10.0.0.$n:/srv; done")
+        self.follow_runbook("Restore", BACKUP="/srv/backup/till-1")
+        self.expect_paid_through_each_gateway("restored", password)
+        self.expect_available("alice", "31.00")
+
+        # The steps that the runbook gives in words.
+        first.type("scp -p /etc/casbook/till.{toml,key,users} root@10.0.0.4:")
+        fourth.type("""
+            install -D -o casbook -g casbook -m 0600 -t /etc/casbook till.*
+            sed -i -e 's/^node = 1/node = 4/' -e '/^nodes = /a {id = 4, address = "10.0.0.4:7400"},' \\
+              -e 's/10.0.0.1:7379/10.0.0.4:7379/' /etc/casbook/till.toml""")
+        self.hosts.append(fourth)
+        self.follow_runbook("Add a host", NODE="4", ADDRESS="10.0.0.4:7400")
+        self.type_on_leader("casbook cluster transfer till 4")
+        self.expect_paid_through_each_gateway("on-the-fourth", password)
+        self.expect_available("alice", "32.00")
+
+
+main()

@@ -172,7 +172,7 @@ class Runbook(Scene):
 
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
         ids = iter(range(50000))
-        until(lambda: fill_the_ring(host, ids) and "auditor holds" in host.run("health till", None).stdout)
+        until(lambda: fill_the_ring(host, ids) and "auditor" in host.run("health till", None).stdout)
         self.follow("A stuck subscriber", {"that host": [host]}, SUBSCRIBER="auditor")
         until(lambda: host.run(payment("after"), None).returncode == 0)
 

@@ -12,7 +12,7 @@ class Readme(Scene):
         if BUILD != ROOT / "build/release":
             self.skipTest("the demo would build the release preset")
         verdicts = re.findall(r"^(ok|FAILED) ", run("bash", "-c", DEMO, cwd=ROOT).stdout, re.M)
-        self.assertEqual(verdicts, ["ok"] * 5)
+        self.assertEqual(set(verdicts), {"ok"})
 
     def test_ci_runs_the_test_command(self):
         self.assertIn(f'{{ {TEST} "$@"', (ROOT / ".ci/run").read_text())

@@ -209,7 +209,7 @@ TEST(Create, RefusesMoreThanTheMemoryThereIsAndNamesBothFigures) {
     const Result<void> created = create(request, format_nothing);
     require(!created && created.error().code == Code::no_memory, "no_memory expected");
     uint64_t needed = 0, offered = 0;
-    require(std::sscanf(created.error().detail.c_str(), "the book needs %lu bytes, %lu are",
+    require(std::sscanf(created.error().detail.c_str(), "the book needs %lu bytes, but only %lu",
                         &needed, &offered) == 2,
             created.error().detail.c_str());
     require(needed > asked && offered > available / 2 && offered < needed, "figures");
@@ -323,7 +323,7 @@ TEST(Create, SaysHowMuchRoomThereIsInAFullDirectory) {
     const Result<void> created = create(request, format_nothing);
     require(!created && created.error().code == Code::no_memory, "no_memory expected");
     uint64_t needed = 0, offered = 0;
-    require(std::sscanf(created.error().detail.c_str(), "the book needs %lu bytes, %lu are",
+    require(std::sscanf(created.error().detail.c_str(), "the book needs %lu bytes, but only %lu",
                         &needed, &offered) == 2,
             created.error().detail.c_str());
     require(needed > 4 * 1024 * 1024 && offered > 900'000 && offered <= 1024 * 1024, "figures");

@@ -27,6 +27,18 @@ std::pair<char, size_t> find_decimals(std::string_view amount) {
   return {mark, mark ? amount.size() - amount.find(mark) - 1 : 0};
 }
 
+// Returns the decimal mark that an amount with one reading implies, as 1,50 and 1.250.000 imply a
+// comma. Returns 0 if it implies none, or is not an amount.
+char find_implied_mark(std::string_view amount) {
+  const char found = find_decimal_mark(amount);
+  const size_t last = amount.find_last_of(".,");
+  const std::string plain = to_plain_amount(amount, found, 0);
+  if (last == amount.npos || plain.find_first_not_of(".0123456789") != plain.npos ||
+      std::ranges::count(plain, '.') > 1)
+    return 0;
+  return found ? found : amount[last] == '.' ? ',' : '.';
+}
+
 std::string explain_missing_ledger(std::string_view name) {
   if (name.empty()) return "the row names no ledger (currency). If it is a totals row, delete it";
   return "the book has no ledger " + base::quoted(name);
@@ -128,11 +140,14 @@ void RowJudge::settle_amount(PlannedRow& row) {
   if (place >= row.fields.size()) return;
   const std::string_view amount = trim_blanks(row.fields[place]);
   const char said = plan_.form.decimal_mark, found = find_decimal_mark(amount);
+  const auto note_first = [&](std::string& first) {
+    if (first.empty()) first = base::quoted(amount) + " in line " + std::to_string(row.line);
+  };
   if (!has_two_readings(amount)) {
-    const bool is_grouped_by_points = found == 0 && amount.find('.') != amount.npos;
-    has_decimal_comma_ |=
-        (found == ',' || is_grouped_by_points) && to_plain_amount(amount, found, 0) != amount;
+    if (const char implied = find_implied_mark(amount))
+      note_first(implied == ',' ? first_with_comma_ : first_with_point_);
   } else if (said) {
+    if (!options_.decimal.empty() && plan_.form.separator != 0) note_first(first_decided_);
     row.fields[place] =
         found == said ? std::string(amount) + "0" : to_plain_amount(amount, said, 0);
   } else if (first_ambiguous_.empty() && (found == '.' || plan_.form.separator != ',')) {
@@ -142,8 +157,20 @@ void RowJudge::settle_amount(PlannedRow& row) {
 
 // Between commas a point is a decimal point, unless another amount of the file says otherwise.
 Result<void> RowJudge::check_file() const {
-  if (first_ambiguous_.empty() || (plan_.form.separator == ',' && !has_decimal_comma_)) return {};
-  return base::bad_argument(first_ambiguous_ + ". This run paid nothing");
+  const bool is_point = plan_.form.decimal_mark == '.';
+  const std::string& contrary = is_point ? first_with_comma_ : first_with_point_;
+  if (!first_decided_.empty() && !contrary.empty())
+    return base::bad_argument(
+        "--decimal " + options_.decimal + " decides the ambiguous amount " + first_decided_ +
+        ", but the amount " + contrary + " implies a decimal " + (is_point ? "comma" : "point") +
+        ". The ambiguous amount could be wrong by a factor of 1000. Correct the option or the "
+        "file. This run paid nothing");
+  if (first_ambiguous_.empty()) return {};
+  if (plan_.form.separator != ',')
+    return base::bad_argument(first_ambiguous_ + ". This run paid nothing");
+  if (first_with_comma_.empty()) return {};
+  return base::bad_argument(first_ambiguous_ + ". The amount " + first_with_comma_ +
+                            " implies a decimal comma. This run paid nothing");
 }
 
 Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {

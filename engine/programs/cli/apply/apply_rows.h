@@ -29,7 +29,8 @@ class RowJudge {
   Result<Order> read(PlannedRow& row);
   // Rewrites the amount of a row where a rejects file would read it otherwise.
   void settle_amount(PlannedRow& row);
-  // bad_argument: an amount so far has two readings, which refuses the whole file.
+  // bad_argument, which refuses the whole file: an amount so far has two readings, and nothing
+  // decides between them, or another amount contradicts what does.
   Result<void> check_file() const;
 
  private:
@@ -49,7 +50,9 @@ class RowJudge {
   DueRows due_rows_;
   std::vector<Decimals> decimals_;  // of every amount of a ledger; {} also when they differ
   size_t first_width_ = 0;
-  bool has_decimal_comma_ = false;
+  // Each of these describes the first such amount with its line, or is empty.
+  std::string first_with_comma_, first_with_point_;  // shows that this is the decimal mark
+  std::string first_decided_;                        // has two readings, and --decimal chose one
   std::string first_ambiguous_;
 };
 

@@ -9,6 +9,7 @@
 #include "daemon/cluster/divergence.h"
 #include "history/archive.h"
 #include "journal/directory_storage.h"
+#include "journal/segment_records.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -44,8 +45,10 @@ constexpr CommandText kRestoreText{
     "restore", "Create a journal from a backup",
     "The restored book has the state of the backup. Every payment made after the\n"
     "restored position is missing from it, even if it was acknowledged as durable.\n"
-    "The book begins a new incarnation, in which the positions of those payments are\n"
-    "invalid.\n"
+    "All other later changes are undone too: opened ledgers and accounts, freezes,\n"
+    "closures, limits and settings. Repeat them before you start the programs that\n"
+    "pay. The book begins a new incarnation, in which the positions of the lost\n"
+    "commits are invalid.\n"
     "\n"
     "--dir names the directory of the new journal, and must not contain a journal\n"
     "yet. Before you start the daemon, remove the previous book with casbook destroy,\n"
@@ -56,7 +59,8 @@ constexpr CommandText kRestoreText{
     "With --until or --before-divergence, BACKUP is a journal directory or a copy of\n"
     "one. The command replays it, which needs enough memory for the book. The result\n"
     "can serve as the backup for other hosts. --before-divergence drops the records\n"
-    "that casbook journal divergence lists.\n"
+    "that casbook journal divergence lists. Without either option, the command reads\n"
+    "only the newest checkpoint of a journal, and drops the records after it.\n"
     "\n"
     "Missing parent directories are created. If root runs the command, the journal\n"
     "belongs to the first of these that applies: --owner, the owner of the directory\n"
@@ -195,6 +199,36 @@ void warn_of_missing_note(const Error& error) {
       error.message());
 }
 
+// A backup has no segments. A copy of a journal directory has, and they may continue its
+// checkpoint.
+Result<bool> has_records_after(const journal::Storage& from, Position position) {
+  auto segments = journal::list_segments(from, 0, position.lsn() + 1);
+  if (!segments) return segments.error();
+  journal::EntryReader reader(from, std::move(*segments));
+  bool is_found = false;
+  while (!is_found) {
+    const auto entry = reader.next();
+    if (!entry) return entry.error();
+    if (!*entry) break;
+    journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {
+      is_found |= Position{words[2]}.lsn() > position.lsn();
+    });
+  }
+  return is_found;
+}
+
+void warn_of_dropped_records(const journal::Storage& from, Position restored) {
+  const auto has_later = has_records_after(from, restored);
+  if (has_later && !*has_later) return;
+  if (!has_later)
+    print_error("warning: the journal segments cannot be read: " + has_later.error().message());
+  print_error("warning: " + from.describe() + " is a journal directory that " +
+              (has_later ? "has" : "may have") +
+              " records after the restored checkpoint. The restored book lacks those payments and "
+              "changes, even if they were durable. To keep them, restore again into an empty "
+              "directory, and pass --until with the present time");
+}
+
 Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   std::error_code ignored;
   const auto path = std::filesystem::absolute(arguments.backup, ignored);
@@ -221,6 +255,7 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   }
   if (!arguments.until) {
     const auto restored = journal::restore(**from, **to, request);
+    if (restored) warn_of_dropped_records(**from, restored->position);
     return restored ? finish(*restored) : restored.error();
   }
   const auto restored = daemon::restore_until(**from, **to, request, *until_ms, shm);

@@ -46,6 +46,8 @@ int main(int count, char** words) {
     }
     fprintf(stderr, "%s\n", casbook_message());
     may_be_paid |= code == CASBOOK_OUTCOME_UNKNOWN;
+    // Neither code means that nothing was paid. 5: look the ID up before you use another one.
+    if (code == CASBOOK_PAYMENT_CONFLICT || code == CASBOOK_PAYMENT_TOO_OLD) return 5;
     if (casbook_code_retry(code) == CASBOOK_RETRY_NEVER) return 1;
     if (casbook_code_retry(code) != CASBOOK_RETRY_NOW && code != CASBOOK_BOOK_MOVED) break;
     poll(NULL, 0, pause_ms);

@@ -65,6 +65,7 @@ class C(Scene):
         host.start()
         self.assertEqual(paying.wait(PATIENCE), 0, paying.said())
         self.assertEqual(run(pay, "till", "order", "alice", "bob", "0.60", env=host.env).stdout, "paid before\n")
+        self.assertIn("payment_conflict", run(pay, "till", "order", "alice", "bob", "0.1", env=host.env, code=5).stderr)
         self.assertIn("insufficient", run(pay, "till", "next", "alice", "bob", "0.60", env=host.env, code=1).stderr)
         self.assertEqual(host.ask("balance till bob")[0]["available"], "0.60")
 

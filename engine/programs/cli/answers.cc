@@ -1,6 +1,7 @@
 #include "cli/answers.h"
 
 #include "base/quote.h"
+#include "book/pay/refunds.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -18,10 +19,43 @@ const char* retry_name(Retry retry) {
   return kNames[static_cast<size_t>(retry)];
 }
 
+// Other errors with book_missing are about a checkpoint, or have a sentence as their detail.
+bool is_path_of_book(std::string_view detail) {
+  const std::string_view name = detail.substr(detail.rfind('/') + 1);
+  return name.starts_with("casbook.") && name.find(' ') == name.npos;
+}
+
+// Returns what the user of the command can do about the error, or "".
+std::string_view find_next_step(const Error& error) {
+  switch (error.code) {
+    case Code::book_missing:
+      if (!is_path_of_book(error.detail)) return "";
+      return "If the book has a journal, start its daemon, which rebuilds it. To see the books on "
+             "this host, run casbook list";
+    case Code::not_leader:
+      if (error.detail.ends_with(" leads")) return "Run the command on that host";
+      return error.detail == "no leader is known" ? "Try again after the election" : "";
+    case Code::account_exists:
+      return "To change its limits or its code, run casbook account set";
+    case Code::insufficient_available:
+    case Code::ceiling_exceeded:
+    case Code::account_frozen:
+    case Code::account_closed:
+      if (!error.is_recorded()) return "";
+      return "The refusal is recorded, so after you remove its cause, use a new payment ID";
+    default:
+      return "";
+  }
+}
+
 }  // namespace
 
 std::string message_of(const Error& error) {
   if (error.code == Code::bad_argument && !error.detail.empty()) return error.detail;
+  // The general text of this code is about the window, which is not the cause here.
+  if (error.code == Code::payment_too_old && error.detail == book::refunds_forgotten().detail)
+    return std::string(code_name(error.code)) + ": " + error.detail +
+           " (casbook payment forget-refunds), so it cannot tell how much is left to refund";
   Error shown = error;
   shown.posting.reset();  // who types a command knows accounts
   return shown.message();
@@ -46,6 +80,7 @@ static ExitCode report_refusal(const Common& common, const Error& error, const s
   if (!names.empty()) message += ": " + names;
   if (is_of_one_commit(error)) message += ", at position " + std::to_string(error.position);
   if (error.replayed) message += ". This is the stored result of an earlier attempt";
+  if (const auto step = find_next_step(error); !step.empty()) message.append(". ").append(step);
   print_error(message);
   if (common.json) {
     add_refusal(subject, error);

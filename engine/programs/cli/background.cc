@@ -19,6 +19,7 @@ namespace casbook::cli {
 namespace {
 
 constexpr int kReadyTimeoutMs = 60'000;
+constexpr std::string_view kAfterCause = ". The daemon exited during startup, and its log is ";
 
 Error read_failure(const std::string& log, int status) {
   std::string last;
@@ -26,9 +27,12 @@ Error read_failure(const std::string& log, int status) {
   for (std::string line; std::getline(lines, line);) last = line;
   const bool is_usage =
       WIFEXITED(status) && WEXITSTATUS(status) == static_cast<int>(ExitCode::usage);
+  const Code code = is_usage ? Code::bad_argument : Code::io_error;
+  constexpr std::string_view kErrorPrefix = "casbook: ";
+  if (last.starts_with(kErrorPrefix))
+    return base::error_of(code, last.substr(kErrorPrefix.size()) + std::string(kAfterCause) + log);
   return base::error_of(
-      is_usage ? Code::bad_argument : Code::io_error,
-      "the daemon exited during startup. The last line of " + log + " is: " + last);
+      code, "the daemon exited during startup. The last line of " + log + " is: " + last);
 }
 
 [[noreturn]] void become_daemon(const arena::OsFile& log, const std::function<int()>& serve) {
@@ -40,6 +44,10 @@ Error read_failure(const std::string& log, int status) {
 }
 
 }  // namespace
+
+bool has_daemon_message(const Error& error) {
+  return error.detail.find(kAfterCause) != std::string::npos;
+}
 
 Result<pid_t> start_in_background(const std::string& log, const std::function<int()>& serve) {
   if (const std::string missing = journal::find_missing_parent(log); !missing.empty())

@@ -35,10 +35,16 @@ std::string leader_text(const ClusterStatus& cluster) {
          std::to_string(cluster.leader_term);
 }
 
-std::string node_text(const NodeStatus& node) {
+std::string progress_text(const ClusterStatus& cluster, const NodeStatus& node) {
+  if (cluster.role != "leading" && !node.is_self && node.received.lsn() == 0)
+    return "only the leader knows its progress";
+  return "received lsn " + std::to_string(node.received.lsn()) + ", synced lsn " +
+         std::to_string(node.synced.lsn());
+}
+
+std::string node_text(const ClusterStatus& cluster, const NodeStatus& node) {
   const std::string role = node.role == "voter" ? "" : node.role + ", ";
-  return role + "received lsn " + std::to_string(node.received.lsn()) + ", synced lsn " +
-         std::to_string(node.synced.lsn()) +
+  return role + progress_text(cluster, node) +
          (node.heard_ms ? ", last heard " + format_time(node.heard_ms) : "") +
          (node.is_leader ? ", leads" : "") + (node.is_self ? ", this host" : "");
 }
@@ -86,7 +92,7 @@ void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {
   else if (cluster.digest.value != 0)
     object["compared"] = "up to " + position_text(cluster.digest);
   for (const NodeStatus& node : cluster.nodes)
-    object["node_" + std::to_string(node.id)] = node_text(node);
+    object["node_" + std::to_string(node.id)] = node_text(cluster, node);
 }
 
 }  // namespace casbook::cli

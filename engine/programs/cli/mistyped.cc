@@ -59,6 +59,11 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
     return base::quoted(option) + ": no such option" + nearest.hint();
   }
   if (list_subcommands(command).empty()) return base::quoted(word) + ": unexpected extra argument";
+  if (!command.get_parent() && (word == "stop" || word == "shutdown" || word == "restart"))
+    return base::quoted(word) +
+           ": expected a subcommand. To stop a daemon, run systemctl stop casbook@BOOK, or pass "
+           "the process ID that casbook serve --background printed to kill. To start it again, "
+           "run systemctl start casbook@BOOK or casbook serve";
   NearestWord nearest(word);
   for (const auto& commands : {list_subcommands(command), list_commands(command)})
     for (const CLI::App* known : commands)

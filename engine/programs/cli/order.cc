@@ -18,7 +18,12 @@ Error wrong(const char* part, const char* wanted, std::string_view text) {
 
 Result<void> parse_id(const char* part, std::string_view text, ExternalId& into) {
   const auto id = ExternalId::parse(text);
-  if (!id) return base::bad_argument(std::string(part) + ": " + id.error().detail);
+  if (!id) {
+    // The detail begins with the word "id", which must not be repeated.
+    std::string name = part;
+    name = name.ends_with(" id") ? name.substr(0, name.size() - 2) : name + ": ";
+    return base::bad_argument(name + id.error().detail);
+  }
   into = *id;
   return {};
 }

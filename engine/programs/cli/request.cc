@@ -3,6 +3,7 @@
 #include <casbook/remote_account.h>
 
 #include "base/error.h"
+#include "base/ordinal.h"
 #include "cli/order.h"
 #include "history/payment_uses.h"
 
@@ -24,7 +25,7 @@ std::string find_difference(const Payment& sent, const PaymentInfo& first) {
                               : now.side != then.side                 ? "side"
                               : now.amount != then.amount             ? "amount"
                                                                       : nullptr;
-    if (field) return "posting " + std::to_string(i + 1) + ": " + field;
+    if (field) return field + (" of " + base::name_posting(i));
   }
   if (sent.code() != first.code) return "code";
   if (sent.user_data() == first.user_data)

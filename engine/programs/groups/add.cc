@@ -167,6 +167,10 @@ Result<cli::ExitCode> add_group(CommandContext& context) {
       !joined)
     return joined.error();
   if (auto placed = wait_until_placed(context, group); !placed) return placed.error();
+  if (book->membership == book::Membership::none && book->accounts != 0)
+    cli::print_error(
+        "this book was in use before it joined. If it remembers payment IDs from that time, its "
+        "slots can move only after those IDs have left its window (24 hours by default)");
   cli::print_object({{"group", group},
                      {"gateways", sharding::split_hosts(*hosts)},
                      {"revision", layout.revision}},

@@ -44,9 +44,11 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   if (!knows_all)
     return base::error_of(
         Code::payment_window_full,
-        "the book has payment IDs from before it joined the sharded deployment, or from a time "
-        "when its clock was wrong. Its slots can move once those IDs have left the window of " +
-            base::format_duration(window));
+        std::string(kUnplacedIds) +
+            ", or from a time when its clock was wrong. Its slots can move once those IDs have "
+            "left the window of " +
+            base::format_duration(window) +
+            ", normally about that long after it joined. The move then continues by itself");
   // A hold that has ended since may have given its cell to another.
   if (changes_.since().value != 0 && age_.peek_horizon() > changes_.since().value)
     return base::error_of(Code::overrun,

@@ -13,6 +13,10 @@
 
 namespace casbook::book {
 
+// Begins the detail of a payment_window_full that is not about a lack of space.
+constexpr std::string_view kUnplacedIds =
+    "the book has payment IDs from before it joined the sharded deployment";
+
 struct MovedAccount {
   ExternalId id;
   std::string ledger;

@@ -129,7 +129,14 @@ Result<LedgerInfo> Accounts::find_ledger(std::string_view name) const {
     auto ledger = ledger_at(i);
     if (ledger && ledger->name == name) return ledger;
   }
-  return Error{Code::ledger_missing, false, 0, 0, "ledger " + base::quoted(name)};
+  std::string detail = "ledger " + base::quoted(name);
+  for (uint32_t i = 0; i < opened; ++i) {
+    const auto ledger = ledger_at(i);
+    if (!ledger || strcasecmp(ledger->name.c_str(), std::string(name).c_str()) != 0) continue;
+    detail += ". Names are case-sensitive, and the book has " + base::quoted(ledger->name);
+    break;
+  }
+  return Error{Code::ledger_missing, false, 0, 0, detail};
 }
 
 Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_view name,

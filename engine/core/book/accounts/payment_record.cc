@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/ordinal.h"
 
 namespace casbook::book {
 
@@ -235,10 +236,10 @@ std::string first_difference(const SentPayment& sent, const PaymentInfo& recorde
   for (uint32_t i = 0; i < payment.posting_count(); ++i) {
     const Posting& a = payment.postings()[i];
     const Posting& b = recorded.postings[i];
-    const std::string which = "posting " + std::to_string(i + 1) + ": ";
-    if (a.account.index != b.account.index) return which + "account";
-    if (a.side != b.side) return which + "side";
-    if (a.amount != b.amount) return which + "amount";
+    const std::string which = " of " + base::name_posting(i);
+    if (a.account.index != b.account.index) return "account" + which;
+    if (a.side != b.side) return "side" + which;
+    if (a.amount != b.amount) return "amount" + which;
   }
   if (payment.code() != recorded.code) return "code";
   if (payment.user_data() != recorded.user_data) return "user data";

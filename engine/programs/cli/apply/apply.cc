@@ -170,6 +170,16 @@ void warn_of_spent_ids(const ApplySummary& summary) {
               " is recorded under its payment ID. To try such a row again, give it a new ID");
 }
 
+void print_first_reasons(const ApplySummary& summary) {
+  for (const std::string& reason : summary.first_reasons) print_error(reason);
+  uint64_t rows = 0;
+  for (const auto& [reason, count] : summary.reasons)
+    if (reason != code_name(Code::outcome_unknown) && reason != code_name(Code::not_leader))
+      rows += count;
+  if (rows > summary.first_reasons.size())
+    print_error("and " + std::to_string(rows - summary.first_reasons.size()) + " more");
+}
+
 // Prints the summary, and tells of the rows that moved no money. False: they could not be listed.
 bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, RejectsFile& rejects,
                  const Common& common) {
@@ -197,7 +207,7 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
                 "are kept in " + path +
                 ": apply it if they still have to be paid, or else delete it");
-  for (const std::string& reason : summary.first_reasons) print_error(reason);
+  print_first_reasons(summary);
   if (!is_check) warn_of_spent_ids(summary);
   if (!written)
     print_error(written.error().detail +

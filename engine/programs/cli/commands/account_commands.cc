@@ -88,13 +88,15 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   const AccountOptions options{
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
   // Those that exist come first, so that a conflict with one of them changes nothing.
-  std::stable_partition(ids.begin(), ids.end(), [&](const std::string& id) {
+  const auto first_new = std::stable_partition(ids.begin(), ids.end(), [&](const std::string& id) {
     return static_cast<bool>(writer->book.find_account(account_id(id)));
   });
   for (const std::string& id : ids) {
     auto account = writer->session.open_account(account_id(id), options);
-    if (!account && &id != &ids.back())
-      print_error("only the accounts listed in the output were opened");
+    if (!account && ids.size() > 1)
+      print_error(&id <= std::to_address(first_new)
+                      ? "no account was opened"
+                      : "only the accounts listed in the output were opened");
     if (!account && ids.size() > 1)
       return refuse(common, account.error(), {{"account", id}});
     if (!account) return refuse_about(common, account.error(), "account", id);

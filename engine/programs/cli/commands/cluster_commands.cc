@@ -105,7 +105,8 @@ Json for_people(const ClusterStatus& cluster) {
                       std::to_string(cluster.dropped_foreign) + " foreign, " +
                       std::to_string(cluster.dropped_malformed) + " malformed, " +
                       std::to_string(cluster.dropped_newer) + " from a newer version" +
-                      (cluster.dropped_newer ? ": upgrade this host" : "");
+                      (cluster.dropped_newer ? ": upgrade this host" : "") +
+                      " (these are datagrams, not payments)";
   object["refused"] =
       std::to_string(cluster.refused_disks) + " replies from nodes with an unexpected disk" +
       (cluster.refused_disks ? ": a host that lost its disk needs a new node ID" : "");

@@ -1,5 +1,7 @@
 #include "cli/commands/paying.h"
 
+#include <charconv>
+
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -36,15 +38,41 @@ Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
   return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
 }
 
+// The library says "20000 minor units are left", but the command takes amounts with decimals.
+Error show_rest_in_decimals(const Book& book, Error error) {
+  Amount left = 0;
+  const char* const end = error.detail.data() + error.detail.size();
+  const char* const rest = std::from_chars(error.detail.data(), end, left).ptr;
+  if (std::string_view(rest, end) != " minor units are left") return error;
+  if (left == 0) {
+    error.detail = "nothing is left";
+  } else if (error.account) {
+    const auto account = Names(book).of(*error.account);
+    error.detail = format_amount(left, account.scale) + " " + account.ledger + " is left";
+  }
+  return error;
+}
+
+// Likewise for "8000 minor units are held".
+Error show_hold_in_decimals(const Draft& draft, Error error) {
+  if (!error.detail.ends_with(" minor units are held")) return error;
+  const auto hold = draft.book.hold(draft.request.related);
+  if (!hold) return error;
+  const auto account = Names(draft.book).of(hold->account);
+  error.detail = format_amount(hold->amount, account.scale) + " " + account.ledger + " is held";
+  return error;
+}
+
 // Names the lease, hold or refunded payment that is the cause, or the ledgers that do not match.
 Error name_cause(const Draft& draft, Error error) {
   if (error.code == Code::lease_missing || error.code == Code::lease_superseded)
     error.detail = "lease " + base::quoted(draft.arguments.lease) + ", token " +
                    std::to_string(draft.arguments.token.value);
   if (error.code == Code::hold_ended || error.code == Code::hold_exceeded)
-    return name_in_detail(error, "hold", draft.arguments.related);
+    return name_in_detail(show_hold_in_decimals(draft, error), "hold", draft.arguments.related);
   if (error.code == Code::refund_exceeded)
-    return name_in_detail(error, "payment", draft.arguments.related);
+    return name_in_detail(show_rest_in_decimals(draft.book, error), "payment",
+                          draft.arguments.related);
   if (error.code != Code::ledger_mismatch || draft.ledger.empty()) return error;
   error.detail = "the amount is in " + draft.ledger;
   if (draft.ledger != draft.arguments.ledger) error.detail += ", the ledger of the other account";
@@ -170,7 +198,11 @@ Result<void> Draft::post_all() {
     const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
     for (const std::string& text : texts) {
       const size_t sign = has_amount ? text.size() : text.rfind('=');
-      if (sign == text.npos || (has_amount && texts.size() > 1))
+      if (sign == text.npos)
+        return base::bad_argument(
+            "--amount is required, unless each posting has its own amount: expected " +
+            option_of(side) + " ACCOUNT=AMOUNT, got " + base::quoted(text));
+      if (has_amount && texts.size() > 1)
         return base::bad_argument(option_of(side) +
                                   ": expected one account and --amount, or ACCOUNT=AMOUNT for each "
                                   "posting, got " +

@@ -82,6 +82,14 @@ void warn_of_other_groups(const std::string& name, const Common& common) {
       "other groups");
 }
 
+void remind_of_configuration(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  if (!book || book->status().journal.directory.empty()) return;
+  print_error(
+      "put the same limits into the [arena] table of the daemon's configuration file, on every "
+      "host. Until then, the daemon keeps the book's limits and logs limit_kept when it starts");
+}
+
 ExitCode resize(ResizeArguments arguments, const Common& common) {
   if (arguments.window.count() != 0) arguments.limits.window = arguments.window;
   if (arguments.limits == daemon::NewLimits{})
@@ -90,6 +98,7 @@ ExitCode resize(ResizeArguments arguments, const Common& common) {
       daemon::resize(common.directory, arguments.book, arguments.limits, arguments.history);
   if (!done) return refuse(common, done.error());
   print_book(arguments.book, *done, common);
+  remind_of_configuration(arguments.book, common);
   if (arguments.limits.window) warn_of_other_groups(arguments.book, common);
   return ExitCode::done;
 }

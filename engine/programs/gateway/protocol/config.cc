@@ -99,6 +99,15 @@ Result<std::vector<std::string>> texts_of(std::string_view key, const toml::node
   return texts;
 }
 
+Result<void> check_known(std::string_view key) {
+  std::string names;
+  for (const ConfigKey& known : kConfigKeys) {
+    if (known.name == key) return {};
+    names.append(names.empty() ? "" : ", ").append(known.name);
+  }
+  return base::bad_argument(std::string(key) + ": unknown key, expected one of " + names);
+}
+
 // Adds the keys of [gateway] that `texts` does not have yet.
 Result<void> read_gateway_table(const std::string& path, ConfigTexts& texts) try {
   const toml::table file = toml::parse_file(path);
@@ -106,8 +115,11 @@ Result<void> read_gateway_table(const std::string& path, ConfigTexts& texts) try
   if (!table) return {};
   if (!table->is_table()) return base::bad_argument(path + ": gateway: expected a table");
   for (const auto& [key, node] : *table->as_table()) {
-    auto values = texts_of(key.str(), node);
-    if (!values) return values.error();
+    const auto known = check_known(key.str());
+    auto values = known ? texts_of(key.str(), node) : known.error();
+    if (!values)
+      return base::bad_argument(path + ":" + std::to_string(node.source().begin.line) +
+                                ": gateway." + values.error().detail);
     texts.emplace(key.str(), std::move(*values));
   }
   return {};

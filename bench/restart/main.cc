@@ -92,7 +92,7 @@ void compare(ServedBook& book, const State& before) {
                   before.accounts.end(), same))
     give_up("the balances are not what they were");
   for (uint32_t payer = 0; payer < kPayers; ++payer)
-    if (!must(book.book().lookup({ExternalId::of_number(payer + 2, 0)})).executed)
+    if (!must(book.book().lookup(make_series_id(payer + 2, 0))).executed)
       give_up("the first payment of a payer is not known");
 }
 

@@ -73,14 +73,17 @@ class ServedBook {
   std::vector<Account> accounts_;
 };
 
-// A payment of 1 between two of the accounts, under a random UUID. Series and number identify it.
+// Returns the random UUID that this series and number stand for.
+inline PaymentId make_series_id(uint64_t series, uint64_t number) {
+  constexpr int kNumberBits = 40;
+  return make_random_id(series << kNumberBits | number);
+}
+
+// A payment of 1 between two of the accounts, under an id of this series.
 inline Payment transfer(const std::vector<Account>& accounts, Random& random, uint64_t series,
                         uint64_t number) {
   const auto [from, to] = random.two_below(accounts.size());
-  constexpr int kNumberBits = 40;
-  return Payment(make_random_id(series << kNumberBits | number))
-      .debit(accounts[from], 1)
-      .credit(accounts[to], 1);
+  return Payment(make_series_id(series, number)).debit(accounts[from], 1).credit(accounts[to], 1);
 }
 
 // Opens accounts 1 to `count` in a new ledger, none below zero, and funds them with kFundsEach.

@@ -41,7 +41,7 @@ def check_service(case: GroupCase, *program: Any) -> None:
     case.leader().kill()
     case.assertEqual(put(port, "b")[0], 200)
     case.assertEqual(put(port, "a"), (200, first))
-    case.assertEqual(put(port, "a", amount="3"), (422, {"error": "payment_conflict"}))
+    case.assertEqual(put(port, "a", amount="3"), (409, {"error": "payment_conflict"}))
     case.assertEqual(put(port, "c", to="nobody"), (503, {"error": "account_missing"}))
     case.assertEqual(put(port, "c", amount=0.1)[0], 400)
     case.assertEqual(fields(case.ask_leader("CASBOOK.BALANCE alice"))["available"], "5.00")

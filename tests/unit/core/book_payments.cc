@@ -81,17 +81,20 @@ TEST_F(Payments, TheSameIdWithOtherContentNamesTheFirstDifference) {
   EXPECT_EQ(conflict_of(Payment(id).debit(a_, 10).credit(b_, 5).credit(c, 5)),
             "differs in: number of postings");
   EXPECT_EQ(conflict_of(Payment(id).debit(c, 10).credit(b_, 10).code(9)),
-            "differs in: posting 1: account");
-  EXPECT_EQ(conflict_of(Payment(id).credit(a_, 10).debit(b_, 10)), "differs in: posting 1: side");
-  EXPECT_EQ(conflict_of(Payment(id).debit(a_, 11).credit(b_, 11)), "differs in: posting 1: amount");
-  EXPECT_EQ(conflict_of(Payment(id).debit(a_, 10).credit(c, 10)), "differs in: posting 2: account");
+            "differs in: account of the first posting");
+  EXPECT_EQ(conflict_of(Payment(id).credit(a_, 10).debit(b_, 10)),
+            "differs in: side of the first posting");
+  EXPECT_EQ(conflict_of(Payment(id).debit(a_, 11).credit(b_, 11)),
+            "differs in: amount of the first posting");
+  EXPECT_EQ(conflict_of(Payment(id).debit(a_, 10).credit(c, 10)),
+            "differs in: account of the second posting");
   EXPECT_EQ(conflict_of(Payment(id).debit(a_, 10).credit(b_, 10).code(2).user_data(4, 5)),
             "differs in: code");
   EXPECT_EQ(conflict_of(Payment(id).debit(a_, 10).credit(b_, 10).code(3).user_data(4, 6)),
             "differs in: user data");
   // The order of the postings is content.
   EXPECT_EQ(conflict_of(Payment(id).credit(b_, 10).debit(a_, 10).code(3).user_data(4, 5)),
-            "differs in: posting 1: account");
+            "differs in: account of the first posting");
   // It says where the id was used, and nothing moved.
   const auto conflict = pay(Payment(id).debit(a_, 11).credit(b_, 11));
   ASSERT_EQ(code_of(conflict), Code::payment_conflict);

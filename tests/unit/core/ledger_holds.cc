@@ -90,7 +90,7 @@ TEST_F(Holds, NameWhatIsWrong) {
   EXPECT_EQ(code_of(capture("h", "c", 1)), Code::hold_missing);
   EXPECT_EQ(code_of(session.void_hold(payment_id("h"))), Code::hold_missing);
   must(place("h", 50));
-  EXPECT_EQ(place("h", 51).error().detail, "differs in: posting 1: amount");
+  EXPECT_EQ(place("h", 51).error().detail, "differs in: amount of the first posting");
   EXPECT_EQ(place("h", 50, 2h).error().detail, "differs in: ttl");
   EXPECT_EQ(session.pay(transfer("h", card_, shop_, 50)).error().detail,
             "differs in: kind: it was a hold");

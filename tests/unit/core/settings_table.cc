@@ -71,7 +71,8 @@ TEST_F(SettingsTable, NamesAWrongChangeAndAppliesNoneOfItsList) {
   for (const SettingChange& change : wrong) {
     const auto answer = session.configure(Changes{{"app.right", "1"}, change});
     ASSERT_EQ(code_of(answer), Code::bad_argument) << change.key;
-    EXPECT_THAT(answer.error().detail, ::testing::HasSubstr(change.key + "\": expected"));
+    const char* reason = change.key == "app.right" ? "\" is given more than once" : "\": expected";
+    EXPECT_THAT(answer.error().detail, ::testing::HasSubstr(change.key + reason));
   }
   EXPECT_EQ(book.settings_position(), Position{});
 }

@@ -78,24 +78,25 @@ TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
                                                 {"insufficient_available", 1},
                                                 {"ledger_missing", 1},
                                                 {"payment_conflict", 1}}));
-  EXPECT_EQ(rejects(),
-            "line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
-            "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 "
-            "decimals\",true,alice,bob,0.005,CZK\n"
-            "4,self,bad_argument,credit account: expected a different account from the debit "
-            "account,true,alice,alice,1,CZK\n"
-            "5,none,account_missing,\"credit account \"\"carol\"\" does not exist\","
-            "false,alice,carol,1,CZK\n"
-            "6,gold,ledger_missing,\"the book has no ledger \"\"XAU\"\"\","
-            "false,alice,bob,1,XAU\n"
-            "7,poor,insufficient_available,\"debit account \"\"alice\"\" has insufficient "
-            "funds\",true,alice,bob,1000,CZK\n"
-            "8,less,bad_argument,\"expected 5 fields, got 4\",true,alice,bob,1\n"
-            "9,good,payment_conflict,differs in: posting 1: amount,true,alice,bob,11,CZK\n"
-            "10,\"st\"\"ay\",bad_argument,an unquoted field contains a quotation "
-            "mark,true,alice,bob,1,CZK\n"
-            "11,,bad_argument,\"payment id: id \"\"\"\": expected 1 to 40 bytes without control "
-            "characters\",true,alice,bob,1,CZK\n");
+  EXPECT_EQ(
+      rejects(),
+      "line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
+      "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 "
+      "decimals\",true,alice,bob,0.005,CZK\n"
+      "4,self,bad_argument,credit account: expected a different account from the debit "
+      "account,true,alice,alice,1,CZK\n"
+      "5,none,account_missing,\"credit account \"\"carol\"\" does not exist\","
+      "false,alice,carol,1,CZK\n"
+      "6,gold,ledger_missing,\"the book has no ledger \"\"XAU\"\"\","
+      "false,alice,bob,1,XAU\n"
+      "7,poor,insufficient_available,\"debit account \"\"alice\"\" has insufficient "
+      "funds\",true,alice,bob,1000,CZK\n"
+      "8,less,bad_argument,\"expected 5 fields, got 4\",true,alice,bob,1\n"
+      "9,good,payment_conflict,differs in: amount of the first posting,true,alice,bob,11,CZK\n"
+      "10,\"st\"\"ay\",bad_argument,an unquoted field contains a quotation "
+      "mark,true,alice,bob,1,CZK\n"
+      "11,,bad_argument,\"payment id \"\"\"\": expected 1 to 40 bytes without control "
+      "characters\",true,alice,bob,1,CZK\n");
   EXPECT_EQ(available("bob"), "11.00");
 }
 

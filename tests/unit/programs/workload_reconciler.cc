@@ -56,7 +56,8 @@ TEST_F(Reconciliation, FindsAPaymentThatWasToldAndIsNotThere) {
   const auto found = judge(payment(1), Answer::executed_at({1}));
   EXPECT_EQ(found.missing, 1u);
   EXPECT_EQ(found.wrong_balances, 2u) << "both accounts lack it";
-  EXPECT_THAT(found.problems.front(), HasSubstr("payment 1 was acknowledged but is not in the book"));
+  EXPECT_THAT(found.problems.front(),
+              HasSubstr("payment 1 was acknowledged but is not in the book"));
 }
 
 TEST_F(Reconciliation, FindsAnotherAnswerThanWasTold) {

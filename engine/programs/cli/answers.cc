@@ -1,7 +1,6 @@
 #include "cli/answers.h"
 
 #include "base/quote.h"
-#include "book/pay/refunds.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -53,7 +52,7 @@ std::string_view find_next_step(const Error& error) {
 std::string message_of(const Error& error) {
   if (error.code == Code::bad_argument && !error.detail.empty()) return error.detail;
   // The general text of this code is about the window, which is not the cause here.
-  if (error.code == Code::payment_too_old && error.detail == book::refunds_forgotten().detail)
+  if (error.code == Code::payment_too_old && error.detail.find("refund") != std::string::npos)
     return std::string(code_name(error.code)) + ": " + error.detail +
            " (casbook payment forget-refunds), so it cannot tell how much is left to refund";
   Error shown = error;

@@ -20,8 +20,11 @@ std::vector<book::Credit> CreditSender::collect() {
   std::vector<book::Credit> credits;
   std::erase_if(cells_, [&](uint32_t cell) {
     auto credit = session_.crossings().read_credit(cell, target_);
-    if (credit && credit->attempt > stranded_until_) credits.push_back(std::move(*credit));
-    return !credit;
+    if (!credit) return true;
+    // An attempt that began after the look would overtake earlier ones that the look has missed.
+    if (credit->attempt > stranded_until_ && credit->attempt <= changes_.until().value)
+      credits.push_back(std::move(*credit));
+    return false;
   });
   std::ranges::sort(credits, {}, &book::Credit::attempt);
   return credits;

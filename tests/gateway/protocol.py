@@ -78,7 +78,7 @@ class Starting(BookCase):
         self.assertEqual(self.another_gateway("--max-clients", 9).connect().info("maxclients"), 9)
         with self.host.config.open("a") as file:
             file.write("max_client = 7\n")
-        self.assertIn('"max_client"', self.host.casbook(f"gateway {self.host.config} --listen none", 2))
+        self.assertIn("gateway.max_client: unknown key", self.host.casbook(f"gateway {self.host.config} --listen none", 2))
 
     def test_a_wrong_option_is_named(self) -> None:
         for option in ("listen x", "max-request 1", "max-idle soon", "peers 1", "tls-key k", "max-clients 0"):

@@ -118,7 +118,7 @@ class Daemons(Scene):
         status = follower.run("cluster status till").stdout
         self.assertIn("only the leader knows", status)
         self.assertRegex(status, r"\ndropped .*datagrams, not payments")
-        self.assertNotIn("only the leader knows", group.run("cluster status till").stdout)
+        self.assertNotIn("only the leader knows", group.leader().run("cluster status till").stdout)
         until(lambda: "Run the command on that host" in follower.run(payment(1), 1).stderr)
 
     def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):

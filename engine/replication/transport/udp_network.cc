@@ -74,6 +74,10 @@ void tell_joined(msghdr& header, UdpControl& room, uint16_t datagram_bytes) {
   std::memcpy(CMSG_DATA(control), &datagram_bytes, sizeof datagram_bytes);
 }
 
+bool is_same_address(const sockaddr_in& one, const sockaddr_in& other) {
+  return one.sin_addr.s_addr == other.sin_addr.s_addr && one.sin_port == other.sin_port;
+}
+
 }  // namespace
 
 UdpBatch::UdpBatch(uint32_t datagram_bytes_max)
@@ -224,7 +228,23 @@ void UdpNetwork::enqueue(const sockaddr_in& to, std::span<const std::byte> datag
   std::memcpy(pieces_[queued_].iov_base, datagram.data(), datagram.size());
   pieces_[queued_].iov_len = datagram.size();
   destinations_[queued_] = to;
-  ++queued_;
+  move_to_its_run(queued_++);
+}
+
+// Moves the last datagram directly after the previous one for the same peer, so that the kernel
+// takes them as one run. Each peer still gets its datagrams in order: none passes a multicast.
+void UdpNetwork::move_to_its_run(uint32_t last) {
+  const auto is_multicast = [this](uint32_t i) {
+    return has_group_ && is_same_address(destinations_[i], group_address_);
+  };
+  if (is_multicast(last)) return;
+  for (uint32_t place = last; place > 0 && !is_multicast(place - 1); --place) {
+    if (!is_same_address(destinations_[place - 1], destinations_[last])) continue;
+    std::rotate(pieces_.data() + place, pieces_.data() + last, pieces_.data() + last + 1);
+    std::rotate(destinations_.data() + place, destinations_.data() + last,
+                destinations_.data() + last + 1);
+    return;
+  }
 }
 
 // Of the datagram `first` and those behind it that can go with it: equally long and to the same
@@ -232,8 +252,7 @@ void UdpNetwork::enqueue(const sockaddr_in& to, std::span<const std::byte> datag
 uint32_t UdpNetwork::make_message(uint32_t message, uint32_t first) {
   const size_t each = pieces_[first].iov_len;
   const auto is_alike = [&](uint32_t i) {
-    return destinations_[i].sin_addr.s_addr == destinations_[first].sin_addr.s_addr &&
-           destinations_[i].sin_port == destinations_[first].sin_port && pieces_[i].iov_len <= each;
+    return is_same_address(destinations_[i], destinations_[first]) && pieces_[i].iov_len <= each;
   };
   uint32_t end = first + 1;
   while (joins_ && end < queued_ && end - first < kJoinedMax && is_alike(end) &&

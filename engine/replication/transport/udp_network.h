@@ -110,6 +110,7 @@ class UdpNetwork final : public Network {
   void prepare_queue();
   void note_refused(uint32_t bytes);
   void enqueue(const sockaddr_in& to, std::span<const std::byte> datagram);
+  void move_to_its_run(uint32_t last);
   uint32_t make_message(uint32_t message, uint32_t first);
   void take_all(UdpBatch& batch) const;
   void watch_buffers();

@@ -119,6 +119,28 @@ TEST_F(Sockets, CarryMoreThanOneCallTakesInOrder) {
 }
 
 // The kernel takes and gives runs of equally long ones as one.
+TEST_F(Sockets, KeepTheOrderForEachPeerWhenTheyRegroupUnicast) {
+  const auto a = open(1);
+  const auto b = open(2);
+  const auto c = open(3);
+  Texts sent[2];
+  for (size_t i = 0; i < 90; ++i) {
+    const size_t peer = i % 3 == 0 ? 0 : 1;
+    sent[peer].push_back(std::to_string(i) + std::string(i % 7 == 0 ? 10 : 900, '.'));
+    a->unicast(2 + peer, datagram(sent[peer].back()));
+  }
+  a->flush();
+  for (const size_t peer : {size_t{0}, size_t{1}}) {
+    Texts came;
+    while (came.size() < sent[peer].size()) {
+      const Texts some = take(peer == 0 ? *b : *c);
+      ASSERT_FALSE(some.empty());
+      came.insert(came.end(), some.begin(), some.end());
+    }
+    EXPECT_EQ(came, sent[peer]);
+  }
+}
+
 TEST_F(Sockets, CarryWhatTheKernelJoinsOneByOne) {
   const auto a = open(1), b = open(2), c = open(3);
   Texts sent;

@@ -13,7 +13,7 @@ namespace {
 // More would be looked through in the leader's turn for a follower that lacks much.
 constexpr size_t kWantsMax = 1024;
 // Of what is sent anew, for each receiver.
-constexpr uint64_t kShareDivisor = 5;
+constexpr uint64_t kShareFactor = 2;
 // How long a fragment waits when nobody who wants it has an allowance, or when it has to be read.
 constexpr int64_t kBrokeNs = 1'000'000;
 // It is asked for again: a disk that does not give it is not asked for ever.
@@ -63,7 +63,7 @@ void Repairs::want(uint32_t peer, const Key& key, int64_t round_trip_ns, int64_t
 
 void Repairs::note_sent(uint64_t bytes) {
   for (int64_t& allowance : allowance_)
-    allowance = std::min(allowance + static_cast<int64_t>(bytes / kShareDivisor),
+    allowance = std::min(allowance + static_cast<int64_t>(bytes * kShareFactor),
                          static_cast<int64_t>(options_.burst_bytes));
 }
 

@@ -3,8 +3,9 @@
 //   a fragment is due a short while after the first asks, so that others who miss it too can ask:
 //   two or more get it by multicast, once
 //   asks for what was sent to that receiver within a round trip are ignored
-//   each receiver has an allowance: a share of what is sent anew, and a floor. One that loses
-//   everything then slows down itself, and not those who keep up.
+//   each receiver has an allowance: a floor, and twice what is sent for the first time. So one
+//   that is behind can always catch up, and one that loses everything takes a bounded part of the
+//   link.
 #pragma once
 
 #include <functional>
@@ -19,7 +20,7 @@ struct RepairOptions {
   uint32_t fragment_bytes = 0;        // of a body in one datagram, a multiple of kGranuleBytes
   int64_t gather_ns = 500'000;        // wait for others to ask
   int64_t repeat_min_ns = 1'000'000;  // asks within it are one; or a round trip where that is more
-  uint64_t floor_bytes_per_s = 16ull << 20;
+  uint64_t floor_bytes_per_s = 64ull << 20;
   uint64_t burst_bytes = 256ull << 10;
 };
 

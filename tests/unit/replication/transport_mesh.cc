@@ -254,10 +254,10 @@ uint64_t repaired_in_100_ms() {
 }
 
 TEST(Transport, LimitsTheRepairsOfOneReceiver) {
-  // 16 MiB/s, and a burst of 256 KiB.
+  // 64 MiB/s, and a burst of 256 KiB.
   const uint64_t repaired = repaired_in_100_ms();
-  EXPECT_LT(repaired, 2'000'000u);
-  EXPECT_GT(repaired, 1'000'000u);
+  EXPECT_LT(repaired, 7'500'000u);
+  EXPECT_GT(repaired, 4'000'000u);
   const MutantScope scope(Mutant::transport_repairs_uncapped);
   EXPECT_GT(repaired_in_100_ms(), 10'000'000u);
 }

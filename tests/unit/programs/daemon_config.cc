@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "daemon/runtime/config.h"
+#include "daemon/serving/checkpoints.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
 
@@ -33,6 +34,18 @@ class DaemonConfig : public testing::Test {
 
   test_support::ScratchDirectory directory_;
 };
+
+TEST_F(DaemonConfig, CheckpointsAreDueInProportionUnlessASizeIsConfigured) {
+  constexpr uint64_t kGiB = uint64_t{1} << 30;
+  const auto due_after = [&](const std::string& table, uint64_t last_checkpoint_bytes) {
+    return count_bytes_between(must(read(kLeast + table)).checkpoint, last_checkpoint_bytes);
+  };
+  EXPECT_EQ(due_after("", 0), kGiB);
+  EXPECT_EQ(due_after("", kGiB / 8), kGiB);
+  EXPECT_EQ(due_after("[checkpoint]\nevery = '2h'\n", 3 * kGiB), 12 * kGiB);
+  EXPECT_EQ(due_after("[checkpoint]\nevery_bytes = '1GiB'\n", 3 * kGiB), kGiB);
+  EXPECT_EQ(due_after("[checkpoint]\nevery_bytes = 0\n", 3 * kGiB), 0u);
+}
 
 TEST_F(DaemonConfig, ABookAndAJournalAreEnough) {
   const Config config = must(read(kLeast));

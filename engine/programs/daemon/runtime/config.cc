@@ -248,6 +248,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
+  config.checkpoint.is_proportional = !file["checkpoint"]["every_bytes"];
   checkpoint.duration("every", config.checkpoint.every);
   checkpoint.refuse_others();
   read_cluster(file, config.cluster, fault);

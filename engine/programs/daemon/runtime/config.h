@@ -28,6 +28,7 @@ struct JournalConfig {
 struct CheckpointConfig {
   uint64_t every_bytes = 1ull << 30;                       // of journal; 0: never by size
   std::chrono::milliseconds every{std::chrono::hours(1)};  // 0: never by time
+  bool is_proportional = true;  // `every_bytes` was not configured, and grows with the book
 };
 
 // Hosts that keep one book together. The same on all of them but `node` and `interface`.

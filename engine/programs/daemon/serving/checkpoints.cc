@@ -18,8 +18,15 @@ namespace {
 constexpr std::chrono::milliseconds kPoll{1};
 // Seldom: on a disk that is nearly full each attempt takes the journal's room for a while.
 constexpr int64_t kCheckpointRetryNs = 60'000'000'000;
+// Checkpoints then add a quarter to what the journal writes, however large the book is.
+constexpr uint64_t kJournalBytesPerCheckpointByte = 4;
 
 }  // namespace
+
+uint64_t count_bytes_between(const CheckpointConfig& config, uint64_t last_checkpoint_bytes) {
+  if (!config.is_proportional || config.every_bytes == 0) return config.every_bytes;
+  return std::max(config.every_bytes, kJournalBytesPerCheckpointByte * last_checkpoint_bytes);
+}
 
 Checkpoints::Checkpoints(const commit::Store& store, journal::Storage& storage, uint64_t journal_id,
                          const journal::BookShape& shape, const Config& config)
@@ -86,7 +93,8 @@ bool Checkpoints::is_due(uint64_t bytes_written) const {
   const int64_t age_ns = base::monotonic_ns() - last_ns_;
   if (has_last_failed_ && age_ns >= kCheckpointRetryNs) return true;
   if (bytes_written == bytes_at_last_) return false;  // it would say what the last one says
-  return (config_.every_bytes != 0 && bytes_written - bytes_at_last_ >= config_.every_bytes) ||
+  const uint64_t due_bytes = count_bytes_between(config_, lines.checkpoint_bytes.load_relaxed());
+  return (due_bytes != 0 && bytes_written - bytes_at_last_ >= due_bytes) ||
          (config_.every.count() != 0 && age_ns >= std::chrono::nanoseconds(config_.every).count());
 }
 

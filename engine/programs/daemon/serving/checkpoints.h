@@ -15,6 +15,9 @@
 
 namespace casbook::daemon {
 
+// Returns how much the journal must grow before the next checkpoint is due. 0: size is no trigger.
+uint64_t count_bytes_between(const CheckpointConfig& config, uint64_t last_checkpoint_bytes);
+
 class Checkpoints {
  public:
   Checkpoints(const commit::Store& store, journal::Storage& storage, uint64_t journal_id,

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "commit/later_room.h"
+#include "commit/payment_entries.h"
 
 namespace casbook::commit {
 
@@ -30,15 +31,7 @@ Store::Store(const arena::Mapping& mapping)
   block_lines_ = geometry.block_bytes / kUnitBytes;
   payment_lines_ = geometry.payment_blocks * block_lines_;
   payment_line_mask_ = (uint64_t{1} << std::bit_width(payment_lines_)) - 1;
-  const auto table = [&](CellTable of) { return mapping.cells(of); };
-  paid_cells_ = {.first_account = table(CellTable::accounts).first_unit,
-                 .first_bucket = table(CellTable::payments).first_unit,
-                 .first_lease = table(CellTable::leases).first_unit,
-                 .accounts = table(CellTable::accounts).count,
-                 .buckets = table(CellTable::payments).count,
-                 .leases = table(CellTable::leases).count,
-                 .id_bucket = kIdBuckets[geometry.id_buckets],
-                 .bucket_units = units_of(kIdBuckets[geometry.id_buckets].words)};
+  paid_cells_ = paid_cells_of(mapping.header());
   if (has_payment_records() &&
       mapping.header().regions[static_cast<uint32_t>(Region::descriptors)].bytes >=
           sessions_ * kDescriptorBytesPerSession)

@@ -2,6 +2,7 @@
 
 #include "log/block_space.h"
 #include "log/durable.h"
+#include "log/payment_words.h"
 
 namespace casbook::log {
 
@@ -52,16 +53,21 @@ Try fetch_descriptor(const commit::Store& store, uint64_t lsn, uint64_t referenc
 }
 
 // From the payment record that the log slot names. `moved`: used again, so the floor has passed it.
-Try fetch_payment(const commit::Store& store, uint64_t lsn, uint64_t reference,
-                  EncodedRecord& encoded) {
+Try copy_payment(const commit::Store& store, uint64_t reference, commit::PaymentWords& words) {
   const commit::Instance instance = store.find_instance(reference);
   if (!instance.status) return Try::damaged;
   // [publish] Acquire: the body.
   if (!instance.owns(instance.status->lo.load_acquire())) return Try::moved;
-  commit::PaymentWords words = commit::load_words(*store.find_payment(reference));
+  words = commit::load_words(*store.find_payment(reference));
   // [recycle] Fence: the body before the second look.
   base::acquire_fence();
-  if (!instance.owns(instance.status->lo.load_relaxed())) return Try::moved;
+  return instance.owns(instance.status->lo.load_relaxed()) ? Try::got : Try::moved;
+}
+
+Try fetch_payment(const commit::Store& store, uint64_t lsn, uint64_t reference,
+                  EncodedRecord& encoded) {
+  commit::PaymentWords words;
+  if (const Try copied = copy_payment(store, reference, words); copied != Try::got) return copied;
   return encode_payment(store, words, lsn, encoded) ? Try::got : Try::damaged;
 }
 
@@ -120,6 +126,19 @@ Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& rec
     was_recycled = true;
     base::acquire_fence();  // [recycle] who sees the descriptor recycled sees the index
   }
+}
+
+bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::PaymentWords& words) {
+  if (!is_above_floor(store, lsn)) return false;
+  commit::LogSlot& slot = store.slot(lsn);
+  // [claim] LSN, content, LSN.
+  if (slot.lo.load_acquire() != lsn) return false;
+  const uint64_t content = slot.hi.load_relaxed();
+  base::acquire_fence();  // [claim]
+  if (slot.lo.load_relaxed() != lsn) return false;
+  return commit::is_reference(content) && commit::is_payment(content) &&
+         copy_payment(store, content, words) == Try::got && commit::take_checksum(words) &&
+         commit::has_places(store.paid_cells(), commit::places_of(words));
 }
 
 void prefetch_next_records(const commit::Store& store, uint64_t lsn) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/checksum.h"
+#include "log/payment_words.h"
 
 namespace casbook::log {
 
@@ -137,13 +138,18 @@ void read_descriptor(const commit::Store& store, commit::Descriptor& descriptor,
   for (uint32_t i = 0; i < record.note_count; ++i) record.notes[i] = body.note[i].load_relaxed();
 }
 
-// In place: the journal and the followers pay this for every payment.
-[[gnu::flatten]] bool encode_payment(const commit::Store& store, commit::PaymentWords& words,
-                                     uint64_t lsn, EncodedRecord& record) {
-  if (!commit::take_checksum(words)) return false;
+bool encode_payment(const commit::Store& store, commit::PaymentWords& words, uint64_t lsn,
+                    EncodedRecord& record) {
+  return commit::take_checksum(words) && expand_payment(store.paid_cells(), words, lsn, record);
+}
+
+// In place: recovery and every reader of the log pay this for every payment.
+[[gnu::flatten]] bool expand_payment(const commit::PaidCells& paid,
+                                     const commit::PaymentWords& words, uint64_t lsn,
+                                     EncodedRecord& record) {
   // Without agreed values the changes are the entries as they stand.
   uint64_t* const changes = record.words + kRecordHeadWords;
-  const size_t change_words = size_t{4} * commit::entries_of(store, words, changes);
+  const size_t change_words = size_t{4} * commit::entries_of(paid, words, changes);
   commit::notes_of(words, changes + change_words);
   RecordImage image{.head = {},
                     .changes = {changes, change_words},

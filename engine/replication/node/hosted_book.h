@@ -2,6 +2,7 @@
 // the Node's callers apart; none of these blocks.
 #pragma once
 
+#include "journal/record_body.h"
 #include "node/announce.h"
 #include "node/digest.h"
 
@@ -14,7 +15,8 @@ class HostedBook {
   virtual void seal(uint64_t term) = 0;
   // Whole records from `from_lsn` on, of one term, into `entry`: first_lsn, count, term, body.
   // False: there is none.
-  virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, LogEntry& entry) = 0;
+  virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
+                            LogEntry& entry) = 0;
   virtual uint64_t end_lsn() const = 0;  // one behind the last record
   virtual Waits waits() const = 0;
   // Returns true where the book knows that the term of `position` ended before it.

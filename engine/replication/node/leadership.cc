@@ -37,7 +37,7 @@ Result<bool> Leadership::collect() {
   if (!may_take_entry()) return false;
   auto entry = std::make_shared<LogEntry>();
   const uint64_t next = node_.log.next_lsn();
-  auto taken = node_.book.take(next, node_.options.entry_bytes_max, *entry);
+  auto taken = node_.book.take(next, node_.options.entry_bytes_max, choose_form(), *entry);
   if (!taken || !*taken) return taken;
   CASBOOK_ASSERT(entry->term == term_ && entry->first_lsn == next);
   entry->index = node_.log.last_index() + 1;
@@ -50,6 +50,14 @@ Result<bool> Leadership::collect() {
   laggards.took(laggards.is_anybody_lagging(node_.now_ns, node_.election_timeout_ns()),
                 node_.now_ns);
   return true;
+}
+
+// Release 0.2 cannot read packed entries, and a member that this run has not met may be running it.
+journal::BodyForm Leadership::choose_form() const {
+  for (const Server& server : node_.rules().configuration().servers)
+    if (server.id != node_.options.self.id && !node_.transport->reads_packed_entries(server.id))
+      return journal::BodyForm::plain;
+  return journal::BodyForm::packed;
 }
 
 bool Leadership::may_take_entry() const {

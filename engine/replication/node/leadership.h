@@ -50,6 +50,7 @@ class Leadership {
   };
 
   bool is_alone() const { return node_.rules().configuration().voters() == 1; }
+  journal::BodyForm choose_form() const;
   bool may_take_entry() const;
   void request_sync(uint64_t index, Waits waits);
   void request_sync_of_sent_entries();

@@ -3,8 +3,11 @@
 #include <cstring>
 
 #include "base/error.h"
+#include "journal/ring_records.h"
 #include "log/log_reader.h"
+#include "log/payment_commit.h"
 #include "log/terms.h"
+#include "node/payment_plan.h"
 #include "node/record_plan.h"
 
 namespace casbook::replicate {
@@ -26,58 +29,42 @@ uint64_t gate_of(const commit::Store& store) {
   return store.control().gate.load_acquire();  // [gate]
 }
 
-// The records of an entry, one after the other. They come from another host: input.
+// The records of an entry, one after the other. They come from another host: input. They are read
+// some way ahead, so that their cells come while earlier records are applied.
 class Records {
  public:
-  explicit Records(const LogEntry& entry)
-      : rest_(reinterpret_cast<const uint64_t*>(entry.body.data()), entry.body.size() / 8),
-        term_(entry.term),
-        lsn_(entry.first_lsn),
-        left_(entry.body.size() % 8 == 0 ? entry.count : 0) {}
+  Records(const commit::Store& store, const LogEntry& entry)
+      : store_(store), entry_(entry), body_(entry.body) {}
 
-  // Empty: there are no more.
-  std::span<const uint64_t> next() {
-    if (left_ == 0) return {};
-    const auto record = front(rest_);
-    if (record.empty() || !log::is_record(record) || record[2] != Position::of(term_, lsn_).value)
-      return {};
-    rest_ = rest_.subspan(record.size());
-    --left_, ++lsn_;
-    return record;
+  // Null: there are no more. Valid until the next call.
+  const journal::BodyRecord* next() {
+    while (read_ - taken_ < kRecordsAhead && read_one()) ++read_;
+    return taken_ == read_ ? nullptr : &ahead_[taken_++ % kRecordsAhead];
   }
-  bool is_at_end() const { return left_ == 0 && rest_.empty(); }
-
-  // The record that `words` begins with, by its length alone.
-  static std::span<const uint64_t> front(std::span<const uint64_t> words) {
-    const uint32_t count = words.size() >= log::kRecordHeadWords ? log::encoded_words(words[1]) : 0;
-    return count <= words.size() ? words.first(count) : words.first(0);
-  }
-  std::span<const uint64_t> rest() const { return rest_; }
+  bool is_at_end() const { return taken_ == entry_.count && body_.is_at_end(); }
+  const journal::BodyReader& body() const { return body_; }
 
  private:
-  std::span<const uint64_t> rest_;
-  uint64_t term_, lsn_;
-  uint32_t left_;
-};
+  static constexpr uint32_t kRecordsAhead = 8;
 
-// The cells of records some way ahead come while those of this one are changed.
-class Prefetcher {
- public:
-  Prefetcher(const commit::Store& store, std::span<const uint64_t> words)
-      : store_(store), rest_(words) {
-    constexpr uint32_t kRecordsAhead = 8;
-    for (uint32_t i = 0; i < kRecordsAhead; ++i) advance();
-  }
-  void advance() {
-    const auto record = Records::front(rest_);
-    if (record.empty()) return;
-    prefetch_record(store_, record);
-    rest_ = rest_.subspan(record.size());
+  bool read_one() {
+    journal::BodyRecord& record = ahead_[read_ % kRecordsAhead];
+    has_stopped_ = has_stopped_ || read_ == entry_.count || !body_.next(record) ||
+                   record.position != Position::of(entry_.term, entry_.first_lsn + read_);
+    if (has_stopped_) return false;
+    if (record.is_packed())
+      prefetch_payment(store_, record.payment);
+    else
+      prefetch_record(store_, record.encoded);
+    return true;
   }
 
- private:
   const commit::Store& store_;
-  std::span<const uint64_t> rest_;
+  const LogEntry& entry_;
+  journal::BodyReader body_;
+  journal::BodyRecord ahead_[kRecordsAhead];
+  uint32_t read_ = 0, taken_ = 0;
+  bool has_stopped_ = false;
 };
 
 }  // namespace
@@ -101,15 +88,9 @@ Replica::~Replica() { attachment_.close_session(writer_.session()); }
 
 Result<void> Replica::apply(const LogEntry& entry) {
   if (entry.type != journal::EntryType::records) return {};
-  Records records(entry);
-  Prefetcher prefetcher(store_, records.rest());
-  for (uint64_t lsn = entry.first_lsn;; ++lsn) {
-    const auto words = records.next();
-    if (words.empty()) break;
-    prefetcher.advance();
-    if (auto applied = lsn < next_lsn_ ? compare_held(words) : apply_next(words); !applied)
-      return applied;
-  }
+  Records records(store_, entry);
+  while (const journal::BodyRecord* const record = records.next())
+    if (auto applied = apply_record(records.body(), *record); !applied) return applied;
   if (records.is_at_end()) return {};
   return error_of(Code::damaged, "log entry " + std::to_string(entry.index) + " of term " +
                                      std::to_string(entry.term) +
@@ -138,8 +119,31 @@ Result<void> Replica::compare_held(std::span<const uint64_t> words) const {
   return diverged(position, "the record at that lsn in this host's book cannot be read");
 }
 
-Result<void> Replica::apply_next(std::span<const uint64_t> words) {
-  const Position position{words[2]};
+Result<void> Replica::apply_record(const journal::BodyReader& body,
+                                   const journal::BodyRecord& record) {
+  if (record.position.lsn() < next_lsn_) return compare_held(body.expand(record, expanded_));
+  if (auto admitted = admit_next(record.position); !admitted) return admitted;
+  const bool may_be_short = record.is_packed() && body.has_layout(store_.paid_cells());
+  const uint64_t committed = may_be_short ? try_commit_payment(record.payment) : 0;
+  if (committed == 0) return commit_next(body.expand(record, expanded_), record.position);
+  if (committed != record.position.value)
+    return diverged(record.position, "it was committed as the " + name_of({committed}));
+  ++next_lsn_;
+  return {};
+}
+
+// R4. Returns the position of the commit, or 0 if nothing has changed. Its linearization point and
+// its crash windows are those of LogWriter::commit_payment().
+uint64_t Replica::try_commit_payment(const commit::PaymentWords& words) {
+  commit::PaymentRun run;
+  if (!plan_payment(store_, words, run)) return 0;
+  uint64_t reference = 0;
+  commit::PaymentRecord* const record = writer_.begin_payment(reference);
+  return record ? writer_.commit_payment(run, *record, reference) : 0;
+}
+
+// Checks that a record at this position may be committed next, and follows its term.
+Result<void> Replica::admit_next(Position position) {
   if (position.lsn() != next_lsn_)
     return diverged(position, "this host's book expects lsn " + std::to_string(next_lsn_));
   const uint64_t gate = gate_of(store_);
@@ -151,7 +155,7 @@ Result<void> Replica::apply_next(std::span<const uint64_t> words) {
   if (position.term() < gate >> 1 || position.term() > kTermMax)
     return diverged(position, "this host's book is in term " + std::to_string(gate >> 1));
   if (position.term() > gate >> 1) writer_.executor().follow_term(position.term(), position.lsn());
-  return commit_next(words, position);
+  return {};
 }
 
 Result<void> Replica::commit_next(std::span<const uint64_t> words, Position position) {
@@ -188,32 +192,19 @@ void Replica::count() {
   log::count_payments(set_, slot);
 }
 
-Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max) const {
-  LogEntry entry{.first_lsn = from_lsn, .body = {}};
-  log::EncodedRecord record;
-  for (uint64_t lsn = from_lsn;; ++lsn) {
-    switch (log::fetch_encoded(store_, lsn, record)) {
-      case log::Fetch::end:
-        return entry;
-      case log::Fetch::overrun:
-        return error_of(Code::overrun,
-                        "the record at lsn " + std::to_string(lsn) +
-                            " was overwritten in the record ring before it was replicated");
-      case log::Fetch::damaged:
-        return error_of(Code::damaged, "the record at lsn " + std::to_string(lsn) +
-                                           " is invalid in the record ring");
-      case log::Fetch::got:
-        break;
-    }
-    const uint64_t term = record.position().term();
-    const auto bytes = std::as_bytes(record.span());
-    if (entry.count == 0)
-      entry.term = term;
-    else if (term != entry.term || entry.body.size() + bytes.size() > bytes_max)
-      return entry;
-    entry.body.insert(entry.body.end(), bytes.begin(), bytes.end());
-    ++entry.count;
-  }
+Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max,
+                               journal::BodyForm form) const {
+  // Kept between calls, so that a small entry does not pay for clearing all the room.
+  thread_local std::vector<std::byte> room;
+  room.resize(journal::room_after(std::min(bytes_max, journal::kEntryBytesMax)));
+  journal::BodyWriter body(form, store_.paid_cells(), room);
+  if (auto taken = journal::take_records(store_, from_lsn, body, bytes_max, "replicated"); !taken)
+    return taken.error();
+  const std::span finished(room.data(), body.finish());
+  return LogEntry{.term = body.first().term(),
+                  .first_lsn = from_lsn,
+                  .count = body.count(),
+                  .body = {finished.begin(), finished.end()}};
 }
 
 Result<Position> Replica::promote(uint64_t term) {

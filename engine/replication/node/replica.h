@@ -11,6 +11,9 @@
 //     term begins here by the gate's moving to it, shut. Only promote() claims a mark.
 // R3  Killed anywhere, the next one goes on: what the dead session had begun is completed at its
 //     take-over, before the end of the log is looked at. What is there already is compared.
+// R4  A packed payment takes the payer's short path, if all its cells are as it found them.
+// Otherwise
+//     it is expanded and takes the general path, which reports the difference.
 //
 // apply(), promote() and seal() by one thread at a time, one Replica of an arena at a time; take()
 // by any.
@@ -19,6 +22,7 @@
 #include <memory>
 
 #include "arena/attachment.h"
+#include "journal/record_body.h"
 #include "log/log_writer.h"
 #include "node/vocabulary.h"
 
@@ -42,7 +46,8 @@ class Replica {
 
   // The records from `from_lsn` on, as many of one term as there are and fit, at least one; index
   // 0. count 0: there are none yet. Errors: overrun (it left the ring), damaged.
-  Result<LogEntry> take(uint64_t from_lsn, uint64_t bytes_max) const;
+  Result<LogEntry> take(uint64_t from_lsn, uint64_t bytes_max,
+                        journal::BodyForm form = journal::BodyForm::packed) const;
 
   // Opens `term`: from here on sessions commit in it. The position of its OPEN. Everything before
   // has been applied. Again after success, or after dying in it: the same answer. Errors:
@@ -54,7 +59,9 @@ class Replica {
 
  private:
   Replica(const commit::Store& store, arena::Attachment& attachment, uint32_t session);
-  Result<void> apply_next(std::span<const uint64_t> words);
+  Result<void> apply_record(const journal::BodyReader& body, const journal::BodyRecord& record);
+  Result<void> admit_next(Position position);
+  uint64_t try_commit_payment(const commit::PaymentWords& words);
   Result<void> commit_next(std::span<const uint64_t> words, Position position);
   Result<void> compare_held(std::span<const uint64_t> words) const;
   void count();
@@ -63,6 +70,7 @@ class Replica {
   arena::Attachment& attachment_;
   log::LogWriter writer_;
   commit::WriteSet set_;
+  log::EncodedRecord expanded_;
   uint64_t next_lsn_;
 };
 

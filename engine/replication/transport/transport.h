@@ -40,6 +40,7 @@ struct TransportOptions {
   uint64_t receive_bytes_max = 32ull << 20;  // entries that came and were not yet referred to
   uint64_t seed = 1;
   std::string settings{};  // told to the peers: HelloFrame
+  bool reads_packed_entries = true;  // false: it greets as release 0.2 does
 };
 
 struct TransportCounts {
@@ -112,6 +113,8 @@ class Transport {
   std::string introduced_at(uint64_t node) const;
   // Which run of that node is believed in; 0: none.
   uint64_t boot_of(uint64_t node) const;
+  // Returns whether that run has announced that it reads packed entries (journal/record_body.h).
+  bool reads_packed_entries(uint64_t node) const;
 
  private:
   struct Impl;

@@ -111,6 +111,8 @@ struct KnownRun {
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
 constexpr uint32_t kSettingsBytesMax = 368;
+// A bit of `ciphers` that names no cipher, so that earlier releases ignore it.
+constexpr uint8_t kReadsPackedEntries = 0x80;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n

@@ -8,6 +8,7 @@
 #include <zstd.h>
 
 #include "arena/header.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
 #include "log/record.h"
@@ -19,7 +20,7 @@ using journal::kBlockBytes;
 namespace {
 
 constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
-constexpr uint32_t kArchiveFormat = 1;                // bump when a byte changes its meaning
+constexpr uint32_t kArchiveFormat = 2;                // bump when a byte changes its meaning
 constexpr const char* kUnfinishedName = "records.new";
 constexpr uint64_t kFrameBytesMax = 1 << 20;     // of records: unpacked to find one
 constexpr uint64_t kArchiveBytesMax = 64 << 20;  // of records: unpacked to find a time
@@ -98,13 +99,11 @@ class FrameReader {
         continue;
       }
       if (auto unpacked = unpack(); !unpacked) return unpacked;
-      for (std::span<const uint64_t> rest = words_; !rest.empty(); ++lsn_) {
-        const size_t count = rest.size() < log::kRecordHeadWords ? 0 : log::encoded_words(rest[1]);
-        if (count == 0 || count > rest.size() || !log::is_record(rest.first(count)) ||
-            position_in(rest).lsn() != lsn_)
+      journal::BodyReader body(std::as_bytes(std::span(words_)).first(frame_.record_bytes));
+      for (journal::BodyRecord record; !body.is_at_end(); ++lsn_) {
+        if (!body.next(record) || record.position.lsn() != lsn_)
           return damage("the record at LSN " + std::to_string(lsn_));
-        if (range.has(lsn_) && !sink(rest.first(count))) return {};
-        rest = rest.subspan(count);
+        if (range.has(lsn_) && !sink(body.expand(record, scratch_))) return {};
       }
     }
     return {};
@@ -130,7 +129,7 @@ class FrameReader {
     const auto bytes = make_room(blocks_, frame_bytes());
     if (auto read = file_.read(offset_, bytes); !read) return read;
     const auto body = bytes.subspan(sizeof frame_);
-    words_.resize(frame_.record_bytes / sizeof(uint64_t));
+    words_.resize((frame_.record_bytes + sizeof(uint64_t) - 1) / sizeof(uint64_t));
     if (frame_.body_checksum != base::hash_bytes(body.data(), body.size()) ||
         ZSTD_decompress(words_.data(), words_.size() * sizeof(uint64_t), body.data(),
                         frame_.packed_bytes) != frame_.record_bytes)
@@ -145,6 +144,7 @@ class FrameReader {
   FrameHeader frame_{};
   std::vector<DiskBlock> blocks_;
   std::vector<uint64_t> words_;
+  log::EncodedRecord scratch_;
 };
 
 }  // namespace
@@ -210,33 +210,47 @@ Result<void> ArchiveWriter::begin_file(Position first) {
 Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
   if (!file_)
     if (auto begun = begin_file(position_in(record)); !begun) return begun;
-  if ((pending_.size() + record.size()) * sizeof(uint64_t) > kFrameBytesMax)
+  if (!add_to_frame(record)) {
     if (auto written = write_frame(); !written) return written;
-  pending_.insert(pending_.end(), record.begin(), record.end());
+    const bool is_added = add_to_frame(record);
+    CASBOOK_ASSERT(is_added);  // an empty frame has room for any record
+  }
   header_.last = position_in(record);
   header_.record_bytes += record.size_bytes();
   header_.dates.add(header_.last.lsn(), date_in(record));
   return header_.record_bytes < kArchiveBytesMax ? Result<void>() : finish();
 }
 
+// Returns false if the frame is full, or has records of another term.
+bool ArchiveWriter::add_to_frame(std::span<const uint64_t> record) {
+  if (!pending_) {
+    room_.resize(kFrameBytesMax / sizeof(uint64_t));
+    pending_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
+  }
+  if (commit::PaymentWords payment; log::find_payment_words(paid_, record, payment))
+    return pending_->add(payment, position_in(record).lsn());
+  return pending_->add(record);
+}
+
 Result<void> ArchiveWriter::write_frame() {
+  CASBOOK_ASSERT(pending_ && pending_->count() != 0);
   FrameHeader frame{.last_lsn = header_.last.lsn(),
-                    .record_bytes = static_cast<uint32_t>(pending_.size() * sizeof(uint64_t))};
+                    .record_bytes = static_cast<uint32_t>(pending_->finish())};
   std::vector<DiskBlock> blocks;
   auto bytes = make_room(blocks, sizeof frame + ZSTD_compressBound(frame.record_bytes));
   std::byte* const body = bytes.data() + sizeof frame;
-  const size_t packed = ZSTD_compress(body, bytes.size() - sizeof frame, pending_.data(),
+  const size_t packed = ZSTD_compress(body, bytes.size() - sizeof frame, room_.data(),
                                       frame.record_bytes, kCompressionLevel);
   if (ZSTD_isError(packed)) return base::error_of(Code::no_memory, ZSTD_getErrorName(packed));
   bytes = bytes.first(journal::round_up_to_block(sizeof frame + packed));
   std::fill(body + packed, bytes.data() + bytes.size(), std::byte{});
   frame.packed_bytes = static_cast<uint32_t>(packed);
   frame.body_checksum = base::hash_bytes(body, bytes.size() - sizeof frame);
-  frame.checksum = sum_header(frame, position_in(pending_).lsn());
+  frame.checksum = sum_header(frame, pending_->first().lsn());
   std::memcpy(bytes.data(), &frame, sizeof frame);
   if (auto written = file_->write(header_.file_bytes, bytes); !written) return written;
   header_.file_bytes += bytes.size();
-  pending_.clear();
+  pending_.reset();
   return {};
 }
 

@@ -7,6 +7,7 @@
 
 #include <casbook/types.h>
 
+#include "journal/record_body.h"
 #include "journal/shape.h"
 #include "journal/storage.h"
 
@@ -79,14 +80,17 @@ class ArchiveWriter {
 
  private:
   Result<void> begin_file(Position first);
+  bool add_to_frame(std::span<const uint64_t> record);
   Result<void> write_frame();
 
   journal::Storage& storage_;
   const arena::FixedHeader layout_;
+  const commit::PaidCells paid_ = commit::paid_cells_of(layout_);
   const IncarnationOf incarnation_of_;
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};
-  std::vector<uint64_t> pending_;
+  std::vector<uint64_t> room_;                  // for the body of a frame
+  std::optional<journal::BodyWriter> pending_;  // in `room_`
 };
 
 }  // namespace casbook::past

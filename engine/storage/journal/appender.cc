@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/trace.h"
 #include "journal/directory_storage.h"
+#include "journal/ring_records.h"
 
 namespace casbook::journal {
 
@@ -55,13 +56,6 @@ struct Appender::Buffer {
   void add(std::span<const std::byte> part) {
     std::copy(part.begin(), part.end(), body() + body_bytes);
     body_bytes += part.size();
-  }
-  void add(const log::EncodedRecord& record) {
-    if (header.count == 0)
-      header.first_lsn = record.position().lsn(),
-      header.term = static_cast<uint16_t>(record.position().term());
-    ++header.count;
-    add(std::as_bytes(record.span()));
   }
   // Index, chain and the rest of the header are set.
   void finish(uint64_t seed) {
@@ -219,29 +213,14 @@ Result<Appender::Taken> Appender::take(const commit::Store& store) {
 // buffer: the next one does not fit.
 Result<bool> Appender::collect(const commit::Store& store, uint64_t room, Buffer& buffer) {
   buffer.begin();
-  log::EncodedRecord record;
-  for (uint64_t lsn = end_.next_lsn;; ++lsn) {
-    log::prefetch_next_records(store, lsn);
-    switch (log::fetch_encoded(store, lsn, record)) {
-      case log::Fetch::end:
-        return false;
-      case log::Fetch::overrun:
-        return Error{.code = Code::overrun,
-                     .detail = "the record at lsn " + std::to_string(lsn) +
-                               " was overwritten in the record ring before it was journaled"};
-      case log::Fetch::damaged:
-        return Error{.code = Code::damaged,
-                     .detail = "the record at lsn " + std::to_string(lsn) +
-                               " is invalid in the record ring"};
-      case log::Fetch::got:
-        break;
-    }
-    const bool is_other_term =
-        buffer.header.count != 0 && record.position().term() != buffer.header.term;
-    const uint64_t bytes = sizeof(EntryHeader) + buffer.body_bytes + record.count * 8;
-    if (is_other_term || bytes > room) return true;
-    buffer.add(record);
-  }
+  const size_t body_room = room - std::min(room, sizeof(EntryHeader));
+  BodyWriter body(BodyForm::packed, store.paid_cells(), {buffer.body(), body_room});
+  auto has_more = take_records(store, end_.next_lsn, body, SIZE_MAX, "journaled");
+  buffer.header.first_lsn = end_.next_lsn;
+  buffer.header.count = body.count();
+  buffer.header.term = static_cast<uint16_t>(body.first().term());
+  buffer.body_bytes = body.finish();
+  return has_more;
 }
 
 // A4. All that was written has to be synced: complete() does that by itself.

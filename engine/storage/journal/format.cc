@@ -40,10 +40,11 @@ Result<void> check(const SegmentHeader& header, uint64_t file_bytes) {
   };
   if (header.magic != kSegmentMagic)
     return error(Code::foreign_file, "the file is not a journal segment");
-  if (header.format != kJournalFormat)
+  if (header.format < kJournalFormatOldest || header.format > kJournalFormat)
     return error(header.format > kJournalFormat ? Code::format_newer : Code::format_older,
                  "the segment has format " + std::to_string(header.format) +
-                     ", but this release reads format " + std::to_string(kJournalFormat));
+                     ", but this release reads formats " + std::to_string(kJournalFormatOldest) +
+                     " to " + std::to_string(kJournalFormat));
   if (header.header_bytes != sizeof(SegmentHeader) ||
       header.checksum != checksum_of(header, header.journal_id))
     return error(Code::damaged, "the checksum of the segment's header does not match");

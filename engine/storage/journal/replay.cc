@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "journal/pipeline.h"
+#include "journal/record_body.h"
 #include "journal/record_replay.h"
 #include "journal/resize_order.h"
 
@@ -31,11 +32,27 @@ struct Batch {
     entries.clear();
     words_used = 0;
   }
+  // A packed body is expanded as far as it is valid. check_run() reports what is missing.
   void add(const Entry& entry) {
-    const size_t count = entry.body.size() / sizeof(uint64_t);
+    const size_t first_word = words_used;
+    if (is_packed(entry.body)) {
+      BodyReader reader(entry.body);
+      BodyRecord record;
+      log::EncodedRecord scratch;
+      while (reader.next(record)) append(std::as_bytes(reader.expand(record, scratch)));
+      // Bytes after the last record must be reported too.
+      constexpr uint64_t kNoRecord[1] = {};
+      if (!reader.is_at_end()) append(std::as_bytes(std::span(kNoRecord)));
+    } else {
+      append(entry.body);
+    }
+    entries.push_back(
+        {entry.header, entry.segment, entry.offset, first_word, words_used - first_word});
+  }
+  void append(std::span<const std::byte> bytes) {
+    const size_t count = bytes.size() / sizeof(uint64_t);
     if (words.size() < words_used + count) words.resize(words_used + count);
-    if (count) std::memcpy(&words[words_used], entry.body.data(), entry.body.size());
-    entries.push_back({entry.header, entry.segment, entry.offset, words_used, count});
+    if (count) std::memcpy(&words[words_used], bytes.data(), bytes.size());
     words_used += count;
   }
 };
@@ -117,7 +134,7 @@ void Replay::fill(Batch& batch) {
     if (is_over_) return;
     if (static_cast<EntryType>(header.type) != EntryType::records)
       fault = "the entry has a type that this release does not know";
-    else if ((*entry)->body.size() % sizeof(uint64_t) != 0)
+    else if (!is_packed((*entry)->body) && (*entry)->body.size() % sizeof(uint64_t) != 0)
       fault = "the length of the entry's body is not a multiple of 8 bytes";
     if (fault) pipeline_.fail(header.index, damage((*entry)->segment, (*entry)->offset, fault));
     is_over_ = fault != nullptr;

@@ -1,9 +1,8 @@
 #include "journal/segment_records.h"
 
 #include <algorithm>
-#include <cstring>
 
-#include "log/record.h"
+#include "journal/record_body.h"
 
 namespace casbook::journal {
 
@@ -19,22 +18,16 @@ Error missing(const Storage& storage, const std::string& what) {
 
 bool for_each_record(const Entry& entry,
                      const std::function<void(std::span<const uint64_t>)>& sink) {
-  log::EncodedRecord record;
-  std::span<const std::byte> rest = entry.body;
+  BodyReader reader(entry.body);
+  BodyRecord record;
+  log::EncodedRecord scratch;
   for (uint32_t i = 0; i < entry.header.count; ++i) {
-    if (rest.size() < log::kRecordHeadWords * 8) return false;
-    uint64_t head;
-    std::memcpy(&head, rest.data() + 8, 8);
-    record.count = log::encoded_words(head);
-    if (record.count == 0 || rest.size() < record.count * 8) return false;
-    std::memcpy(record.words, rest.data(), record.count * 8);
-    if (!log::is_record(record.span()) ||
-        record.position() != Position::of(entry.header.term, entry.header.first_lsn + i))
+    if (!reader.next(record) ||
+        record.position != Position::of(entry.header.term, entry.header.first_lsn + i))
       return false;
-    sink(record.span());
-    rest = rest.subspan(record.count * 8);
+    sink(reader.expand(record, scratch));
   }
-  return rest.empty();
+  return reader.is_at_end();
 }
 
 Result<uint64_t> read_records(const Storage& storage, uint64_t journal_id, uint64_t from,

@@ -218,9 +218,10 @@ void SimBook::seal(uint64_t term) {
   replicate::announce_role(store(), ReplicaRole::sealed);
 }
 
-Result<bool> SimBook::take(uint64_t from_lsn, uint64_t bytes_max, LogEntry& entry) {
+Result<bool> SimBook::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
+                           LogEntry& entry) {
   if (!is_open() || !arena_.replica) return false;
-  auto taken = arena_.replica->take(from_lsn, bytes_max);
+  auto taken = arena_.replica->take(from_lsn, bytes_max, form);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
   entry = std::move(*taken);

@@ -183,6 +183,8 @@ Result<replicate::NodeOptions> SimNode::node_options() {
   options.transport.shape = 7;
   options.transport.is_multicast = options_.is_multicast;
   options.transport.seed = boot;
+  // So that logs have entries of both forms, as during an upgrade.
+  options.transport.reads_packed_entries = boot % 5 != 0;
   options.entry_bytes_max = options_.entry_bytes_max;
   options.window_entries = options_.window_entries;
   if (options_.is_compacting) options.lag = {.soft_bytes = 16 << 10, .hard_bytes = 128 << 10};

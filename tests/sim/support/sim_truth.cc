@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
+#include "journal/record_body.h"
 #include "lease/layout.h"
 
 namespace casbook::test {
@@ -79,16 +80,16 @@ void SimTruth::on_restarted() {
 // --- the history ---
 
 void SimTruth::take_records(const LogEntry& entry) {
-  std::span<const uint64_t> rest(reinterpret_cast<const uint64_t*>(entry.body.data()),
-                                 entry.body.size() / 8);
+  journal::BodyReader body(entry.body);
+  journal::BodyRecord record;
+  log::EncodedRecord scratch;
   for (uint32_t i = 0; i < entry.count; ++i) {
-    const uint32_t count = rest.size() >= log::kRecordHeadWords ? log::encoded_words(rest[1]) : 0;
-    if (count == 0 || count > rest.size() || !log::is_record(rest.first(count)))
+    if (!body.next(record))
       return fail("entry " + std::to_string(entry.index) + " holds what is no record");
-    take_record(rest.first(count));
-    rest = rest.subspan(count);
+    take_record(body.expand(record, scratch));
   }
-  if (!rest.empty()) fail("entry " + std::to_string(entry.index) + " holds more than its records");
+  if (!body.is_at_end())
+    fail("entry " + std::to_string(entry.index) + " holds more than its records");
 }
 
 void SimTruth::take_record(std::span<const uint64_t> words) {

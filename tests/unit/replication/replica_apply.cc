@@ -111,19 +111,18 @@ TEST_F(ReplicaApply, GoesOnWhereTheLastOneStopped) {
 
 // --- divergence ---
 
-// The `at`th record of an entry, changed by `change` and sealed again.
+// The `at`th record of an entry, changed by `change` and sealed again, in a plain body.
 LogEntry with_record(const LogEntry& entry, uint32_t at,
                      const std::function<void(log::Record&)>& change) {
   LogEntry changed = entry;
   changed.body.clear();
-  const auto* words = reinterpret_cast<const uint64_t*>(entry.body.data());
-  for (uint32_t i = 0; i < entry.count; ++i) {
+  journal::BodyReader body(entry.body);
+  journal::BodyRecord read;
+  for (uint32_t i = 0; body.next(read); ++i) {
     log::Record record;
-    const uint32_t count = log::encoded_words(words[1]);
-    EXPECT_TRUE(log::decode(words, count, record));
-    words += count;
-    if (i == at) change(record);
     log::EncodedRecord encoded;
+    log::unpack(body.expand(read, encoded), record);
+    if (i == at) change(record);
     log::encode(log::image_of(record), encoded);
     const auto bytes = std::as_bytes(encoded.span());
     changed.body.insert(changed.body.end(), bytes.begin(), bytes.end());

@@ -406,14 +406,15 @@ void HostedArena::seal(uint64_t term) {
   if (!is_clean_) replicate::announce_role(arena->store(), ReplicaRole::sealed);
 }
 
-Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) {
+Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
+                               raft::LogEntry& entry) {
   const auto arena = current();
   if (!arena || !arena->replica) return false;
   if (arena->resize_order && arena->resize_order->first_lsn == from_lsn) {
     entry = *arena->resize_order;
     return true;
   }
-  auto taken = arena->replica->take(from_lsn, bytes_max);
+  auto taken = arena->replica->take(from_lsn, bytes_max, form);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
   entry = std::move(*taken);

@@ -1,0 +1,23 @@
+// A common payment has two forms: the 22 words of its payment record, and the record of the log
+// that they stand for. This converts between them. The words here carry no checksum.
+#pragma once
+
+#include "commit/payment_entries.h"
+#include "log/record.h"
+
+namespace casbook::log {
+
+// Copies and checks the words of the payment at `lsn`. Returns false for any other kind of record,
+// and if there is none or it cannot be read; fetch_encoded() then tells which. Lock-free.
+bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::PaymentWords& words);
+
+// Returns false if the words name a cell that `paid` does not have.
+bool expand_payment(const commit::PaidCells& paid, const commit::PaymentWords& words, uint64_t lsn,
+                    EncodedRecord& record);
+
+// Finds words that expand to exactly this record. Returns false if there are none.
+// Precondition: is_record(record).
+bool find_payment_words(const commit::PaidCells& paid, std::span<const uint64_t> record,
+                        commit::PaymentWords& words);
+
+}  // namespace casbook::log

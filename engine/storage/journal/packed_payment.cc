@@ -1,0 +1,180 @@
+#include "journal/packed_payment.h"
+
+#include <array>
+#include <bit>
+#include <cstring>
+
+#include "base/assert.h"
+
+namespace casbook::journal {
+
+namespace {
+
+constexpr uint8_t kIsPayment = 1;
+constexpr uint8_t kHasEvicted = 2;
+constexpr uint8_t kHasRare = 4;
+constexpr uint8_t kIsCreditFirst = 8;
+constexpr uint8_t kAllPaymentFlags = 15;
+
+using CommonNumbers = std::array<uint64_t, 14>;
+using EvictedNumbers = std::array<uint64_t, 4>;
+using RareNumbers = std::array<uint64_t, 8>;
+
+constexpr uint64_t fold_sign(uint64_t value) { return value << 1 ^ (0 - (value >> 63)); }
+constexpr uint64_t unfold_sign(uint64_t value) { return value >> 1 ^ (0 - (value & 1)); }
+
+// These two are their own inverses. They shorten a value that is near `base`, and leave 0 as 0.
+constexpr uint64_t subtract_from(uint64_t base, uint64_t value) {
+  return value == 0 || value == base ? value : base - value;
+}
+constexpr uint64_t xor_with(uint64_t base, uint64_t value) {
+  return value == 0 || value == base ? value : base ^ value;
+}
+
+template <size_t kCount>
+bool has_any(const std::array<uint64_t, kCount>& numbers) {
+  uint64_t bits = 0;
+  for (const uint64_t number : numbers) bits |= number;
+  return bits != 0;
+}
+
+// Writes the lengths, 4 bits each, and then the numbers. Returns the end.
+template <size_t kCount>
+std::byte* put_numbers(const std::array<uint64_t, kCount>& numbers, std::byte* const begin) {
+  static_assert(kCount % 2 == 0 && kCount <= 16);
+  uint64_t lengths = 0;
+  std::byte* to = begin + kCount / 2;
+#pragma GCC unroll 16
+  for (size_t i = 0; i < kCount; ++i) {
+    const auto length = static_cast<uint64_t>(71 - std::countl_zero(numbers[i])) / 8;
+    lengths |= length << 4 * i;
+    std::memcpy(to, &numbers[i], sizeof(uint64_t));
+    to += length;
+  }
+  std::memcpy(begin, &lengths, kCount / 2);
+  return to;
+}
+
+template <size_t kCount>
+bool take_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kCount>& numbers) {
+  constexpr uint64_t kMaskOfLength[] = {0,          0xff,         0xffff,         0xffffff,
+                                        0xffffffff, 0xffffffffff, 0xffffffffffff, 0xffffffffffffff,
+                                        UINT64_MAX};
+  if (bytes.size() < kCount / 2) return false;
+  uint64_t lengths = 0;
+  std::memcpy(&lengths, bytes.data(), kCount / 2);
+  size_t at = kCount / 2;
+#pragma GCC unroll 16
+  for (size_t i = 0; i < kCount; ++i) {
+    const size_t length = lengths >> 4 * i & 15;
+    const size_t left = bytes.size() - at;
+    if (length > sizeof(uint64_t) || length > left) return false;
+    uint64_t word = 0;
+    if (left >= sizeof word) [[likely]]
+      std::memcpy(&word, bytes.data() + at, sizeof word);
+    else
+      std::memcpy(&word, bytes.data() + at, length);
+    numbers[i] = word & kMaskOfLength[length];
+    at += length;
+  }
+  bytes = bytes.subspan(at);
+  return true;
+}
+
+}  // namespace
+
+void PaymentCoder::remember(const commit::PaymentWords& words) {
+  answer_ = words.answer;
+  id_[0] = words.id[0];
+  id_[1] = words.id[1];
+}
+
+size_t PaymentCoder::encode(const commit::PaymentWords& words, Position position,
+                            std::span<std::byte> into) {
+  CASBOOK_ASSERT(into.size() >= kPackedPaymentBytesMax);
+  CASBOOK_ASSERT(commit::term_of(words) == position.term());
+  const commit::PaymentPlaces places = commit::places_of(words);
+  const CommonNumbers common{words.id[0] ^ id_[0],
+                             words.id[1] ^ id_[1],
+                             words.answer ^ answer_,
+                             words.amount,
+                             places.debited,
+                             places.credited,
+                             fold_sign(words.before[0]),
+                             fold_sign(words.before[1]),
+                             subtract_from(position.value, words.version[0]),
+                             subtract_from(position.value, words.version[1]),
+                             places.bucket << 3 | places.entry,
+                             subtract_from(position.value, words.bucket_version),
+                             words.prints,
+                             commit::print_of(words)};
+  const EvictedNumbers evicted{words.former[0], words.former[1],
+                               xor_with(words.answer, words.former[2]), words.former[3]};
+  // The record names GONE only if it changes.
+  const bool moves_gone = words.gone[0] != words.gone[1];
+  const RareNumbers rare{commit::code_of(words),
+                         words.user_data[0],
+                         words.user_data[1],
+                         places.lease_plus_1,
+                         subtract_from(position.value, words.token),
+                         moves_gone ? words.gone[0] : 0,
+                         words.gone[0] ^ words.gone[1],
+                         0};
+  uint8_t flags = kIsPayment | (commit::is_credit_first(words) ? kIsCreditFirst : 0);
+  std::byte* end = put_numbers(common, into.data() + 1);
+  if (has_any(evicted)) {
+    flags |= kHasEvicted;
+    end = put_numbers(evicted, end);
+  }
+  if (has_any(rare)) {
+    flags |= kHasRare;
+    end = put_numbers(rare, end);
+  }
+  into[0] = std::byte{flags};
+  remember(words);
+  return static_cast<size_t>(end - into.data());
+}
+
+bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
+                          commit::PaymentWords& words) {
+  if (bytes.empty() || position.term() > kTermMax) return false;
+  const auto flags = static_cast<uint8_t>(bytes[0]);
+  if (!(flags & kIsPayment) || flags > kAllPaymentFlags) return false;
+  bytes = bytes.subspan(1);
+  CommonNumbers common;
+  EvictedNumbers evicted{};
+  RareNumbers rare{};
+  if (!take_numbers(bytes, common)) return false;
+  if (flags & kHasEvicted && !take_numbers(bytes, evicted)) return false;
+  if (flags & kHasRare && !take_numbers(bytes, rare)) return false;
+  const auto [id_0, id_1, answer, amount, debited, credited, before_0, before_1, version_0,
+              version_1, bucket_and_entry, bucket_version, prints, print] = common;
+  const auto [code, data_0, data_1, lease_plus_1, token, gone, gone_change, reserved] = rare;
+  const commit::PaymentPlaces places{.debited = debited,
+                                     .credited = credited,
+                                     .bucket = bucket_and_entry >> 3,
+                                     .entry = bucket_and_entry & 7,
+                                     .lease_plus_1 = lease_plus_1};
+  if ((debited | credited) > commit::kAccountMask || places.bucket > commit::kBucketMask ||
+      lease_plus_1 > commit::kLeaseMask || print > UINT16_MAX || code > UINT32_MAX ||
+      (gone | gone_change) > commit::kGoneMask || reserved != 0)
+    return false;
+  words = {.head = commit::make_payment_head(code, position.term(), print, flags & kIsCreditFirst),
+           .answer = answer ^ answer_,
+           .id = {id_0 ^ id_[0], id_1 ^ id_[1]},
+           .amount = amount,
+           .user_data = {data_0, data_1},
+           .version = {subtract_from(position.value, version_0),
+                       subtract_from(position.value, version_1)},
+           .before = {unfold_sign(before_0), unfold_sign(before_1)},
+           .token = subtract_from(position.value, token),
+           .bucket_version = subtract_from(position.value, bucket_version),
+           .prints = prints,
+           .former = {evicted[0], evicted[1], xor_with(answer ^ answer_, evicted[2]), evicted[3]},
+           .gone = {gone, gone ^ gone_change}};
+  commit::set_places(words, places);
+  remember(words);
+  return true;
+}
+
+}  // namespace casbook::journal

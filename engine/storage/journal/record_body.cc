@@ -1,0 +1,192 @@
+#include "journal/record_body.h"
+
+#include <cstring>
+
+#include "base/assert.h"
+#include "base/hash.h"
+
+namespace casbook::journal {
+
+namespace {
+
+// In the byte in which a plain body has the format of its first record.
+constexpr uint8_t kPackedFormat = 4;
+static_assert(kPackedFormat != log::kRecordFormat);
+
+struct PackedHead {
+  uint64_t checksum;  // of all that follows, to the end of the body
+  uint8_t id_buckets;
+  uint8_t reserved[6];
+  uint8_t format;
+  Position first;
+  uint64_t first_account;
+  uint64_t first_bucket;
+  uint64_t first_lease;
+};
+static_assert(offsetof(PackedHead, format) == 15 && offsetof(PackedHead, first) == 16);
+static_assert(sizeof(PackedHead) == 48 && std::has_unique_object_representations_v<PackedHead>);
+
+constexpr size_t kWordBytes = sizeof(uint64_t);
+constexpr uint64_t kUnitsMax = uint64_t{1} << 40;
+
+uint64_t sum_packed_body(std::span<const std::byte> body) {
+  return base::hash_bytes(body.data() + kWordBytes, body.size() - kWordBytes);
+}
+
+// In a packed body, an encoded record begins at the next word boundary after a zero byte.
+size_t count_zeros_before_record(const std::byte* at) {
+  return kWordBytes - reinterpret_cast<uintptr_t>(at) % kWordBytes;
+}
+
+bool is_word_aligned(const std::byte* at) {
+  return reinterpret_cast<uintptr_t>(at) % kWordBytes == 0;
+}
+
+}  // namespace
+
+bool is_packed(std::span<const std::byte> body) {
+  constexpr size_t kFormatAt = offsetof(PackedHead, format);
+  return body.size() > kFormatAt && body[kFormatAt] == std::byte{kPackedFormat};
+}
+
+size_t room_after(size_t bytes) {
+  return bytes + sizeof(PackedHead) + (1 + log::kRecordWordsMax) * kWordBytes;
+}
+
+BodyWriter::BodyWriter(BodyForm form, const commit::PaidCells& paid, std::span<std::byte> room)
+    : form_(form),
+      paid_(paid),
+      room_(room),
+      used_(form == BodyForm::packed ? sizeof(PackedHead) : 0) {
+  CASBOOK_ASSERT(is_word_aligned(room.data()));
+}
+
+bool BodyWriter::accept(Position position, size_t end, size_t bytes_max) {
+  if (end > room_.size()) return false;
+  if (count_ == 0) {
+    first_ = position;
+  } else if (position.term() != first_.term() || end > bytes_max) {
+    return false;
+  }
+  CASBOOK_ASSERT(position.lsn() == first_.lsn() + count_);
+  ++count_;
+  used_ = end;
+  return true;
+}
+
+bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
+  CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords);
+  if (used_ > room_.size()) return false;
+  std::byte* const at = room_.data() + used_;
+  const size_t zeros = form_ == BodyForm::packed ? count_zeros_before_record(at) : 0;
+  if (!accept({record[2]}, used_ + zeros + record.size_bytes(), bytes_max)) return false;
+  std::memset(at, 0, zeros);
+  std::memcpy(at + zeros, record.data(), record.size_bytes());
+  return true;
+}
+
+bool BodyWriter::add(const commit::PaymentWords& words, uint64_t lsn, size_t bytes_max) {
+  CASBOOK_ASSERT(form_ == BodyForm::packed);
+  CASBOOK_ASSERT(commit::has_places(paid_, commit::places_of(words)));
+  if (used_ + kPackedPaymentBytesMax > room_.size()) return false;
+  const Position position = Position::of(commit::term_of(words), lsn);
+  PaymentCoder coder = coder_;
+  const size_t bytes = coder.encode(words, position, room_.subspan(used_));
+  if (!accept(position, used_ + bytes, bytes_max)) return false;
+  coder_ = coder;
+  return true;
+}
+
+size_t BodyWriter::finish() {
+  if (count_ == 0) return 0;
+  if (form_ == BodyForm::plain) return used_;
+  const bool is_dense = paid_.id_bucket.entries == commit::kIdBuckets[1].entries;
+  PackedHead head{.id_buckets = is_dense,
+                  .format = kPackedFormat,
+                  .first = first_,
+                  .first_account = paid_.first_account,
+                  .first_bucket = paid_.first_bucket,
+                  .first_lease = paid_.first_lease};
+  std::memcpy(room_.data(), &head, sizeof head);
+  head.checksum = sum_packed_body(room_.first(used_));
+  std::memcpy(room_.data(), &head.checksum, sizeof head.checksum);
+  return used_;
+}
+
+BodyReader::BodyReader(std::span<const std::byte> body) : rest_(body) {
+  CASBOOK_ASSERT(is_word_aligned(body.data()));
+  if (is_packed(body)) has_failed_ = !read_head();
+}
+
+bool BodyReader::read_head() {
+  PackedHead head;
+  if (rest_.size() <= sizeof head) return false;
+  std::memcpy(&head, rest_.data(), sizeof head);
+  if (head.checksum != sum_packed_body(rest_) || head.id_buckets >= std::size(commit::kIdBuckets) ||
+      (head.first_account | head.first_bucket | head.first_lease) >= kUnitsMax ||
+      std::ranges::count(head.reserved, 0) != std::ssize(head.reserved))
+    return false;
+  // The sizes of the tables are not known here. A reader that has a book checks each cell.
+  const commit::IdBucket& bucket = commit::kIdBuckets[head.id_buckets];
+  paid_ = {.first_account = head.first_account,
+           .first_bucket = head.first_bucket,
+           .first_lease = head.first_lease,
+           .accounts = commit::kAccountMask + 1,
+           .buckets = commit::kBucketMask + 1,
+           .leases = commit::kLeaseMask,
+           .id_bucket = bucket,
+           .bucket_units = commit::units_of(bucket.words)};
+  next_ = head.first;
+  rest_ = rest_.subspan(sizeof head);
+  return true;
+}
+
+bool BodyReader::next(BodyRecord& record) {
+  if (has_failed_ || rest_.empty()) return false;
+  has_failed_ = !(paid_ ? take_packed(record) : take_encoded(record));
+  return !has_failed_;
+}
+
+bool BodyReader::take_encoded(BodyRecord& record) {
+  const std::span words(reinterpret_cast<const uint64_t*>(rest_.data()), rest_.size() / kWordBytes);
+  const size_t count = words.size() < log::kRecordHeadWords ? 0 : log::encoded_words(words[1]);
+  if (count == 0 || count > words.size() || !log::is_record(words.first(count))) return false;
+  record.encoded = words.first(count);
+  record.position = {words[2]};
+  rest_ = rest_.subspan(count * kWordBytes);
+  return true;
+}
+
+bool BodyReader::take_packed(BodyRecord& record) {
+  const Position position = next_;
+  ++next_.value;
+  if (rest_[0] != std::byte{}) {
+    record.encoded = {};
+    record.position = position;
+    return coder_.decode(rest_, position, record.payment) &&
+           commit::has_places(*paid_, commit::places_of(record.payment));
+  }
+  const size_t zeros = count_zeros_before_record(rest_.data());
+  constexpr std::byte kZeros[kWordBytes] = {};
+  if (zeros > rest_.size() || std::memcmp(rest_.data(), kZeros, zeros) != 0) return false;
+  rest_ = rest_.subspan(zeros);
+  return take_encoded(record) && record.position == position;
+}
+
+std::span<const uint64_t> BodyReader::expand(const BodyRecord& record,
+                                             log::EncodedRecord& scratch) const {
+  if (!record.is_packed()) return record.encoded;
+  CASBOOK_ASSERT(paid_.has_value());
+  const bool is_expanded =
+      log::expand_payment(*paid_, record.payment, record.position.lsn(), scratch);
+  CASBOOK_ASSERT(is_expanded);  // next() has checked the places
+  return scratch.span();
+}
+
+bool BodyReader::has_layout(const commit::PaidCells& paid) const {
+  return paid_ && paid_->first_account == paid.first_account &&
+         paid_->first_bucket == paid.first_bucket && paid_->first_lease == paid.first_lease &&
+         paid_->id_bucket.entries == paid.id_bucket.entries;
+}
+
+}  // namespace casbook::journal

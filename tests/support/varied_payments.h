@@ -1,0 +1,67 @@
+// A leader whose common payments use every part of a packed payment.
+#pragma once
+
+#include <random>
+
+#include "support/dated_id.h"
+#include "support/replica_arena.h"
+
+namespace casbook::test_support {
+
+// Its table of IDs is small and its window short, so payments evict IDs. They have each form of ID
+// that the short path takes, codes, user data, guards, either order, and amounts of every length.
+class VariedPayments {
+ public:
+  VariedPayments() : book(make_options()), replica(book.directory.path(), "book") {
+    const std::vector<Account> accounts = {book.open("a", {}), book.open("b", {}),
+                                           book.open("c", {}), book.world};
+    const Grant grant = must(book.session.try_acquire("job", {.ttl = std::chrono::hours(1)}));
+    std::mt19937_64 random(7);
+    for (uint64_t n = 1; n <= 900; ++n) {
+      step_time(50);
+      const Account from = accounts[n % 4];
+      const Account to = accounts[(n + 1 + random() % 3) % 4];
+      const auto amount = static_cast<Amount>(1 + (random() >> (12 + n % 52)));
+      Payment payment(make_id(n, random));
+      if (n % 2 == 0)
+        payment.debit(from, amount).credit(to, amount);
+      else
+        payment.credit(to, amount).debit(from, amount);
+      if (n % 5 == 0) payment.code(static_cast<uint32_t>(random()));
+      if (n % 7 == 0) payment.user_data(random(), n);
+      if (n % 11 == 0) payment.guard(grant.lease);
+      must(book.session.pay(payment));
+      if (n != 450) continue;
+      // Another term, so that versions and the token are from an earlier one.
+      must(book.book.set_quarantine(true));
+      must(book.book.set_quarantine(false));
+    }
+  }
+
+  const commit::Store& store() const { return replica.store(); }
+  std::vector<raft::LogEntry> entries(uint64_t bytes_max, journal::BodyForm form) const {
+    std::vector<raft::LogEntry> list;
+    for (uint64_t lsn = commit::kFirstLsn; lsn < log::log_end(store()); lsn += list.back().count)
+      list.push_back(must(replica->take(lsn, bytes_max, form)));
+    return list;
+  }
+
+  SmallBook book;
+  ReplicaArena replica;
+
+ private:
+  static CreateOptions make_options() {
+    CreateOptions options = small_options();
+    options.window = std::chrono::seconds(1);
+    options.records = 8192;
+    return options;
+  }
+  static PaymentId make_id(uint64_t n, std::mt19937_64& random) {
+    if (n % 4 == 0) return payment_id(n);
+    if (n % 4 == 1) return payment_id("order-" + std::to_string(n));
+    if (n % 4 == 2) return uuid_v7(base::wall_clock_ms(), n);
+    return {ExternalId::of_uuid((random() & ~uint64_t{0xf000}) | 0x4000, random())};
+  }
+};
+
+}  // namespace casbook::test_support

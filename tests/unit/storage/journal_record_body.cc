@@ -1,0 +1,127 @@
+// Packing loses nothing, saves most of a payment's bytes, and refuses what it did not write.
+#include <gtest/gtest.h>
+
+#include "history/archive_file.h"
+#include "journal/record_body.h"
+#include "support/faulty_storage.h"
+#include "support/varied_payments.h"
+
+namespace casbook::journal::record_body_test {
+namespace {
+
+using namespace test_support;
+
+class RecordBody : public testing::Test {
+ protected:
+  static EncodedRecords read(const std::vector<raft::LogEntry>& entries) {
+    EncodedRecords records;
+    for (const raft::LogEntry& entry : entries) {
+      BodyReader body(entry.body);
+      log::EncodedRecord scratch;
+      for (BodyRecord record; body.next(record);) {
+        const auto words = body.expand(record, scratch);
+        records.emplace_back(words.begin(), words.end());
+      }
+      EXPECT_TRUE(body.is_at_end());
+    }
+    return records;
+  }
+  static size_t count_bytes(const std::vector<raft::LogEntry>& entries) {
+    size_t bytes = 0;
+    for (const raft::LogEntry& entry : entries) bytes += entry.body.size();
+    return bytes;
+  }
+
+  VariedPayments leader_;
+  const EncodedRecords ring_ = records_of(leader_.store(), 1, log::log_end(leader_.store()));
+};
+
+TEST_F(RecordBody, BothFormsGiveTheRecordsOfTheRingByteForByte) {
+  for (const BodyForm form : {BodyForm::plain, BodyForm::packed})
+    for (const uint64_t bytes_max : {uint64_t{1}, uint64_t{999}, uint64_t{1} << 20})
+      EXPECT_EQ(read(leader_.entries(bytes_max, form)), ring_) << bytes_max;
+}
+
+TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
+  int evicting = 0;
+  int guarded = 0;
+  int moving_gone = 0;
+  for (const raft::LogEntry& entry : leader_.entries(1 << 20, BodyForm::packed)) {
+    BodyReader body(entry.body);
+    for (BodyRecord record; body.next(record);) {
+      if (!record.is_packed()) continue;
+      evicting += record.payment.former[2] != 0;
+      guarded += record.payment.token != 0;
+      moving_gone += record.payment.gone[0] != record.payment.gone[1];
+    }
+  }
+  EXPECT_GT(evicting, 100);
+  EXPECT_GT(guarded, 50);
+  EXPECT_GT(moving_gone, 10);
+}
+
+TEST_F(RecordBody, PackingSavesMoreThanHalf) {
+  EXPECT_LT(2 * count_bytes(leader_.entries(1 << 20, BodyForm::packed)),
+            count_bytes(leader_.entries(1 << 20, BodyForm::plain)));
+}
+
+TEST_F(RecordBody, AnyChangedOrMissingByteIsRefusedBeforeTheFirstRecord) {
+  const std::vector<std::byte> whole = leader_.entries(2000, BodyForm::packed).at(5).body;
+  BodyRecord record;
+  for (size_t at = 0; at < whole.size(); ++at) {
+    std::vector<std::byte> changed = whole;
+    changed[at] ^= std::byte{0x10};
+    EXPECT_FALSE(BodyReader(changed).next(record)) << at;
+    EXPECT_FALSE(BodyReader(std::span(whole).first(at)).next(record)) << at;
+  }
+}
+
+TEST_F(RecordBody, AWriterNeverExceedsItsRoom) {
+  const commit::PaidCells& paid = leader_.store().paid_cells();
+  for (size_t bytes = 0; bytes < 1200; bytes += 7) {
+    std::vector<std::byte> memory(bytes + 64, std::byte{0xee});
+    BodyWriter body(BodyForm::packed, paid, std::span(memory).first(bytes));
+    for (size_t i = 100; i < ring_.size(); ++i) {
+      commit::PaymentWords words;
+      const bool is_payment = i % 3 != 0 && log::find_payment_words(paid, ring_[i], words);
+      if (!(is_payment ? body.add(words, i + 1) : body.add(ring_[i]))) break;
+    }
+    EXPECT_LE(body.finish(), bytes);
+    EXPECT_EQ(std::ranges::count(std::span(memory).subspan(bytes), std::byte{0xee}), 64);
+  }
+}
+
+TEST_F(RecordBody, TheWordsOfEveryCommonPaymentAreFoundInItsRecord) {
+  const commit::PaidCells& paid = leader_.store().paid_cells();
+  int payments = 0;
+  for (uint64_t lsn = 1; lsn <= ring_.size(); ++lsn) {
+    commit::PaymentWords words;
+    if (!log::fetch_payment_words(leader_.store(), lsn, words)) continue;
+    ++payments;
+    EXPECT_TRUE(log::find_payment_words(paid, ring_[lsn - 1], words)) << lsn;
+    log::Record other;
+    log::unpack(ring_[lsn - 1], other);
+    ++other.changes[lsn % 2].new_value;
+    log::EncodedRecord encoded;
+    log::encode(log::image_of(other), encoded);
+    EXPECT_FALSE(log::find_payment_words(paid, encoded.span(), words)) << lsn;
+  }
+  EXPECT_GT(payments, 600);
+}
+
+TEST_F(RecordBody, TheArchiveGivesTheSameRecordsBackAcrossTerms) {
+  test::FaultyStorage disk(1);
+  past::ArchiveWriter writer(disk, leader_.store().mapping().header());
+  for (const auto& record : ring_) must(writer.add(record));
+  must(writer.finish());
+  EncodedRecords archived;
+  const auto keep = [&](std::span<const uint64_t> words) {
+    archived.emplace_back(words.begin(), words.end());
+    return true;
+  };
+  must(past::read_archive_file(disk, must(past::list_archive(disk)).at(0), {1, UINT64_MAX}, keep));
+  EXPECT_EQ(archived, ring_);
+}
+
+}  // namespace
+}  // namespace casbook::journal::record_body_test

@@ -76,6 +76,8 @@ add_served_bench(bench_durable ${durable_sources})
 add_peer(bench_durable SQLITE sqlite3 durable/peer_sqlite.cc)
 add_peer(bench_durable LMDB lmdb durable/peer_lmdb.cc)
 add_bench_test(bench_durable --tiny)
+add_test(NAME bench_durable.sustained COMMAND bench_durable --sustained --tiny)
+set_tests_properties(bench_durable.sustained PROPERTIES LABELS bench TIMEOUT 300)
 
 add_served_bench(bench_restart restart/main.cc)
 add_bench_test(bench_restart --tiny)

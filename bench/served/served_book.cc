@@ -24,16 +24,19 @@ ExternalId id(const char* text) { return must(ExternalId::parse(text)); }
 
 void write_config(const std::string& path, const std::string& book, const std::string& journal,
                   const ServedShape& shape) {
-  std::ofstream(path) << "book = \"" << book << "\"\n"
-                      << "[arena]\n"
-                      << "accounts = " << shape.accounts + 1 << "\n"  // and the bank
-                      << "payments = " << shape.payments << "\n"
-                      << "window = \"" << shape.window << "\"\n"
-                      << "records = " << shape.records << "\n"
-                      << "leases = 64\nsessions = " << shape.sessions << "\n"
-                      << "[journal]\ndirectory = \"" << journal << "\"\n"
-                      << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
-                      << "every = \"0s\"\n";
+  std::ofstream file(path);
+  file << "book = \"" << book << "\"\n"
+       << "[arena]\n"
+       << "accounts = " << shape.accounts + 1 << "\n"  // and the bank
+       << "payments = " << shape.payments << "\n"
+       << "window = \"" << shape.window << "\"\n"
+       << "records = " << shape.records << "\n"
+       << "leases = 64\nsessions = " << shape.sessions << "\n"
+       << "[journal]\ndirectory = \"" << journal << "\"\n"
+       << "archive = " << std::boolalpha << shape.has_archive << "\n";
+  if (shape.has_default_checkpoints) return;
+  file << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
+       << "every = \"0s\"\n";
 }
 
 // What a service manager listens on: the daemon says READY=1 there when the book is served.

@@ -22,6 +22,8 @@ struct ServedShape {
   uint64_t records = 65'536;      // in the ring
   uint64_t checkpoint_bytes = 0;  // of journal between checkpoints; 0: only when asked for
   uint64_t sessions = 16;
+  bool has_default_checkpoints = false;  // instead of `checkpoint_bytes`; of one host only
+  bool has_archive = false;              // likewise
 };
 
 class ServedBook {

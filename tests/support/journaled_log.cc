@@ -259,7 +259,10 @@ Result<void> JournaledLog::check_checkpoints() {
 }
 
 Result<void> JournaledLog::take() {
-  const auto taken = appender_->take(arena_.store());
+  // A third of the small entries are synced by the call itself, and are acknowledged at once.
+  const uint64_t blocking_bytes_max = history_.size() % 3 == 0 ? journal::kBlockBytes : 0;
+  const auto taken = appender_->take(arena_.store(), blocking_bytes_max);
+  durable_ = std::max(durable_, appender_->durable());
   if (!taken) return taken.error();
   return *taken == Appender::Taken::no_segment ? appender_->prepare_spare() : Result<void>{};
 }

@@ -183,7 +183,7 @@ bool Appender::is_busy(const commit::Store& store) {
   return tail < end_.next_lsn + kRecordsWorthAWrite;
 }
 
-Result<Appender::Taken> Appender::take(const commit::Store& store) {
+Result<Appender::Taken> Appender::take(const commit::Store& store, uint64_t blocking_bytes_max) {
   Buffer* buffer = nullptr;
   uint64_t synced_index = 0;
   {
@@ -203,7 +203,7 @@ Result<Appender::Taken> Appender::take(const commit::Store& store) {
            .count = header.count,
            .term = header.term},
           *buffer, synced_index);
-    if (auto submitted = submit(*buffer); !submitted) return submitted.error();
+    if (auto submitted = submit(*buffer, blocking_bytes_max); !submitted) return submitted.error();
     return Taken::submitted;
   }
   return *has_any ? begin_segment() : Taken::nothing;
@@ -306,7 +306,7 @@ void Appender::place(const EntryImage& entry, Buffer& buffer, uint64_t synced_in
 }
 
 // What end_ says now is behind the entries of the buffer.
-Result<void> Appender::submit(Buffer& buffer) {
+Result<void> Appender::submit(Buffer& buffer, uint64_t blocking_bytes_max) {
   bool is_alone = false;
   {
     const std::lock_guard lock(mutex_);
@@ -321,11 +321,21 @@ Result<void> Appender::submit(Buffer& buffer) {
   }
   const uint64_t offset = end_.offset - buffer.bytes;
   base::fault_point(FaultPoint::entry_before_write);
+  if (is_alone && buffer.bytes <= blocking_bytes_max)
+    return write_and_sync_here(offset, buffer.blocks());
   auto submitted = is_alone ? queue_->write_and_sync(*file_, offset, buffer.blocks(), end_.index,
                                                      end_.index | kSyncToken)
                             : queue_->write(*file_, offset, buffer.blocks(), end_.index);
   if (!submitted) return fail(submitted.error());
   return {};
+}
+
+// The queue has nothing meanwhile, so the completer sleeps on.
+Result<void> Appender::write_and_sync_here(uint64_t offset, std::span<const std::byte> blocks) {
+  if (auto written = file_->write(offset, blocks); !written) return fail(written.error());
+  if (auto synced = file_->sync(); !synced) return fail(synced.error());
+  const Completion done[] = {{end_.index}, {end_.index | kSyncToken}};
+  return take_completions(done);
 }
 
 bool Appender::is_worth_a_write(std::span<const EntryImage> entries) const {
@@ -414,9 +424,13 @@ Result<void> Appender::submit_sync() {
 Result<void> Appender::complete() {
   Completion completions[kCompletionsMax];
   const size_t count = queue_->wait(completions);
+  return take_completions({completions, count});
+}
+
+Result<void> Appender::take_completions(std::span<const Completion> completions) {
   base::fault_point(FaultPoint::entry_after_complete);
   const std::lock_guard lock(mutex_);
-  for (size_t i = 0; i < count; ++i) completed(completions[i]);
+  for (const Completion& completion : completions) completed(completion);
   if (failure_) return *failure_;
   for (const Flight& flight : flights_) {
     if (flight.buffer) break;

@@ -91,7 +91,11 @@ class Appender {
   };
   // Collector. Errors: overrun (the ring lost records that were not journaled yet), damaged, what
   // the storage answers, or the failure that complete() met.
-  Result<Taken> take(const commit::Store& store);
+  //
+  // If the disk is idle and the entry has at most `blocking_bytes_max` bytes, this thread writes
+  // and syncs it, which saves a caller the wake-ups of two more threads. It is then durable() at
+  // once.
+  Result<Taken> take(const commit::Store& store, uint64_t blocking_bytes_max = 0);
 
   // Collector, instead of take() where a cluster numbers the entries. As many of them, from the
   // first on, as fit into one write; `ends` gets the journal's end behind each of those. Never
@@ -151,7 +155,9 @@ class Appender {
   bool is_bulk() const;
   bool is_worth_a_write(std::span<const EntryImage> entries) const;
   void place(const EntryImage& entry, Buffer& buffer, uint64_t synced_index);
-  Result<void> submit(Buffer& buffer);
+  Result<void> submit(Buffer& buffer, uint64_t blocking_bytes_max = 0);
+  Result<void> write_and_sync_here(uint64_t offset, std::span<const std::byte> blocks);
+  Result<void> take_completions(std::span<const Completion> completions);
   Result<void> submit_sync();
   void completed(const Completion& completion);
   Error fail(Error error);

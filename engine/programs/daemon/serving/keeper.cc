@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::chrono::seconds kSpaceRetry{1};
 constexpr int64_t kDrainPollNs = 1'000'000;
+// Larger entries go through the queue, so that the next one is collected while they are written.
+constexpr uint64_t kBlockingWriteBytesMax = 16 << 10;
 
 }  // namespace
 
@@ -91,8 +93,9 @@ void Keeper::collect() {
     // Both tickets before the look: what comes after it ends the wait.
     const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
     const uint64_t kick = arena::prepare_wait(kick_);
-    auto taken = appender_.take(store_);
+    auto taken = appender_.take(store_, kBlockingWriteBytesMax);
     if (!taken) return fail(taken.error());
+    if (*taken == Appender::Taken::submitted && appender_.is_settled()) publish();
     if (appender_.wants_spare()) wake_preparer();
     note_stuck(*taken == Appender::Taken::no_segment);
     if (*taken == Appender::Taken::submitted) continue;
@@ -131,6 +134,7 @@ void Keeper::complete() {
 }
 
 void Keeper::publish() {
+  const std::lock_guard publishing(publishing_);
   const Position durable = appender_.durable();
   if (durable.value > log::durable_position(store_).value) {
     log::publish_durable(store_, durable);

@@ -1,6 +1,7 @@
 // Keeps an attached book's journal while it is served: the threads around an Appender.
 //
-//   collector   follows the log; wakes when a caller waits, else every flush interval
+//   collector   follows the log; wakes when a caller waits, else every flush interval;
+//               writes, syncs and publishes a small entry by itself
 //   completer   what is on disk: tells the arena, wakes the callers, lets the ring go on
 //   preparer    the next segment
 //
@@ -53,6 +54,7 @@ class Keeper {
   journal::Appender& appender_;
   const int64_t flush_interval_ns_;
   arena::EventLine kick_{};  // of this process: something completed, or a segment is there
+  std::mutex publishing_;    // collector and completer both publish; taken before `mutex_`
   uint64_t syncs_told_ = 0;
 
   mutable std::mutex mutex_;  // of the flags below

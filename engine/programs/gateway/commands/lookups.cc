@@ -69,6 +69,12 @@ bool is_of_slot(const Call& call, Account account) {
          slot_of(AccountId{call.file->core().accounts.id_at(account.index)}) == *call.slot;
 }
 
+Error postpone_for_opening(Call& call, std::string_view account) {
+  return call.postpone(base::error_of(
+      Code::wait_timeout, "account " + base::quoted(account) +
+                              " has been opened, but is not durable on a majority of hosts yet"));
+}
+
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
   const api::Core& core = call.file->core();
   // The payer of what is refunded may be of any slot.

@@ -12,6 +12,10 @@ Result<AccountInfo> check_account(const Call& call, Account account, Right right
 // slots may have used the same ids, in other groups.
 bool is_of_slot(const Call& call, Account account);
 
+// Postpones a payment to or from an account whose handle is not stable yet. The session may go on
+// to the next file, where that handle could be another account's.
+Error postpone_for_opening(Call& call, std::string_view account);
+
 enum class Reach { window, journal };
 
 // Returns the last use of a payment id, within the window or as far back as this host's journal and

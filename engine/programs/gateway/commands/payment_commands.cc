@@ -22,7 +22,7 @@ struct Instruction {
   struct Leg {
     Side side;
     AccountId account;
-    std::string_view amount, ledger;
+    std::string_view account_word, amount, ledger;
   };
   struct Fence {
     std::string_view lease;
@@ -53,7 +53,7 @@ template <Side Which>
 Result<void> take_leg(Instruction& into, Words values) {
   if (into.legs.size() == kPaymentPostingsMax)
     return base::bad_argument("DEBIT, CREDIT: expected at most 8 postings");
-  into.legs.push_back({Which, {}, values[1], into.ledger});
+  into.legs.push_back({Which, {}, values[0], values[1], into.ledger});
   return parse_id("account", values[0], into.legs.back().account);
 }
 
@@ -126,12 +126,9 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
   if (!ledger) return ledger.error();
   const auto amount = parse_amount(leg.amount, (*ledger)->scale);
   if (!amount) return amount.error();
-  const auto found = call.file->core().accounts.find(leg.account);
-  // The session may go on to the next file, where that handle could be another account's.
+  const auto found = call.file->accounts().find(leg.account_word);
   if (found && !call.file->is_handle_stable(*found))
-    return call.postpone(base::error_of(
-        Code::wait_timeout, "account " + base::quoted(leg.account.value.text()) +
-                                " has been opened, but is not durable on a majority of hosts yet"));
+    return postpone_for_opening(call, leg.account.value.text());
   payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
   return {};
 }

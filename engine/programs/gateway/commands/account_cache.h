@@ -1,0 +1,49 @@
+// Finds accounts by the words that requests use for them, and remembers the results.
+//
+// In one file of a book an account keeps its index for ever, so an entry never becomes stale. The
+// cache does not remember that an account is missing. It is used by the loop's thread only.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "api/core.h"
+
+namespace casbook::gateway {
+
+class AccountCache {
+ public:
+  // A core cannot keep more cache misses in flight than this.
+  static constexpr size_t kWordsMax = 32;
+
+  // `core` must outlive the cache.
+  explicit AccountCache(const api::Core& core);
+
+  // Returns nothing if the word is not a valid ID, or if no account has that ID.
+  std::optional<Account> find(std::string_view word);
+  // Sets accounts[i] to find(words[i]), and overlaps the cache misses of the look-ups.
+  // Precondition: both have the same size, which is at most kWordsMax.
+  void find_all(std::span<const std::string_view> words,
+                std::span<std::optional<Account>> accounts);
+
+ private:
+  struct alignas(64) Entry {
+    Account account{};
+    uint8_t word_bytes = 0;  // 0: the entry is free
+    char word[55] = {};
+
+    bool holds(std::string_view wanted) const {
+      return word_bytes != 0 && std::string_view(word, word_bytes) == wanted;
+    }
+  };
+
+  Entry& entry_of(std::string_view word);
+  std::optional<Account> find_in_book(std::string_view word, const AccountId& id, Entry& entry);
+
+  const api::Core& core_;
+  std::vector<Entry> entries_;  // direct-mapped, and the size is a power of two
+};
+
+}  // namespace casbook::gateway

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
+#include "gateway/commands/prefetch.h"
 
 namespace casbook::gateway {
 
@@ -120,7 +121,7 @@ std::shared_ptr<const User> Connection::find_implicit_user() const {
 
 // Returns how many bytes it has consumed.
 size_t Connection::run_requests(std::string_view input) {
-  RequestReader& reader = buffers_.reader;
+  std::span<const RequestReader> ahead;
   const uint64_t now_ms = service_.loop.now_ms();
   const int64_t began_ms =
       base::wall_clock_ms();  // the cheapest clock; a jump ends one slice early
@@ -132,9 +133,10 @@ size_t Connection::run_requests(std::string_view input) {
       resume_ms_ = now_ms;
       break;
     }
-    const auto status = reader.read(input.substr(consumed));
-    if (status == RequestReader::Status::malformed) refuse("ERR Protocol error: " + reader.fault());
-    if (status != RequestReader::Status::complete) break;
+    if (ahead.empty()) ahead = read_ahead(input.substr(consumed));
+    if (ahead.empty()) break;
+    const RequestReader& reader = ahead.front();
+    ahead = ahead.subspan(1);
     if (!reader.words().empty()) {
       const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
       if (!condition) {
@@ -148,6 +150,25 @@ size_t Connection::run_requests(std::string_view input) {
     consumed += reader.bytes();
   }
   return consumed;
+}
+
+// Returns the next complete requests, and prefetches for them. A malformed request is refused only
+// when it is the first, so that those before it are run.
+std::span<const RequestReader> Connection::read_ahead(std::string_view input) {
+  // A postponed request is likely to be postponed again.
+  const size_t count_max = client_.user && !client_.postponed_ms ? buffers_.readers.size() : 1;
+  size_t count = 0;
+  for (; count < count_max && !input.empty(); ++count) {
+    RequestReader& reader = buffers_.readers[count];
+    const auto status = reader.read(input);
+    if (status == RequestReader::Status::malformed && count == 0)
+      refuse("ERR Protocol error: " + reader.fault());
+    if (status != RequestReader::Status::complete) break;
+    input.remove_prefix(reader.bytes());
+  }
+  const auto requests = std::span(buffers_.readers).first(count);
+  if (count > 1 && service_.file()) prefetch_payments(*service_.file(), requests);
+  return requests;
 }
 
 void Connection::refuse(std::string_view error) {

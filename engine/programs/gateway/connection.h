@@ -16,7 +16,7 @@ class Connection;
 
 // What the connections share beside the service. One runs at a time, so one set of buffers does.
 struct SharedBuffers {
-  RequestReader reader;
+  std::vector<RequestReader> readers;  // one for each request that is read before the first is run
   std::function<void()> shed_memory;
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
@@ -51,6 +51,7 @@ class Connection {
   void receive();
   std::shared_ptr<const User> find_implicit_user() const;
   size_t run_requests(std::string_view input);
+  std::span<const RequestReader> read_ahead(std::string_view input);
   void refuse(std::string_view error);
   void update_poll();
   void update_memory();

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include "gateway/access.h"
+#include "gateway/commands/prefetch.h"
 #include "gateway/connection.h"
 #include "gateway/listener.h"
 #include "gateway/peers/peer_threads.h"
@@ -64,7 +65,8 @@ class GatewayServer {
   Loop loop_;
   Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
   Service service_;
-  SharedBuffers buffers_{RequestReader(config().request), [this] { shed_memory(); }};
+  SharedBuffers buffers_{std::vector(kPrefetchedRequestsMax, RequestReader(config().request)),
+                         [this] { shed_memory(); }};
   TlsContext tls_;
   BookUsers book_users_;
   PeerAccess peer_access_;

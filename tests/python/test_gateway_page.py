@@ -12,7 +12,8 @@ PERMISSIONS = ["read", "lease", "pay", "operate", "cluster"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "60", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
-            "level": "best", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "count": "1", "debit": "bank", "credit": "alice", "level": "best",
+            "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):

@@ -42,6 +42,7 @@ using Commands = std::span<const Command>;
 Commands lease_commands();
 Commands step_commands();
 Commands payment_commands();
+Commands batch_commands();
 Commands reading_commands();
 Commands client_commands();
 Commands server_commands();

@@ -23,6 +23,18 @@ const char* retry_name(const Error& error) {
 
 }  // namespace
 
+Reply& Reply::status(std::string_view word, Position position) {
+  constexpr size_t kWordBytesMax = 16;
+  CASBOOK_ASSERT(word.size() <= kWordBytesMax);
+  char bytes[1 + kWordBytesMax + 1 + kDigitsMax + 2] = {'+'};
+  char* end = bytes + 1 + word.copy(bytes + 1, kWordBytesMax);
+  *end++ = ' ';
+  end = std::to_chars(end, end + kDigitsMax, position.value).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  return append({bytes, end});
+}
+
 Reply& Reply::position(Position position) {
   char digits[kDigitsMax];
   return text({digits, std::to_chars(digits, digits + kDigitsMax, position.value).ptr});

@@ -30,6 +30,8 @@ class Reply {
 
   Reply& ok() { return append("+OK\r\n"); }
   Reply& status(std::string_view text) { return line('+', text); }
+  // Writes the status "WORD POSITION". Precondition: `word` has at most 16 bytes and no line break.
+  Reply& status(std::string_view word, Position position);
   Reply& error(std::string_view text) { return line('-', text); }
   Reply& integer(int64_t number) { return head(':', number); }
   Reply& text(std::string_view text) {

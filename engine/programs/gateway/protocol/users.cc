@@ -84,6 +84,12 @@ bool User::has_everywhere(Right right) const {
 }
 
 // By the canonical form, so that no spelling of an id has more rights than another.
+bool User::has_over_ledger(Right right, std::string_view ledger) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == right && (one.ledger.empty() || one.ledger == ledger) && one.prefix.empty();
+  });
+}
+
 bool User::has_over_account(Right right, std::string_view ledger, const AccountId& id) const {
   return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
     return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&

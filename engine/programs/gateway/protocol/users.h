@@ -42,6 +42,8 @@ struct User {
   // Returns whether it has the right over anything.
   bool has(Right right) const;
   bool has_everywhere(Right right) const;
+  // Returns whether it has the right over every account of the ledger.
+  bool has_over_ledger(Right right, std::string_view ledger) const;
   bool has_over_account(Right right, std::string_view ledger, const AccountId& id) const;
   // `lease` includes `read`.
   bool has_over_lease(Right right, std::string_view lease) const;

@@ -1,0 +1,220 @@
+// CASBOOK.PAYBATCH ledger count {id debit credit amount}... [options]
+//
+// The whole request is checked before the first payment is sent, so an error in place of the array
+// of results means that this request paid nothing. The exception is outcome_unknown, which replaces
+// the array if the end of the log does not reach the level (answer_queue.h).
+#include "api/refusal.h"
+#include "gateway/commands/lookups.h"
+#include "gateway/commands/options.h"
+#include "gateway/commands/routing.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr size_t kBatchHeadWords = 3;
+constexpr size_t kTransferWords = 4;
+constexpr size_t kChunkTransfers = AccountCache::kWordsMax / 2;
+
+struct TransferWords {
+  std::string_view id, debit, credit, amount;
+};
+
+// A payment that has been checked. A Payment is much larger, and is made only when it is sent.
+struct Transfer {
+  PaymentId id{};
+  Account debit{}, credit{};
+  Amount amount = 0;
+  bool is_elsewhere = false;  // another group owns one of its accounts
+};
+
+class Batch {
+ public:
+  explicit Batch(Call& of) : call(of) {}
+
+  Result<void> run() {
+    if (auto parsed = parse_request(); !parsed) return parsed;
+    if (auto entered = enter(); !entered) return entered;
+    transfers_.resize(count_);
+    for (size_t first = 0; first < count_; first += kChunkTransfers)
+      if (auto resolved = resolve_chunk(first); !resolved) return resolved;
+    return pay_all();
+  }
+
+  Call& call;  // for the options
+
+ private:
+  TransferWords words_of(size_t index) const {
+    const Words words = call.words.subspan(kBatchHeadWords + index * kTransferWords);
+    return {words[0], words[1], words[2], words[3]};
+  }
+
+  Result<void> parse_request();
+  Result<void> enter();
+  Result<void> resolve_chunk(size_t first);
+  Result<void> resolve(const TransferWords& words, Transfer& transfer);
+  Result<void> resolve_account(std::string_view word, Side side, std::optional<Account> found,
+                               Transfer& transfer);
+  Result<void> pay_all();
+  Error explain(size_t index, Error refusal) const;
+
+  size_t count_ = 0;
+  const LedgerInfo* ledger_ = nullptr;
+  bool may_debit_any_ = false;
+  std::vector<Transfer> transfers_;
+};
+
+Error name_payment(size_t index, Error error) {
+  error.detail.insert(0, "payment " + std::to_string(index) + " of the batch: ");
+  return error;
+}
+
+Result<void> Batch::parse_request() {
+  static constexpr Option<Batch> kOptions[] = {kLevelOption<Batch>, kTimeoutOption<Batch>};
+  const size_t count_max = (call.words.size() - kBatchHeadWords) / kTransferWords;
+  auto counted = parse_within("count, with four arguments for each payment", call.words[2], 1,
+                              count_max, count_);
+  if (!counted) return counted;
+  return parse_options<Batch>(call.words.subspan(kBatchHeadWords + count_ * kTransferWords),
+                              kOptions, *this);
+}
+
+Result<void> Batch::enter() {
+  if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
+  AccountId first_debit;
+  if (auto parsed = parse_id("account", words_of(0).debit, first_debit); !parsed)
+    return name_payment(0, parsed.error());
+  if (auto routed = route_by(call, first_debit); !routed) return routed;
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  const std::string_view name = call.words[1];
+  // Before the ledger is looked up, so that the error does not reveal which ledgers exist.
+  if (!call.user().has_over_account(Right::pay, name, first_debit))
+    return name_payment(0, call.user().lacks(Right::pay, first_debit.value.text()));
+  const auto ledger = call.file->find_ledger(name);
+  if (!ledger) return ledger.error();
+  ledger_ = *ledger;
+  may_debit_any_ = call.user().has_over_ledger(Right::pay, name);
+  return {};
+}
+
+Result<void> Batch::resolve_chunk(size_t first) {
+  CASBOOK_ASSERT(first < count_);
+  const size_t count = std::min(kChunkTransfers, count_ - first);
+  std::array<std::string_view, AccountCache::kWordsMax> names;
+  std::array<std::optional<Account>, AccountCache::kWordsMax> found;
+  for (size_t i = 0; i < count; ++i) {
+    names[2 * i] = words_of(first + i).debit;
+    names[2 * i + 1] = words_of(first + i).credit;
+  }
+  call.file->accounts().find_all(std::span(names).first(2 * count),
+                                 std::span(found).first(2 * count));
+  for (size_t i = 0; i < count; ++i) {
+    const TransferWords words = words_of(first + i);
+    Transfer& transfer = transfers_[first + i];
+    if (auto done = resolve(words, transfer); !done) return name_payment(first + i, done.error());
+    if (auto done = resolve_account(words.debit, Side::debit, found[2 * i], transfer); !done)
+      return name_payment(first + i, done.error());
+    if (auto done = resolve_account(words.credit, Side::credit, found[2 * i + 1], transfer); !done)
+      return name_payment(first + i, done.error());
+  }
+  return {};
+}
+
+Result<void> Batch::resolve(const TransferWords& words, Transfer& transfer) {
+  if (auto parsed = parse_id("payment id", words.id, transfer.id); !parsed) return parsed;
+  const auto amount = parse_amount(words.amount, ledger_->scale);
+  if (!amount) return amount.error();
+  transfer.amount = *amount;
+  return {};
+}
+
+// A missing account gets no handle, and the engine refuses it unless the payment ID has an answer.
+Result<void> Batch::resolve_account(std::string_view word, Side side, std::optional<Account> found,
+                                    Transfer& transfer) {
+  const bool needs_permission = side == Side::debit && !may_debit_any_;
+  if (!found || needs_permission || call.slot) {
+    AccountId id;
+    if (auto parsed = parse_id("account", word, id); !parsed) return parsed;
+    if (needs_permission && !call.user().has_over_account(Right::pay, ledger_->name, id))
+      return call.user().lacks(Right::pay, id.value.text());
+    if (call.slot) {
+      const book::SlotTable table(call.file->core().store);
+      transfer.is_elsewhere |= table.state(slot_of(id)).group != table.head().group;
+    }
+  }
+  if (found && !call.file->is_handle_stable(*found)) return postpone_for_opening(call, word);
+  Account& account = side == Side::debit ? transfer.debit : transfer.credit;
+  account = {found ? found->index : Account{}.index, ledger_->index};
+  return {};
+}
+
+Result<void> Batch::pay_all() {
+  constexpr size_t kSentTogether = 64;  // their payments and results stay in the processor's cache
+  std::vector<Payment> payments;
+  payments.reserve(std::min(count_, kSentTogether));
+  std::vector<Result<Receipt>> results(std::min(count_, kSentTogether), Receipt{});
+  bool is_all_new = true;
+  std::optional<Error> shut;
+  size_t shut_count = 0;
+  call.reply.array(count_);
+  for (size_t first = 0; first < count_; first += kSentTogether) {
+    const size_t end = std::min(first + kSentTogether, count_);
+    payments.clear();
+    for (size_t i = first; i < end; ++i) {
+      const Transfer& transfer = transfers_[i];
+      if (transfer.is_elsewhere) continue;
+      Payment& payment = payments.emplace_back(transfer.id);
+      payment.debit(transfer.debit, transfer.amount).credit(transfer.credit, transfer.amount);
+    }
+    call.file->session().pay_batch(payments, results);
+    auto next_result = results.cbegin();
+    for (size_t i = first; i < end; ++i) {
+      static const Result<Receipt> kElsewhere = Code::slot_moved;
+      const Result<Receipt>& result = transfers_[i].is_elsewhere ? kElsewhere : *next_result++;
+      if (result) {
+        is_all_new &= !result->replayed;
+        call.reply.status(result->replayed ? "replayed" : "paid", result->position);
+        continue;
+      }
+      is_all_new &= result.error().recorded && !result.error().replayed;
+      if (api::is_shut(result.error())) {
+        shut = result.error();
+        ++shut_count;
+      }
+      call.reply.error(error_line(explain(i, result.error())));
+    }
+  }
+  // Nothing was done, so the request can be redirected or postponed like any other.
+  if (shut_count == count_) return *shut;
+  if (is_all_new) call.needs_confirmation = false;
+  return {};
+}
+
+// It uses only names from the request, because the user may have no permission to read others.
+Error Batch::explain(size_t index, Error refusal) const {
+  // A retry is redirected or waits, as the first attempt would have done.
+  if (api::is_shut(refusal))
+    return redis_error(std::string("CASBOOK ") + code_name(refusal.code) +
+                       " retry=now - the book stopped accepting payments during the batch");
+  if (refusal.code == Code::slot_moved) {
+    refusal.detail = "a batch pays only within one group. Send this payment with CASBOOK.PAY";
+  } else if (refusal.posting) {
+    const TransferWords words = words_of(index);
+    const std::string account = *refusal.posting == 0
+                                    ? "debit account " + base::quoted(words.debit)
+                                    : "credit account " + base::quoted(words.credit);
+    refusal.detail.insert(0, refusal.detail.empty() ? account : account + ": ");
+  }
+  return refusal;
+}
+
+Result<void> run_pay_batch(Call& call) { return Batch(call).run(); }
+
+// The key is the account that the first payment debits.
+constexpr Command kBatchCommands[] = {{"casbook.paybatch", -7, run_pay_batch, kWrites, {4, 4, 1}}};
+
+}  // namespace
+
+Commands batch_commands() { return kBatchCommands; }
+
+}  // namespace casbook::gateway

@@ -76,6 +76,13 @@ typedef struct {
   uint64_t position, available_count;  // 0: a replay whose record has left the ring
   int64_t time_ms, available[8];       // per posting
 } casbook_receipt;
+typedef struct {  // of one payment of a batch: a receipt if `code` is 0, otherwise an error
+  uint32_t size, code, recorded, replayed;
+  uint64_t position, available_count;
+  int64_t time_ms, available[8];
+  int32_t posting, unused;
+  char message[208];
+} casbook_result;
 typedef struct {
   uint32_t size, refusal, kind, code;              // refusal: 0 where it was executed
   uint64_t position, posting_count, user_data[2];  // no postings: its record has left the ring
@@ -134,6 +141,8 @@ int casbook_change_account(casbook_session*, casbook_account, const casbook_term
 int casbook_close_account(casbook_session*, casbook_account);
 int casbook_pay(casbook_session*, const casbook_payment*, casbook_receipt*);
 int casbook_pay_linked(casbook_session*, const casbook_payment*, uint32_t count, casbook_receipt*);
+// Each payment succeeds or fails separately. A return value of 0 does NOT mean that all were paid.
+int casbook_pay_batch(casbook_session*, const casbook_payment*, uint32_t count, casbook_result*);
 int casbook_hold(casbook_session*, int64_t ttl_ms, const casbook_payment*, casbook_receipt*);
 int casbook_capture(casbook_session*, const char* hold, const casbook_payment*, casbook_receipt*);
 int casbook_void(casbook_session*, const char* hold, uint32_t level, uint32_t timeout_ms);

@@ -62,6 +62,30 @@ static void structs_of_a_later_release_work_while_their_new_fields_are_zero(void
   CASBOOK_CHECK(receipts[0].later == 0 && receipts[1].known.available[1] == 10);
 }
 
+static void a_batch_has_a_result_for_each_payment_or_pays_nothing(void) {
+  casbook_payment payments[] = {payment_of("batch-1"), payment_of("batch-2"), payment_of("")};
+  casbook_result results[3] = {{0}};
+  CASBOOK_CHECK(casbook_pay_batch(session, NULL, 0, NULL) == 0);
+  CASBOOK_CHECK(is_bad(casbook_pay_batch(session, payments, 2, NULL), "results"));
+  CASBOOK_CHECK(is_bad(casbook_pay_batch(session, payments, 2, results), "results"));
+  results->size = sizeof *results;
+  CASBOOK_CHECK(is_bad(casbook_pay_batch(NULL, payments, 2, results), "session"));
+  CASBOOK_CHECK(is_bad(casbook_pay_batch(session, payments, UINT32_MAX, results), "payments"));
+  CASBOOK_CHECK(casbook_pay_batch(session, payments, 3, results) == CASBOOK_BAD_ARGUMENT);
+  CASBOOK_CHECK(results[0].code == CASBOOK_OUTCOME_UNKNOWN);
+  payments[1].level = CASBOOK_DURABLE;
+  CASBOOK_CHECK(casbook_pay_batch(session, payments, 2, results) == 0);
+  CASBOOK_CHECK(results[0].code == CASBOOK_LEVEL_UNAVAILABLE);
+  CASBOOK_CHECK(casbook_lookup(book, "batch-1", NULL) == CASBOOK_PAYMENT_MISSING);
+  payments[1].level = CASBOOK_BEST;
+  payments[1].posting_count = 1;
+  payments[2] = payments[0];
+  CASBOOK_CHECK(casbook_pay_batch(session, payments, 3, results) == 0);
+  CASBOOK_CHECK(results[0].code == 0 && !results[0].replayed && results[0].available_count == 2);
+  CASBOOK_CHECK(results[1].code == CASBOOK_BAD_ARGUMENT && strstr(results[1].message, "postings"));
+  CASBOOK_CHECK(results[2].replayed && results[2].position == results[0].position);
+}
+
 static void* fail_elsewhere(void* unused) {
   CASBOOK_CHECK(*casbook_message() == 0);
   CASBOOK_CHECK(casbook_find_account(book, "nobody", NULL) == CASBOOK_ACCOUNT_MISSING);
@@ -106,6 +130,7 @@ int main(int count, char** words) {
   CASBOOK_CHECK(casbook_open_account(session, "b", "EUR", NULL, &postings[1].account) == 0);
   wrong_arguments_pay_nothing();
   structs_of_a_later_release_work_while_their_new_fields_are_zero();
+  a_batch_has_a_result_for_each_payment_or_pays_nothing();
   each_thread_has_its_message();
   a_full_heap_is_a_code_and_stops_no_payment();
   handles_are_freed_in_any_order();

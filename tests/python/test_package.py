@@ -16,6 +16,7 @@ from decimal import Decimal
 from typing import Any, Iterator
 from unittest import mock
 
+import scene
 from manual import read_blocks
 from scene import PATIENCE, ROOT, Host, Process, Scene, main, run, until
 
@@ -241,6 +242,82 @@ class Levels(Till):
         for last, raised in (elsewhere, casbook.OutcomeUnknown), (final, casbook.Refused):
             with self.assertRaises(raised):
                 casbook.retrying(mock.Mock(side_effect=[unknown, last]))
+
+
+def outcomes(results: list[casbook.Receipt | casbook.Error]) -> list[str]:
+    return [each.code if isinstance(each, casbook.Error) else "replayed" if each.replayed else "paid"
+            for each in results]
+
+
+class Batches(Till):
+    def test_each_payment_has_its_own_result(self) -> None:
+        results = self.book.pay_batch([transfer("1"), transfer("2", 91), transfer("3", payee="carol"), transfer("1"),
+                                       transfer("1", 11), transfer("4", 90)])
+        self.assertEqual(outcomes(results), ["paid", "insufficient_available", "account_missing", "replayed",
+                                             "payment_conflict", "paid"])
+        self.assertEqual((results[0].available, results[5].available), ((90, 10), (0, 100)))
+        refusal = results[1]
+        self.assertIsInstance(refusal, casbook.Refused)
+        self.assertEqual((refusal.posting, refusal.recorded, refusal.retry, refusal.position),
+                         (0, True, Retry.NEVER, self.book.lookup("2").position))
+        self.assertIn("insufficient_available: ", str(refusal))
+        self.assertEqual(self.book.pay_batch([]), [])
+
+    def test_a_malformed_batch_or_an_unavailable_level_pays_nothing(self) -> None:
+        for malformed in transfer("2", 0.5), transfer("x" * 200):
+            with self.refused("bad_argument"):
+                self.book.pay_batch([transfer("1"), malformed])
+        batch = [transfer("1"), transfer("2")]
+        self.assertEqual(outcomes(self.book.pay_batch(batch, level=Level.DURABLE)), ["level_unavailable"] * 2)
+        self.host.start().daemon.end(signal.SIGKILL)
+        until(lambda: outcomes(self.book.pay_batch([transfer("funds")], timeout=0.01)) == ["level_unavailable"])
+        self.assertEqual(outcomes(self.book.pay_batch(batch)), ["level_unavailable"] * 2)
+        self.assertEqual(self.funds("bob"), (0, 0))
+
+    def test_with_a_paused_daemon_only_what_was_durable_is_reported(self) -> None:
+        daemon = self.host.start().daemon
+        self.book.pay(transfer("old"), timeout=PATIENCE)
+        daemon.pause()
+        batch = [transfer("new"), transfer("old"), transfer("big", 1000), transfer("new", 11)]
+        batch += [transfer(f"more-{number}", 1, "bank") for number in range(200)]
+        began = time.monotonic()
+        results = self.book.pay_batch(batch, timeout=0.1)
+        self.assertLess(time.monotonic() - began, 10, "the payments share one timeout")
+        self.assertEqual(outcomes(results), ["outcome_unknown", "replayed"] + ["outcome_unknown"] * 202)
+        self.assertIsInstance(results[0], casbook.OutcomeUnknown)
+        daemon.send_signal(signal.SIGCONT)
+        self.assertEqual(outcomes(self.book.pay_batch(batch, timeout=PATIENCE)),
+                         ["replayed", "replayed", "insufficient_available", "payment_conflict"] + ["replayed"] * 200)
+
+    def test_a_replay_from_a_term_long_ago_is_reported(self) -> None:
+        self.host.start()
+        self.book.pay(transfer("old"), timeout=PATIENCE)
+        for _ in range(66):
+            self.host.run("quarantine till on")
+            self.host.run("quarantine till off")
+        self.book.pay(transfer("new"), timeout=PATIENCE)
+        self.assertEqual(outcomes(self.book.pay_batch([transfer("old"), transfer("new")])), ["replayed"] * 2)
+
+
+class BatchesInACluster(Scene):
+    def test_what_a_killed_leader_alone_had_is_not_reported(self) -> None:
+        cluster = self.served_group()
+        cluster.run(scene.payment("old"))
+        leader = cluster.leader()
+        batch = [transfer(id, 100, "bank", "alice") for id in ("new-1", "old", "new-2")]
+        with Book.attach("till", leader.shm) as book, ThreadPoolExecutor() as pool:
+            until(lambda: outcomes(book.pay_batch([batch[1]])) == ["replayed"])
+            leader.daemon.pause()
+            paying = pool.submit(book.pay_batch, batch, timeout=PATIENCE)
+            until(lambda: book.balance("alice").available == 300)
+            leader.daemon.end(signal.SIGKILL)
+            cluster.run(scene.payment("later"))
+            leader.start()
+            first, old, last = outcomes(paying.result())
+        self.assertEqual(old, "replayed")
+        self.assertLessEqual({first, last}, {"undone", "outcome_unknown"})
+        with Book.attach("till", cluster.leader().shm) as book:
+            self.assertEqual(book.balance("alice").available, 200)
 
 
 class Leases(Till):

@@ -1,4 +1,5 @@
 // Payments, holds and refunds for C.
+#include "c/batches.h"
 #include "c/boundary.h"
 
 namespace casbook::bindings {
@@ -40,6 +41,45 @@ casbook_receipt receipt_for_c(const Receipt& receipt) {
                        .time_ms = receipt.time_ms};
   std::ranges::copy(receipt.available, ours.available);
   return ours;
+}
+
+casbook_result result_for_c(const Result<Receipt>& result) {
+  if (result) {
+    casbook_result ours{.replayed = result->replayed,
+                        .position = result->position.value,
+                        .available_count = result->balances_known ? result->balance_count : 0,
+                        .time_ms = result->time_ms,
+                        .posting = -1};
+    std::ranges::copy(result->available, ours.available);
+    return ours;
+  }
+  const Error& error = result.error();
+  casbook_result ours{.code = static_cast<uint32_t>(error.code),
+                      .recorded = error.recorded,
+                      .replayed = error.replayed,
+                      .position = error.position,
+                      .time_ms = error.time_ms,
+                      .posting = error.posting ? static_cast<int32_t>(*error.posting) : -1};
+  put_text(ours.message, error.message());
+  return ours;
+}
+
+struct PaymentList {
+  std::vector<Payment> payments;
+  Until until{Level::memory, {}};  // the highest level and longest timeout that any asks for
+};
+
+PaymentList list_of(casbook_session* session, const casbook_payment* payments, uint32_t count) {
+  PaymentList list;
+  list.payments.reserve(count);
+  for (uint32_t i = 0; i < count; ++i) {
+    const casbook_payment asked = take(payments, "payments", i);
+    const Until until = until_of(session, asked.level, asked.timeout_ms);
+    list.until.level = std::max(list.until.level, until.level);
+    list.until.timeout = std::max(list.until.timeout, until.timeout);
+    list.payments.push_back(payment_of(asked));
+  }
+  return list;
 }
 
 casbook_payment_info info_for_c(const PaymentInfo& info) {
@@ -116,17 +156,26 @@ CASBOOK_EXPORT int casbook_pay_linked(casbook_session* session, const casbook_pa
   return answer([&] {
     expect(count > 0 && count <= kLinkedPostingsMax / 2, "payments", "1 to 32");
     const Out out(receipts, "receipts");
-    std::vector<Payment> list;
-    Until most{Level::memory, {}};  // that any of them asks for
-    for (uint32_t i = 0; i < count; ++i) {
-      const casbook_payment asked = take(payments, "payments", i);
-      const Until until = until_of(session, asked.level, asked.timeout_ms);
-      most = {std::max(most.level, until.level), std::max(most.timeout, until.timeout)};
-      list.push_back(payment_of(asked));
-    }
-    auto paid = session->session.pay_linked(list, most);
+    const PaymentList list = list_of(session, payments, count);
+    auto paid = session->session.pay_linked(list.payments, list.until);
     for (uint32_t i = 0; paid && i < count; ++i) out.put(receipt_for_c((*paid)[i]), i);
     return paid;
+  });
+}
+
+CASBOOK_EXPORT int casbook_pay_batch(casbook_session* session, const casbook_payment* payments,
+                                     uint32_t count, casbook_result* results) {
+  constexpr uint32_t kBatchPaymentsMax = 65'536;
+  return answer([&] {
+    expect(count <= kBatchPaymentsMax, "payments", "at most 65536");
+    if (count == 0) return;
+    const Out out(given(results, "results"), "results");
+    // If the call fails as a whole, a zeroed result must not look like a receipt.
+    for (uint32_t i = 0; i < count; ++i)
+      out.put({.code = CASBOOK_OUTCOME_UNKNOWN, .posting = -1}, i);
+    const PaymentList list = list_of(session, payments, count);
+    const auto paid = pay_batch_until(*session->book, session->session, list.payments, list.until);
+    for (uint32_t i = 0; i < count; ++i) out.put(result_for_c(paid[i]), i);
   });
 }
 

@@ -70,6 +70,12 @@ class Receipt(Sized):
                        (c_int64, "time_ms"), (c_int64 * 8, "available"))
 
 
+class Result(Sized):
+    _fields_ = _fields((c_uint32, "size code recorded replayed"), (c_uint64, "position available_count"),
+                       (c_int64, "time_ms"), (c_int64 * 8, "available"), (c_int32, "posting unused"),
+                       (c_char * 208, "message"))
+
+
 class PaymentInfo(Sized):
     _fields_ = _fields((c_uint32, "size refusal kind code"), (c_uint64, "position posting_count"),
                        (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
@@ -97,7 +103,7 @@ def _load() -> ctypes.CDLL:
         raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
     if not hasattr(library, "casbook_pay"):
         raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
-    if not hasattr(library, "casbook_history_array"):
+    if not hasattr(library, "casbook_pay_batch"):
         raise ImportError(f"{name} is older than this package: install the same release of both")
     return library
 
@@ -117,15 +123,22 @@ _message = _declare("message", c_char_p)
 _last_error = _declare("last_error", c_int, POINTER(LastError))
 
 
-def _error_of(number: int) -> Error:
+def make_error(number: int, message: bytes, details: LastError | Result) -> Error:
     code = code_name(number).decode()
     kinds: dict[str, type[Error]] = {"bad_argument": BadArgument, "outcome_unknown": OutcomeUnknown}
-    error = kinds.get(code, Failure if number >= 200 else Refused)(_message().decode(errors="replace"))
-    _last_error(last := LastError())
+    error = kinds.get(code, Failure if number >= 200 else Refused)(message.decode(errors="replace"))
     error.code, error.number, error.retry = code, number, Retry(_code_retry(number))
-    error.position = last.position
-    error.recorded, error.replayed = bool(last.recorded), bool(last.replayed)
-    error.posting, error.payment = (None if i < 0 else i for i in (last.posting, last.payment))
+    error.position = details.position
+    error.recorded, error.replayed = bool(details.recorded), bool(details.replayed)
+    error.posting = None if details.posting < 0 else details.posting
+    return error
+
+
+def _error_of(number: int) -> Error:
+    message = _message()
+    _last_error(last := LastError())
+    error = make_error(number, message, last)
+    error.payment = None if last.payment < 0 else last.payment
     return error
 
 
@@ -169,6 +182,7 @@ change_account = _call("change_account", c_void_p, Account, POINTER(Terms))
 close_account = _call("close_account", c_void_p, Account)
 pay = _call("pay", c_void_p, *_PAYING)
 pay_linked = _call("pay_linked", c_void_p, POINTER(Payment), c_uint32, POINTER(Receipt))
+pay_batch = _call("pay_batch", c_void_p, POINTER(Payment), c_uint32, POINTER(Result))
 hold = _call("hold", c_void_p, c_int64, *_PAYING)
 capture = _call("capture", c_void_p, c_char_p, *_PAYING)
 void = _call("void", c_void_p, c_char_p, c_uint32, c_uint32)

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Callable, Sequence
 
 from . import _c
-from .errors import BadArgument, Refused
+from .errors import BadArgument, Error, Refused
 from .lease import Lease, WaitingRoom
 from .payment import Payment
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route
@@ -112,6 +112,21 @@ class Book:
                         timeout: float = 5) -> Receipt:
         """Runs pay() in a thread. After a cancellation the outcome is unknown, so retry the payment."""
         return await asyncio.to_thread(self.pay, payment, level=level, timeout=timeout)
+
+    def pay_batch(self, payments: Sequence[Payment], *, level: Level = Level.BEST,
+                  timeout: float = 5) -> list[Receipt | Error]:
+        """Executes up to 65,536 payments in order, and waits once for `level`.
+
+        Each payment succeeds or fails separately. Its result is the Receipt that pay() would return
+        or the Error that pay() would raise, so check every result. An argument of the wrong type or
+        form raises BadArgument before anything is paid.
+        """
+        encoded = [self._encode_or_refuse(payment, level, timeout) for payment in payments]
+        sent = [each for each in encoded if not isinstance(each, Error)]
+        results = (_c.Result * (len(sent) + 1))(_c.Result())  # the first one has the size
+        self._commit(_c.pay_batch, (_c.Payment * len(sent))(*sent), len(sent), results)
+        decoded = map(_receipt_or_error, results)
+        return [each if isinstance(each, Error) else next(decoded) for each in encoded]
 
     def pay_linked(self, payments: Sequence[Payment], *, level: Level = Level.BEST,
                    timeout: float = 5) -> list[Receipt]:
@@ -313,6 +328,15 @@ class Book:
                           (_c.Guard * len(guards))(*guards) if guards else None,
                           len(postings), len(guards), (low, high))
 
+    def _encode_or_refuse(self, payment: Payment, level: Level, timeout: float) -> _c.Payment | Error:
+        """Returns the error if it concerns only this payment, as a missing account does."""
+        try:
+            return self._encode(payment, level, timeout)
+        except BadArgument:
+            raise
+        except Error as error:
+            return error.with_traceback(None)  # a traceback would keep the book open
+
     def _encode_postings(self, postings: Sequence[Posting]) -> list[_c.Posting]:
         return [_c.Posting(self._find_for_posting(account), _SIDES.get(side, 0),
                            _c.whole(amount, "amount", _c.POSITIVE))
@@ -361,6 +385,10 @@ def _terms(min_available: int | None, max_available: int | None) -> _c.Terms:
     return terms
 
 
-def _receipt(receipt: _c.Receipt) -> Receipt:
+def _receipt_or_error(result: _c.Result) -> Receipt | Error:
+    return _c.make_error(result.code, result.message, result) if result.code else _receipt(result)
+
+
+def _receipt(receipt: _c.Receipt | _c.Result) -> Receipt:
     return Receipt(receipt.position, receipt.time_ms, bool(receipt.replayed),
                    tuple(receipt.available[:receipt.available_count]))

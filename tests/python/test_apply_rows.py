@@ -1,9 +1,13 @@
 """No order of a file vanishes, goes to the wrong account, or is paid on the wrong day."""
 import datetime
 import gzip
+import json
+import os
+import pathlib
+import signal
 
 from payment_files import HEADER, FileScene, Transfer, batch, message
-from scene import main
+from scene import PATIENCE, main, until
 
 IBAN, PRINTED = "DE89370400440532013000", "DE89 3704 0044 0532 0130 00"
 
@@ -208,6 +212,26 @@ class Days(FileScene):
 
     def test_a_state_may_be_a_place(self):
         self.assertEqual(self.apply(self.rows("State", "Texas", "DECLINED")).counts("executed rejected"), (1, 1))
+
+
+class KilledWorker(FileScene):
+    def test_rows_that_it_had_read_ahead_are_paid_once_and_in_order(self):
+        self.host.run("account open till carol --ledger EUR --min-available 0")
+        # Of each three rows, the second needs the money of the first, and the third finds none left.
+        self.file.write_text(HEADER + "\n" + "".join(
+            f"a{n},bank,carol,1,EUR\nb{n},carol,bob,1,EUR\nc{n},carol,alice,1,EUR\n" for n in range(3001)))
+        daemon = self.host.start().daemon
+        daemon.pause()  # so that the worker has to wait when the record ring is full
+        applying = self.host.spawn(f"apply till {self.file} --processes 1 --json")
+        until(lambda: "bob" in self.received())
+        children = pathlib.Path(f"/proc/{applying.pid}/task/{applying.pid}/children")
+        os.kill(int(children.read_text()), signal.SIGKILL)
+        daemon.send_signal(signal.SIGCONT)
+        self.assertEqual(applying.wait(PATIENCE), 1, applying.said())
+        (summary,) = [json.loads(line) for line in applying.said().splitlines() if line.startswith("{")]
+        self.assertEqual((summary["workers_killed"], summary["executed"] + summary["replayed"]), (1, 6002))
+        self.assertEqual(self.received(), {"bob": 3001})
+        self.assertEqual(len(self.rejects.read_text().splitlines()), 1 + 3001)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "cli/apply/apply_worker.h"
 
+#include <array>
 #include <chrono>
 #include <thread>
 
@@ -32,6 +33,16 @@ struct UnconfirmedStep {
   Answer answer;
   Code code{};
   std::string detail{};
+};
+
+// Steps are read ahead so that their cache misses overlap. They are still sent and put on the board
+// one at a time, so a worker that is killed has lost nothing but the reading.
+constexpr size_t kPreparedStepsMax = 8;
+
+struct PreparedStep {
+  uint64_t end = 0;  // in the spool
+  Step step;
+  std::vector<Request> requests;
 };
 
 bool is_of_a_change_of_leader(Code code) {
@@ -70,22 +81,44 @@ class Worker {
  private:
   Result<void> send_share() {
     SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
-    while (!steps.is_at_end() && !board_.control[0].stopping.load_relaxed()) {
+    while (!steps.is_at_end() && !is_stopping()) {
+      size_t count = 0;
+      const auto prepared = prepare(steps, count);
+      for (PreparedStep& next : std::span(prepared_).first(count)) {
+        if (is_stopping()) return {};
+        std::swap(step_, next.step);
+        std::swap(requests_, next.requests);
+        if (auto sent = send(next.end); !sent) return sent;
+        if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
+        if (auto confirmed = confirm(); !confirmed) return confirmed;
+      }
+      if (!prepared) return prepared;
+    }
+    return {};
+  }
+
+  bool is_stopping() const { return board_.control[0].stopping.load_relaxed() != 0; }
+
+  // Fills the first `count` elements of prepared_. An error belongs to the step after them.
+  Result<void> prepare(SpoolReader& steps, size_t& count) {
+    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
+    while (count < prepared_.size() && !steps.is_at_end() && !is_stopping()) {
       const auto bytes = steps.next();
       if (!bytes) return bytes.error();
       if (Step::worker_of(*bytes) != worker_) continue;
-      step_.decode(*bytes);
-      if (auto sent = send(steps.offset()); !sent) return sent;
-      if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
-      if (auto confirmed = confirm(); !confirmed) return confirmed;
+      PreparedStep& next = prepared_[count];
+      next.end = steps.offset();
+      next.step.decode(*bytes);
+      auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, find, next.requests);
+      if (!made) return made;
+      if (next.requests.size() == 1 && next.requests[0].kind == PaymentKind::payment)
+        session_.prefetch(next.requests[0].payment);
+      ++count;
     }
     return {};
   }
 
   Result<void> send(uint64_t end) {
-    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
-    if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
-      return made;
     if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
     const auto receipt = pay();
     const size_t rows = step_.rows.size();
@@ -178,6 +211,7 @@ class Worker {
   Session session_;
   PaymentFinder finder_;
   Sender sender_;
+  std::array<PreparedStep, kPreparedStepsMax> prepared_;
   Step step_;
   std::vector<Request> requests_;
   milliseconds waited_{0};

@@ -32,6 +32,22 @@ RequestReader::Status RequestReader::read(std::string_view input) {
   return status;
 }
 
+// Inlined, because it runs for each word of each request.
+[[gnu::always_inline]] inline RequestReader::Status RequestReader::read_length(char type,
+                                                                               size_t& length) {
+  if (at_ == input_.size()) return Status::incomplete;
+  if (input_[at_] != type) return reject("expected an array of bulk strings");
+  const size_t first = at_ + 1, last = std::min(input_.size(), first + kLengthDigitsMax);
+  size_t end = first;
+  for (; end < last && input_[end] >= '0' && input_[end] <= '9'; ++end)
+    length = 10 * length + static_cast<size_t>(input_[end] - '0');
+  if (end + 2 > input_.size()) return Status::incomplete;
+  if (end == first || input_[end] != '\r' || input_[end + 1] != '\n')
+    return reject("expected a length and CRLF");
+  at_ = end + 2;
+  return Status::complete;
+}
+
 RequestReader::Status RequestReader::read_array() {
   size_t count = 0;
   if (const Status status = read_length('*', count); status != Status::complete) return status;
@@ -47,20 +63,6 @@ RequestReader::Status RequestReader::read_array() {
     words_.emplace_back(input_.data() + at_, bytes);
     at_ = end + 2;
   }
-  return Status::complete;
-}
-
-RequestReader::Status RequestReader::read_length(char type, size_t& length) {
-  if (at_ == input_.size()) return Status::incomplete;
-  if (input_[at_] != type) return reject("expected an array of bulk strings");
-  const size_t first = at_ + 1, last = std::min(input_.size(), first + kLengthDigitsMax);
-  size_t end = first;
-  for (; end < last && input_[end] >= '0' && input_[end] <= '9'; ++end)
-    length = 10 * length + static_cast<size_t>(input_[end] - '0');
-  if (end + 2 > input_.size()) return Status::incomplete;
-  if (end == first || input_[end] != '\r' || input_[end + 1] != '\n')
-    return reject("expected a length and CRLF");
-  at_ = end + 2;
   return Status::complete;
 }
 

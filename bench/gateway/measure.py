@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """redis-benchmark against the gateway and against Redis, in turns; then payments. Prints medians.
 
-  bench/gateway/measure.py build/release/casbook [--rounds 5] [--only locks|payments] [--dir DIR] [--tiny]
+  bench/gateway/measure.py build/release/casbook [--rounds 5] [--only TABLE] [--dir DIR] [--tiny]
 """
 import argparse
 import csv
@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import statistics
 import sys
+from typing import Callable, Sequence
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
@@ -22,6 +23,13 @@ KEYS = 20_000
 LOCKS = {"SET NX": "SET lock:__rand_int__ 0123456789abcdef0123456789abcdef NX PX 600000",
          "DEL": "DEL lock:__rand_int__"}
 PAY = "CASBOOK.PAY {turn}-__rand_int__ EUR DEBIT bank 1 CREDIT shop 1"  # two runs may draw the same numbers
+BATCH_PAYMENTS = 250
+BATCH = f"CASBOOK.PAYBATCH EUR {BATCH_PAYMENTS}" + " {turn}-__rand_int__ bank shop 1" * BATCH_PAYMENTS
+# The least that an idempotent payment needs in Redis.
+REDIS_PAY_SCRIPT = """if not redis.call('SET', KEYS[1], 1, 'NX') then return 0 end
+redis.call('DECRBY', KEYS[2], ARGV[1])
+redis.call('INCRBY', KEYS[3], ARGV[1])
+return 1"""
 
 
 @dataclasses.dataclass
@@ -107,11 +115,46 @@ def measure_payments(options: argparse.Namespace, level: str, clients: int, pipe
           f"{paid / (count * options.rounds):.1%} |", flush=True)
 
 
+def compare_batches(options: argparse.Namespace, level: str, clients: int) -> None:
+    """Compares CASBOOK.PAYBATCH with a pipeline of as many CASBOOK.PAY."""
+    batches = 4 if options.tiny else 400
+    count = batches * BATCH_PAYMENTS
+    batched, pipelined = [], []
+    with Workspace(options.dir or options.casbook.parent) as workspace:
+        server = start_casbook(workspace, options, level, 3 * count * options.rounds + 10_000)
+        for turn in range(options.rounds):
+            batched.append(measure(server, BATCH.format(turn=f"b{turn}"), clients, 1, batches, 2**31 - 1))
+            pipelined.append(measure(server, PAY.format(turn=turn), clients, BATCH_PAYMENTS, count, 2**31 - 1))
+        paid = float(server.run_client("redis-cli", "CASBOOK.BALANCE", "shop").split()[1])
+    batch, pipeline = median(batched), median(pipelined)
+    rate = batch.rate * BATCH_PAYMENTS
+    print(f"| {level} | {clients} x {BATCH_PAYMENTS} | {rate:,.0f} | {pipeline.rate:,.0f} | "
+          f"{rate / pipeline.rate:.2f} | {batch.cpu_us / BATCH_PAYMENTS:.2f} / {pipeline.cpu_us:.2f} | "
+          f"{paid / (2 * count * options.rounds):.1%} |", flush=True)
+
+
+def compare_with_script(options: argparse.Namespace, level: str, clients: int) -> None:
+    """Compares CASBOOK.PAY with a Redis script. Each client waits for one reply before it sends the next request."""
+    count = 100 if options.tiny else 3000 if clients == 1 else 30_000
+    paid, scripted = [], []
+    with Workspace(options.dir or options.casbook.parent) as workspace:
+        gateway = start_casbook(workspace, options, level, 2 * count * options.rounds + 10_000)
+        redis = start_redis(workspace, level)
+        sha1 = redis.run_client("redis-cli", "SCRIPT", "LOAD", REDIS_PAY_SCRIPT).strip()
+        for turn in range(options.rounds):
+            paid.append(measure(gateway, PAY.format(turn=turn), clients, 1, count, 2**31 - 1))
+            script_call = f"EVALSHA {sha1} 3 {turn}-__rand_int__ bank shop 100"
+            scripted.append(measure(redis, script_call, clients, 1, count, 2**31 - 1))
+    ours, theirs = median(paid), median(scripted)
+    print(f"| {level} | {clients} | {ours.rate:,.0f} | {theirs.rate:,.0f} | {ours.rate / theirs.rate:.2f} | "
+          f"{ours.cpu_us:.1f} / {theirs.cpu_us:.1f} |", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("casbook", type=lambda text: pathlib.Path(text).resolve())
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--only", choices=["locks", "payments"])
+    parser.add_argument("--only", choices=["locks", "payments", "batches", "script"])
     parser.add_argument("--dir", help="on the disk that counts; default: beside the command")
     parser.add_argument("--tiny", action="store_true", help="only to see that it runs")
     options = parser.parse_args()
@@ -119,13 +162,21 @@ def main() -> None:
         print("skipped: redis-server or redis-benchmark is missing")
         sys.exit(77)
     loads = [(2, 2)] if options.tiny else [(1, 1), (50, 1), (50, 16)]
-    for name, row, head in (
-            ("locks", compare_locks, "| level | command | clients x pipeline | casbook /s | Redis /s | ratio | CPU us |"),
-            ("payments", measure_payments, "| level | clients x pipeline | payments /s | CPU us | new ids |")):
+    batch_clients = [(2,)] if options.tiny else [(1,), (4,)]
+    script_clients = [(2,)] if options.tiny else [(1,), (50,)]
+    tables: list[tuple[str, Callable[..., None], Sequence[tuple[int, ...]], str]] = [
+        ("locks", compare_locks, loads,
+         "| level | command | clients x pipeline | casbook /s | Redis /s | ratio | CPU us |"),
+        ("payments", measure_payments, loads, "| level | clients x pipeline | payments /s | CPU us | new ids |"),
+        ("batches", compare_batches, batch_clients,
+         "| level | clients x payments | batched /s | pipelined /s | ratio | CPU us | new ids |"),
+        ("script", compare_with_script, script_clients,
+         "| level | clients | casbook /s | Redis script /s | ratio | CPU us |")]
+    for name, row, table_loads, head in tables:
         if options.only in (None, name):
             print(f"\n{head}\n{'|---' * (head.count('|') - 1)}|")
             for level in ("memory", "durable"):
-                for load in loads:
+                for load in table_loads:
                     row(options, level, *load)
 
 

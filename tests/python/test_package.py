@@ -291,11 +291,13 @@ class Batches(Till):
 
     def test_a_replay_from_a_term_long_ago_is_reported(self) -> None:
         self.host.start()
-        self.book.pay(transfer("old"), timeout=PATIENCE)
+        old = self.book.pay(transfer("old"), timeout=PATIENCE)
         for _ in range(66):
             self.host.run("quarantine till on")
-            self.host.run("quarantine till off")
+            # The book opens only when the daemon has recorded the next term.
+            until(lambda: self.host.run("quarantine till off", None).returncode == 0)
         self.book.pay(transfer("new"), timeout=PATIENCE)
+        self.assertRaises(casbook.OutcomeUnknown, self.book.wait, old.position)
         self.assertEqual(outcomes(self.book.pay_batch([transfer("old"), transfer("new")])), ["replayed"] * 2)
 
 

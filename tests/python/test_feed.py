@@ -20,10 +20,10 @@ UNEXPLAINED = """SELECT account FROM balances b WHERE
   held <> (SELECT coalesce(sum(amount), 0) FROM holds WHERE account = b.account AND state = 'open')"""
 
 
-def pay_cents(host: Host, ids: range) -> None:
+def pay_cents(host: Host, ids: range, level: Level = Level.MEMORY) -> None:
     with Book.attach("till", host.shm) as book:
         for id in ids:
-            retrying(lambda: book.pay(Payment(str(id)).debit("bank", 1).credit("alice", 1), level=Level.MEMORY))
+            retrying(lambda: book.pay(Payment(str(id)).debit("bank", 1).credit("alice", 1), level=level))
         book.wait(book.position, timeout=60)
 
 
@@ -143,7 +143,8 @@ class ToPostgres(Scene):
         book.void("ends in the gap", timeout=60)
         for n in range(1100):
             retrying(lambda: book.open_account(str(n), "EUR"))
-        pay_cents(host, range(15000))
+        pay_cents(host, range(13900))
+        pay_cents(host, range(13900, 15000), Level.DURABLE)  # a block each, which fills the segment
         for first in 15000, 15010:
             host.run("checkpoint till")
             pay_cents(host, range(first, first + 10))

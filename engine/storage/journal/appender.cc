@@ -332,8 +332,15 @@ Result<void> Appender::submit(Buffer& buffer, uint64_t blocking_bytes_max) {
 
 // The queue has nothing meanwhile, so the completer sleeps on.
 Result<void> Appender::write_and_sync_here(uint64_t offset, std::span<const std::byte> blocks) {
-  if (auto written = file_->write(offset, blocks); !written) return fail(written.error());
-  if (auto synced = file_->sync(); !synced) return fail(synced.error());
+  auto synced = file_->write(offset, blocks);
+  if (synced) synced = file_->sync();
+  if (!synced) {
+    // The file still has the name under which it was created.
+    Error error = synced.error();
+    if (const size_t at = error.detail.rfind(kSpareName); at != std::string::npos)
+      error.detail.replace(at, std::strlen(kSpareName), segment_name(end_.segment));
+    return fail(std::move(error));
+  }
   const Completion done[] = {{end_.index}, {end_.index | kSyncToken}};
   return take_completions(done);
 }

@@ -316,7 +316,7 @@ class Moving : public Cluster {
     kept_ = book_.book.position();
     log::publish_quorum(store(), kept_);
     undone_ = must(pay(2)).position;
-    committed_ = must(below_->take(1, 1 << 20));
+    committed_ = must(below_->take(1, 1 << 20, journal::BodyForm::plain));
     committed_.count = static_cast<uint32_t>(kept_.lsn());
     cut(committed_);
   }

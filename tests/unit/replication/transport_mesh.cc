@@ -263,12 +263,13 @@ TEST(Transport, LimitsTheRepairsOfOneReceiver) {
 }
 
 TEST(Transport, BoundsWhatWasNotReferredTo) {
-  Mesh mesh({.receive_bytes_max = 100'000});
+  // More than a burst of repairs, whose datagrams can arrive in any order.
+  Mesh mesh({.receive_bytes_max = 400'000});
   mesh.introduce();
   MeshLeader leader(mesh, 1, {2, 3});
   // More than it may hold arrives before the front of it.
   mesh.faults.lost = 500;
-  for (int i = 0; i < 50; ++i) leader.append(10'000);
+  for (int i = 0; i < 200; ++i) leader.append(10'000);
   leader.beat();
   mesh.run_for(kMs / 2);
   mesh.faults.lost = 0;

@@ -180,8 +180,8 @@ const char* text_of(CatchUpAnswer answer) {
     case CatchUpAnswer::other_shape:
       return "the two books differ in their limits, format or origin";
     case CatchUpAnswer::other_disk:
-      return "the requesting node was known with a different disk. A node that lost its disk needs "
-             "a new ID";
+      return "the requesting node was known with a different disk. A host that has lost its "
+             "journal needs a new node ID";
     case CatchUpAnswer::cannot:
       return "the sender cannot read a copy from its journal";
   }

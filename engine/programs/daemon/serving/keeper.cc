@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kSpaceRetry{1};
 constexpr int64_t kDrainPollNs = 1'000'000;
 // Larger entries go through the queue, so that the next one is collected while they are written.
 constexpr uint64_t kBlockingWriteBytesMax = 16 << 10;
+constexpr int64_t kQueueUseNs = 1'000'000'000;
 
 }  // namespace
 
@@ -93,7 +94,7 @@ void Keeper::collect() {
     // Both tickets before the look: what comes after it ends the wait.
     const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
     const uint64_t kick = arena::prepare_wait(kick_);
-    auto taken = appender_.take(store_, kBlockingWriteBytesMax);
+    auto taken = appender_.take(store_, choose_blocking_bytes_max());
     if (!taken) return fail(taken.error());
     if (*taken == Appender::Taken::submitted && appender_.is_settled()) publish();
     if (appender_.wants_spare()) wake_preparer();
@@ -101,6 +102,15 @@ void Keeper::collect() {
     if (*taken == Appender::Taken::submitted) continue;
     wait_for_more(*taken, demand, kick);
   }
+}
+
+// The queue learns only by use whether io_uring works, and reports that as a trouble. So it gets an
+// entry every second, even if all entries are small.
+uint64_t Keeper::choose_blocking_bytes_max() {
+  const int64_t now_ns = base::monotonic_ns();
+  if (now_ns < queue_due_ns_) return kBlockingWriteBytesMax;
+  if (log::log_end(store_) > appender_.next_lsn()) queue_due_ns_ = now_ns + kQueueUseNs;
+  return 0;
 }
 
 void Keeper::note_stuck(bool is_stuck) {

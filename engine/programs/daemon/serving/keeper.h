@@ -42,6 +42,7 @@ class Keeper {
   void prepare();
   void publish();
   void wait_for_more(journal::Appender::Taken taken, uint64_t demand_ticket, uint64_t kick_ticket);
+  uint64_t choose_blocking_bytes_max();
   void note_stuck(bool is_stuck);
   void wake_preparer();
   void fail(const Error& error);
@@ -54,7 +55,8 @@ class Keeper {
   journal::Appender& appender_;
   const int64_t flush_interval_ns_;
   arena::EventLine kick_{};  // of this process: something completed, or a segment is there
-  std::mutex publishing_;    // collector and completer both publish; taken before `mutex_`
+  int64_t queue_due_ns_ = 0;  // the collector's own
+  std::mutex publishing_;     // collector and completer both publish; taken before `mutex_`
   uint64_t syncs_told_ = 0;
 
   mutable std::mutex mutex_;  // of the flags below

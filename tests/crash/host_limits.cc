@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <thread>
 
 #include <gmock/gmock.h>
 #include <sys/resource.h>
@@ -101,14 +102,24 @@ class TaskLimit : public HostLimits {
     place().write_config();
     fs::permissions(place().config_file(), fs::perms(0644));
     ASSERT_TRUE(start_with(RLIM_INFINITY).await_serving() && is_paid_through());
+    // The least of several counts, because a thread of the start may still be ending.
+    needed_ = RLIM_INFINITY;
+    for (int i = 0; i < 10; ++i) {
+      needed_ = std::min(needed_, count_lasting_threads());
+      std::this_thread::sleep_for(30ms);
+    }
+    daemon_->kill();
+    served_.lose_arena();  // so that a recovery meets the limit too
+  }
+  rlim_t count_lasting_threads() const {
+    rlim_t count = 0;
     for (const auto& task :
          fs::directory_iterator("/proc/" + std::to_string(daemon_->pid()) + "/task")) {
       std::string name;
       std::ifstream(task.path() / "comm") >> name;
-      needed_ += !name.empty() && !name.starts_with("iou-") && name != "checkpoint";
+      count += !name.empty() && !name.starts_with("iou-") && name != "checkpoint";
     }
-    daemon_->kill();
-    served_.lose_arena();  // so that a recovery meets the limit too
+    return count;
   }
   bool become_user() const { return setgid(user_) == 0 && setuid(user_) == 0; }
   bool as_user(const std::function<bool()>& body) const {

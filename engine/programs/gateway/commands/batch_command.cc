@@ -1,4 +1,4 @@
-// CASBOOK.PAYBATCH ledger count {id debit credit amount}... [options]
+// CASBOOK.PAYBATCH ledger count {id debit credit amount}... option...
 //
 // The whole request is checked before the first payment is sent, so an error in place of the array
 // of results means that this request paid nothing. The exception is outcome_unknown, which replaces

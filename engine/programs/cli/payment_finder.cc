@@ -1,6 +1,7 @@
 #include "cli/payment_finder.h"
 
 #include "base/error.h"
+#include "base/quote.h"
 #include "cli/asked_past.h"
 #include "history/payment_uses.h"
 

@@ -28,8 +28,8 @@ constexpr const char* kCauses[] = {
     "is a spreadsheet's error value",
     "looks like a number that a spreadsheet or a script has rounded, so its last digits are lost",
     "looks like a whole number to which a spreadsheet or a script has added decimals",
-    "seems to have lost its last digits: a spreadsheet replaces all digits after the 15th with "
-    "zeros"};
+    ("seems to have lost its last digits: a spreadsheet replaces all digits after the 15th with "
+     "zeros")};
 
 // Takes the digits that `text` begins with.
 std::string_view take_digits(std::string_view& text) {

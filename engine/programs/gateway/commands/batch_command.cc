@@ -169,8 +169,8 @@ Result<void> Batch::pay_all() {
     call.file->session().pay_batch(payments, results);
     auto next_result = results.cbegin();
     for (size_t i = first; i < end; ++i) {
-      static const Result<Receipt> kElsewhere = Code::slot_moved;
-      const Result<Receipt>& result = transfers_[i].is_elsewhere ? kElsewhere : *next_result++;
+      static const Result<Receipt> elsewhere = Code::slot_moved;
+      const Result<Receipt>& result = transfers_[i].is_elsewhere ? elsewhere : *next_result++;
       if (result) {
         is_all_new &= !result->replayed;
         call.reply.status(result->replayed ? "replayed" : "paid", result->position);

@@ -245,6 +245,7 @@ CASBOOK_EXPORT int casbook_history(casbook_book* book, casbook_account account, 
   });
 }
 
+// NOLINTNEXTLINE(readability-function-size): the C interface fixes its parameters
 CASBOOK_EXPORT int casbook_history_array(casbook_book* book, casbook_account account, uint64_t from,
                                          uint32_t limit, casbook_payment_info* payments,
                                          uint32_t capacity, uint64_t* total) {

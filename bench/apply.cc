@@ -105,12 +105,10 @@ class Pair {
   }
   void replay() {
     for (const auto& entry : entries_) {
-      const auto* words = reinterpret_cast<const uint64_t*>(entry->body.data());
-      for (uint32_t i = 0; i < entry->count; ++i) {
-        const uint32_t count = log::encoded_words(words[1]);
-        must(journal::apply_record(floor_->cells().store(), {words, count}));
-        words += count;
-      }
+      journal::BodyReader body(entry->body);
+      log::EncodedRecord scratch;
+      for (journal::BodyRecord record; body.next(record);)
+        must(journal::apply_record(floor_->cells().store(), body.expand(record, scratch)));
     }
   }
   // Of the next part of the book; no blocks: of the entries alone.

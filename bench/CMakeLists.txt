@@ -76,8 +76,6 @@ add_served_bench(bench_durable ${durable_sources})
 add_peer(bench_durable SQLITE sqlite3 durable/peer_sqlite.cc)
 add_peer(bench_durable LMDB lmdb durable/peer_lmdb.cc)
 add_bench_test(bench_durable --tiny)
-add_test(NAME bench_durable.sustained COMMAND bench_durable --sustained --tiny)
-set_tests_properties(bench_durable.sustained PROPERTIES LABELS bench TIMEOUT 300)
 
 add_served_bench(bench_restart restart/main.cc)
 add_bench_test(bench_restart --tiny)
@@ -94,6 +92,11 @@ add_peer(bench_replicated ETCD libcurl replicated/host_etcd.cc)
 add_peer(bench_replicated POSTGRES libpq replicated/host_postgres.cc)
 add_peer(bench_replicated REDIS hiredis replicated/host_redis.cc)
 add_bench_test(bench_replicated --tiny)
+
+# The samples behind the report of scripts/bench.
+file(GLOB speed_sources CONFIGURE_DEPENDS speed/*.cc)
+list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon's library
+  replicated/served_cluster.cc durable/disk.cc peers/robust_mutex.cc peers/mapped_money.cc)
 
 # --- what people use instead -----------------------------------------------------------------------
 

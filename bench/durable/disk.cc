@@ -10,6 +10,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/assert.h"
+
 namespace casbook::bench {
 namespace {
 
@@ -53,6 +55,16 @@ void SyncedFile::open_ring() {
   const int failure = io_uring_queue_init(8, &ring_, 0);
   need(failure == 0, "io_uring_queue_init", -failure);
   has_ring_ = true;
+}
+
+void SyncedFile::write_and_sync_in_this_thread(const std::byte* data, uint64_t bytes) {
+  CASBOOK_ASSERT(bytes % kBlockBytes == 0 && bytes <= bytes_);
+  if (next_ + bytes > bytes_) next_ = 0;
+  const ssize_t written = pwrite(fd_, data, bytes, static_cast<off_t>(next_));
+  need(written == static_cast<ssize_t>(bytes), "pwrite", errno);
+  const int failure = fdatasync(fd_);
+  need(failure == 0, "fdatasync", errno);
+  next_ += bytes;
 }
 
 void SyncedFile::write_and_sync(const std::byte* data, uint64_t bytes) {

@@ -44,6 +44,8 @@ class SyncedFile {
   void open_ring();
   // Whole blocks, at the next place. Returns once they are synced.
   void write_and_sync(const std::byte* data, uint64_t bytes);
+  // Does the same with pwrite and fdatasync. io_uring hands a sync to a thread of the kernel.
+  void write_and_sync_in_this_thread(const std::byte* data, uint64_t bytes);
 
  private:
   int fd_;

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "durable/disk_floor.h"
-#include "durable/one_caller.h"
+#include "durable/latencies.h"
 #include "spread.h"
 
 namespace casbook::bench {
@@ -165,44 +165,12 @@ void add_checkpoint_rows(const Effort& effort, ServedBook& book, double pace, Ta
 }  // namespace
 
 void add_floor_rows(const Place& place, const Effort& effort, Table& table) {
-  RoundTripFloor floor(place.path());
-  Latencies latencies;
-  pin_process(floor.daemon(), kDaemonCore);
-  {
-    const Pinned pinned(kCallerCore);
-    for (uint32_t i = 0; i < effort.blocks * effort.rounds; ++i)
-      latencies.time([&] { floor.round(); });
-  }
-  table.add({"one caller, one durable payment, p50", microseconds(latencies.p50()), "skipped"});
-  table.add({"the same, p99", microseconds(latencies.p99()), "skipped"});
   GroupFloor group(
       place.path(),
       {.callers = kCallers, .records_per_batch = kInFlight, .record_bytes = kRecordBytesAbout});
   group.run(effort.seconds);  // the first waits until the file is made
   const double rate = group.run(effort.seconds * 4);
   table.add({"4 callers with 1,024 payments in flight each", per_second(rate), "skipped"});
-}
-
-void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
-  RoundTripFloor floor(place.path());
-  pin_process(floor.daemon(), kDaemonCore);
-  pin_daemon(book, kDaemonCore);
-  const Pinned pinned(kCallerCore);
-  Session session = must(book.book().open_session());
-  Random random(7);
-  const uint64_t series = next_series();
-  uint64_t number = 0;
-  OneCaller times;
-  time_one_caller(effort, floor, times, [&] {
-    must(session.pay(transfer(book.accounts(), random, series, ++number), Level::durable,
-                     kPatience));
-    return true;
-  });
-  pin_daemon(book, -1);
-  add_compared(table, "one caller, one durable payment, p50", microseconds(times.floor.p50()),
-               microseconds(times.subject.p50()), times.p50_ratio());
-  add_compared(table, "the same, p99", microseconds(times.floor.p99()),
-               microseconds(times.subject.p99()), times.p99_ratio());
 }
 
 void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter) {

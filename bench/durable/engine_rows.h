@@ -14,7 +14,6 @@ namespace casbook::bench {
 void add_floor_rows(const Place& place, const Effort& effort, Table& table);
 
 // {what, floor, casbook, ratio}; the book is served and filled.
-void add_one_caller_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table);
 void add_follower_rows(const Effort& effort, ServedBook& book, Table& table);
 // Prints a host alone beside a group of one voter, measured in turn.

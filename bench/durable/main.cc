@@ -3,13 +3,11 @@
 //
 //   bench_durable [--tiny] [--without-peers] [--without-engine]
 //   bench_durable --one-voter [--tiny]      a host alone beside a group of one
-//   bench_durable --sustained [--tiny]      a minute with checkpoints and eviction
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.
 #include "durable/choice.h"
 #include "durable/engine_rows.h"
 #include "durable/peer_rows.h"
-#include "durable/sustained_rows.h"
 
 namespace casbook::bench {
 namespace {
@@ -34,7 +32,6 @@ void print_engine(const Place& place, const Effort& effort) {
     add_floor_rows(place, effort, table);
   } else {
     book.fill();
-    add_one_caller_rows(place, effort, book, table);
     add_group_rows(place, effort, book, table);
     add_follower_rows(effort, book, table);
   }
@@ -64,12 +61,10 @@ void print_peers(const Place& place, const Effort& effort) {
 int main(int argc, char** argv) {
   using namespace casbook::bench;
   const int one_voter = argc > 1 && std::strcmp(argv[1], "--one-voter") == 0;
-  const int sustained = argc > 1 && std::strcmp(argv[1], "--sustained") == 0;
-  const Choice choice = read_choice(argc - one_voter - sustained, argv + one_voter + sustained);
+  const Choice choice = read_choice(argc - one_voter, argv + one_voter);
   static const Place place("durable");  // removed by exit() too
   print_machine(place);
   if (one_voter) return compare_with_one_voter(place, choice.effort);
-  if (sustained) return print_sustained(place, choice.effort) ? 0 : 1;
   if (choice.with_engine) print_engine(place, choice.effort);
   if (choice.with_peers) print_peers(place, choice.effort);
   return 0;

@@ -163,14 +163,13 @@ def main() -> None:
         sys.exit(77)
     loads = [(2, 2)] if options.tiny else [(1, 1), (50, 1), (50, 16)]
     batch_clients = [(2,)] if options.tiny else [(1,), (4,)]
-    script_clients = [(2,)] if options.tiny else [(1,), (50,)]
     tables: list[tuple[str, Callable[..., None], Sequence[tuple[int, ...]], str]] = [
         ("locks", compare_locks, loads,
          "| level | command | clients x pipeline | casbook /s | Redis /s | ratio | CPU us |"),
         ("payments", measure_payments, loads, "| level | clients x pipeline | payments /s | CPU us | new ids |"),
         ("batches", compare_batches, batch_clients,
          "| level | clients x payments | batched /s | pipelined /s | ratio | CPU us | new ids |"),
-        ("script", compare_with_script, script_clients,
+        ("script", compare_with_script, [(1,), (50,)],
          "| level | clients | casbook /s | Redis script /s | ratio | CPU us |")]
     for name, row, table_loads, head in tables:
         if options.only in (None, name):

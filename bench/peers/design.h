@@ -119,6 +119,8 @@ struct Shape {
   int64_t ttl_ms = 5000;
   int64_t patience_ms = 10'000;  // of a caller who polls for a lock; then he answers `busy`
   std::string folder{};          // for files: exists, is the design's own, removed by the caller
+  // Gives the robust mutexes huge pages, as a book has. Only one process can then use them.
+  bool has_private_huge_pages = false;
 };
 
 class Design {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "floor.h"
+#include "peers/private_huge_pages.h"
 
 namespace casbook::peers {
 namespace {
@@ -45,6 +46,7 @@ std::string MappedMoney::make(const Shape& shape) {
   void* memory = nullptr;
   if (const char* why = map_shared(bytes_, memory); why != kNone)
     return std::string("no shared memory: ") + why;
+  if (shape.has_private_huge_pages) bench::replace_with_huge_pages(memory, bytes_);
   rows_ = static_cast<Row*>(memory);
   ids_ = reinterpret_cast<base::AtomicU64*>(rows_ + accounts_);
   for (uint64_t i = 0; i < accounts_; ++i)

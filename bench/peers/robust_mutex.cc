@@ -2,6 +2,7 @@
 #include "floor.h"
 #include "peers/designs.h"
 #include "peers/mapped_money.h"
+#include "peers/private_huge_pages.h"
 
 namespace casbook::peers {
 namespace {
@@ -55,6 +56,8 @@ class RobustMutex : public Design {
  private:
   std::string make() override {
     mutexes_ = std::make_unique<Lines<Mutex>>(shape().accounts);
+    if (shape().has_private_huge_pages)
+      bench::replace_with_huge_pages(&(*mutexes_)[0], shape().accounts * sizeof(Mutex));
     for (uint32_t i = 0; i < shape().accounts; ++i) bench::make_robust((*mutexes_)[i].mutex);
     spare_ = std::make_unique<Lines<Mutex>>(1);
     bench::make_robust((*spare_)[0].mutex);

@@ -119,25 +119,6 @@ OneCaller pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effo
   return times;
 }
 
-pid_t start_paying(const ServedCluster& cluster, uint32_t host, uint64_t per_second) {
-  constexpr uint64_t kTogether = 32;
-  return cluster.start_on(host, [&, series = next_series()] {
-    Payer payer(cluster);
-    Session session = must(payer.book.open_session());
-    Random random(series);
-    std::vector<Payment> payments(kTogether, Payment(PaymentId{}));
-    std::vector<Result<Receipt>> answers(kTogether, Receipt{});
-    const int64_t start = now_ns();
-    for (uint64_t made = 0;;) {
-      for (Payment& payment : payments) payment = transfer(payer.accounts, random, series, ++made);
-      session.pay_batch(payments, answers);
-      const int64_t due = start + static_cast<int64_t>(made * 1'000'000'000 / per_second);
-      if (const int64_t left = due - now_ns(); left > 0)
-        std::this_thread::sleep_for(std::chrono::nanoseconds(left));
-    }
-  });
-}
-
 double pay_together(const ServedCluster& cluster, uint32_t host, double seconds, uint64_t* paid,
                     Level level) {
   struct Sum {

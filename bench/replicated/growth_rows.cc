@@ -1,9 +1,4 @@
-// What each further follower costs, and how long a host that was away needs.
-#include <csignal>
-
-#include <sys/wait.h>
-#include <unistd.h>
-
+// What each further follower costs.
 #include "replicated/cluster_payers.h"
 #include "replicated/rows.h"
 
@@ -12,8 +7,6 @@ namespace {
 
 using test_support::Hosts;
 using test_support::Wire;
-
-constexpr uint64_t kPacedPerSecond = 20'000;
 
 bool is_tiny(const Effort& effort) { return effort.blocks <= 2; }
 
@@ -81,46 +74,11 @@ void add_growth(const Place& place, const Effort& effort, uint32_t count, Table&
              count > 1 ? microseconds(followers_us / (count - 1)) : "", figure(bytes)});
 }
 
-double seconds_until(const std::function<bool()>& condition) {
-  const int64_t start = now_ns();
-  while (!condition()) {
-    if (now_ns() - start > 120'000'000'000) return 0;
-    usleep(2000);
-  }
-  return static_cast<double>(now_ns() - start) / 1e9;
-}
-
-// The daemon stands still for so long while others pay on.
-void add_absence(ServedCluster& cluster, double seconds, Table& table) {
-  const uint32_t leader = cluster.find_leader(), away = leader % cluster.hosts() + 1;
-  const pid_t payer = start_paying(cluster, leader, kPacedPerSecond);
-  usleep(100'000);
-  kill(cluster.daemon(away), SIGSTOP);
-  usleep(static_cast<useconds_t>(seconds * 1e6));
-  const uint64_t has = cluster.lsn_of(away), lacks = cluster.lsn_of(leader) - has;
-  kill(cluster.daemon(away), SIGCONT);
-  const double took = seconds_until([&] { return cluster.lsn_of(away) >= has + lacks; });
-  kill(payer, SIGKILL), waitpid(payer, nullptr, 0);
-  const std::string what = "stopped for " + figure(seconds) + " s beside " +
-                           per_second(kPacedPerSecond) + " of payments, until it has all of then";
-  if (took == 0) return table.add({what, std::to_string(lacks), "skipped: not within 120 s"});
-  table.add(
-      {what, std::to_string(lacks), figure(took), per_second(static_cast<double>(lacks) / took)});
-}
-
 }  // namespace
 
 void add_growth_rows(const Place& place, const Effort& effort, Table& table) {
   for (uint32_t count = 1; count <= 5; ++count)
     if (count < 4 || !is_tiny(effort)) add_growth(place, effort, count, table);
-}
-
-void add_absence_rows(const Place& place, const Effort& effort, Table& table) {
-  const Hosts hosts({.wire = Wire::bridge, .folder = place.folder("absence")});
-  if (!hosts.are_there()) return table.add({"skipped: " + hosts.why_not()});
-  ServedCluster cluster(hosts, shape_of(effort));
-  if (const std::string why = cluster.serve(); !why.empty()) return table.add({"skipped: " + why});
-  add_absence(cluster, is_tiny(effort) ? 0.3 : 60, table);
 }
 
 }  // namespace casbook::bench

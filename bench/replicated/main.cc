@@ -6,7 +6,7 @@
 //                    [--without-growth] [--only-growth] [--table TABLE] [--only ROW]...
 //                    [--small-book]
 //
-// TABLE is one of followers, absence, joining, catching-up: of those of growth this alone.
+// TABLE is one of followers, joining, catching-up: of those of growth this alone.
 // ROW is one of quorum, durable, together, failover, loss, bytes: these of casbook's rows alone.
 // --small-book: as many accounts and ids as with --tiny, but as many payments as without.
 //
@@ -46,12 +46,6 @@ void print_followers(const Place& place, const Options& options) {
   growth.print();
 }
 
-void print_absence(const Place& place, const Options& options) {
-  Table absence({"a host that was away", "records behind", "seconds", "records per second"});
-  add_absence_rows(place, options.effort, absence);
-  absence.print();
-}
-
 void print_joining(const Place& place, const Options& options) {
   Table joining({"payments while a host is added", "before", "meanwhile", "ratio"});
   add_joining_rows(place, options.effort, joining);
@@ -70,7 +64,6 @@ struct GrowthTable {
   void (*print)(const Place& place, const Options& options);
 };
 constexpr GrowthTable kGrowthTables[] = {{"followers", print_followers},
-                                         {"absence", print_absence},
                                          {"joining", print_joining},
                                          {"catching-up", print_catching_up}};
 

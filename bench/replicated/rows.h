@@ -42,8 +42,6 @@ void add_peer_rows(const Place& place, const Effort& effort, Table& table);
 
 // {followers, one caller durable p50, many in flight, CPU of the leader's daemon, of each other's}
 void add_growth_rows(const Place& place, const Effort& effort, Table& table);
-// {what, records, seconds, rate}: a host that was away.
-void add_absence_rows(const Place& place, const Effort& effort, Table& table);
 // {what, before, meanwhile, ratio}: what payments feel of a host that is added.
 void add_joining_rows(const Place& place, const Effort& effort, Table& table);
 // {what, records, bytes, seconds, bytes per second, records per second}: a host that was gone, or

@@ -101,15 +101,21 @@ double ServedCluster::told(uint32_t host, const std::string& event,
 }
 
 std::string ServedCluster::config_of(uint32_t host) const {
+  const std::string checkpoints =
+      "[checkpoint]\nevery_bytes = " + std::to_string(shape_.checkpoint_bytes) +
+      "\nevery = \"0s\"\n";
+  const std::string lag =
+      shape_.lag_hard_bytes.empty() ? "" : "lag_hard_bytes = \"" + shape_.lag_hard_bytes + "\"\n";
   const std::string config = test_support::cluster_config(
       hosts_, host,
       {.book = name_,
        .key_file = key_file(),
        .arena = arena_lines(shape_),
-       .more = "[checkpoint]\nevery_bytes = " + std::to_string(shape_.checkpoint_bytes) +
-               "\nevery = \"0s\"\n",
-       .cluster = "catch_up_bytes_per_second = \"" + copy_rate_ + "\"\n",
-       .members = members_});
+       .more = shape_.has_default_checkpoints ? "" : checkpoints,
+       .cluster = "catch_up_bytes_per_second = \"" + copy_rate_ + "\"\n" + lag,
+       .members = members_,
+       .mode = shape_.mode,
+       .election_timeout_ms = shape_.election_timeout_ms});
   return hosts() > 1 ? config : config.substr(0, config.find("[cluster]"));
 }
 

@@ -34,6 +34,7 @@ void write_config(const std::string& path, const std::string& book, const std::s
        << "leases = 64\nsessions = " << shape.sessions << "\n"
        << "[journal]\ndirectory = \"" << journal << "\"\n"
        << "archive = " << std::boolalpha << shape.has_archive << "\n";
+  if (shape.spin_us != 0) file << "spin_us = " << shape.spin_us << "\n";
   if (shape.has_default_checkpoints) return;
   file << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
        << "every = \"0s\"\n";

@@ -22,8 +22,14 @@ struct ServedShape {
   uint64_t records = 65'536;      // in the ring
   uint64_t checkpoint_bytes = 0;  // of journal between checkpoints; 0: only when asked for
   uint64_t sessions = 16;
-  bool has_default_checkpoints = false;  // instead of `checkpoint_bytes`; of one host only
-  bool has_archive = false;              // likewise
+  bool has_default_checkpoints = false;  // instead of `checkpoint_bytes`
+  // These apply to one host only.
+  bool has_archive = false;
+  uint32_t spin_us = 0;
+  // These apply to a cluster only.
+  std::string mode = "multicast";
+  uint32_t election_timeout_ms = 150;
+  std::string lag_hard_bytes{};  // empty: the daemon's default
 };
 
 class ServedBook {

@@ -1,0 +1,18 @@
+// The measurements of bench_speed. Each prints its samples, and throws if it cannot finish.
+// bench/README.md describes their methods.
+#pragma once
+
+#include "speed/scale.h"
+
+namespace casbook::bench {
+
+void measure_sustained(const Scale& scale);
+void measure_shapes(const Scale& scale, uint32_t host_count);
+void measure_hosts(const Scale& scale);
+void measure_one_caller(const Scale& scale);
+void measure_mutex(const Scale& scale);
+// Takes one turn only, so that the turns of another system can come between those of casbook.
+void measure_best_case(const Scale& scale, uint32_t host_count);
+void measure_catch_up(const Scale& scale);
+
+}  // namespace casbook::bench

@@ -96,7 +96,10 @@ add_bench_test(bench_replicated --tiny)
 # The samples behind the report of scripts/bench.
 file(GLOB speed_sources CONFIGURE_DEPENDS speed/*.cc)
 list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon's library
+add_served_bench(bench_speed ${speed_sources} ${hosts_sources}
   replicated/served_cluster.cc durable/disk.cc peers/robust_mutex.cc peers/mapped_money.cc)
+target_include_directories(bench_speed PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+add_dependencies(bench_speed casbook_gateway)
 
 # --- what people use instead -----------------------------------------------------------------------
 
@@ -153,6 +156,8 @@ if(Python3_FOUND)
   add_script_test(bench.compare compare.py self-test)
   add_script_test(bench.gateway gateway/measure.py $<TARGET_FILE:casbook_cli> --tiny --rounds 1)
   add_script_test(bench.groups groups/measure.py $<TARGET_FILE:casbook_cli> --tiny --rounds 1 --hosts 1)
+  add_script_test(bench.speed speed/test_measure.py ${PROJECT_BINARY_DIR})
+  set_tests_properties(bench.speed PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)
   add_script_test(bench_steady in_turn.py ${CMAKE_CURRENT_BINARY_DIR}/steady.json $<TARGET_FILE:bench_steady> --processes 1)

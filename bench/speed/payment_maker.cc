@@ -87,8 +87,17 @@ uint64_t take_series() {
 
 PaymentMaker::PaymentMaker(const std::vector<Account>& accounts, PaymentShape shape,
                            uint64_t series)
-    : accounts_(accounts), shape_(shape), series_(series), random_(series) {
+    : account_count_(accounts.size()), shape_(shape), series_(series), random_(series) {
   CASBOOK_ASSERT(accounts.size() >= 3);
+  first_account_ = accounts.front();
+  for (uint64_t i = 0; i < account_count_; ++i) {
+    CASBOOK_ASSERT(accounts[i].index == make_account(i).index);
+    CASBOOK_ASSERT(accounts[i].ledger == first_account_.ledger);
+  }
+}
+
+Account PaymentMaker::make_account(uint64_t offset) const {
+  return {first_account_.index + static_cast<uint32_t>(offset), first_account_.ledger};
 }
 
 PaymentId PaymentMaker::make_id(uint64_t now_ms) {
@@ -102,10 +111,10 @@ void PaymentMaker::fill(std::span<Payment> payments) {
   const uint64_t now_ms = read_wall_clock_ms();
   for (Payment& payment : payments) {
     // The last account only takes fees.
-    const auto [from, to] = random_.two_below(accounts_.size() - 1);
+    const auto [from, to] = random_.two_below(account_count_ - 1);
     std::construct_at(&payment, make_id(now_ms));
-    payment.debit(accounts_[from], shape_.has_fee ? 2 : 1).credit(accounts_[to], 1);
-    if (shape_.has_fee) payment.credit(accounts_.back(), 1);
+    payment.debit(make_account(from), shape_.has_fee ? 2 : 1).credit(make_account(to), 1);
+    if (shape_.has_fee) payment.credit(make_account(account_count_ - 1), 1);
     if (!shape_.has_reference) continue;
     std::array<char, 30> reference;
     write_digits<10>(write_text(reference.data(), "Invoice for booking "), random_.next(), kHex);

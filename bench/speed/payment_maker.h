@@ -35,7 +35,7 @@ uint64_t take_series();
 // Makers with different series never make the same ID.
 class PaymentMaker {
  public:
-  // Precondition: there are at least three accounts, and they outlive the maker.
+  // Precondition: there are at least three accounts, of one ledger and with consecutive indexes.
   PaymentMaker(const std::vector<Account>& accounts, PaymentShape shape, uint64_t series);
 
   // Overwrites each element with a new payment between two accounts that are chosen at random.
@@ -43,8 +43,11 @@ class PaymentMaker {
 
  private:
   PaymentId make_id(uint64_t now_ms);
+  // Computes the handle. Reading it from a large table would add the caller's own cache miss.
+  Account make_account(uint64_t offset) const;
 
-  const std::vector<Account>& accounts_;
+  Account first_account_{};
+  const uint64_t account_count_;
   const PaymentShape shape_;
   const uint64_t series_;
   uint64_t made_ = 0;

@@ -89,7 +89,8 @@ typedef struct {
   int64_t time_ms;
   casbook_posting postings[8];
   char id[48], related[48], reference[144];
-  uint64_t incarnation;  // 0: it was not durable yet
+  uint64_t incarnation;                  // 0: it was not durable yet
+  char whole_id[136], whole_related[136];  // over 40 bytes, `id` and `related` have only a digest
 } casbook_payment_info;
 typedef struct {
   uint32_t size, state;  // 1 open, 2 captured, 3 voided, 4 expired

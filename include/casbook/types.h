@@ -29,12 +29,15 @@ namespace base {
 class OlderIds;
 }
 
+constexpr uint32_t kAccountIdBytesMax = 40;
+constexpr uint32_t kPaymentIdBytesMax = 128;
+
 // An id given by the caller, of one of three kinds:
 //
 //  number  1 to 38 digits without a leading zero; "0" is one
 //  uuid    8-4-4-4-12 hexadecimal digits of either case, also after "urn:uuid:"; shown in lower
 //          case without that
-//  text    any other 1 to 40 bytes without control characters (0x00 to 0x1f, 0x7f): kept byte for
+//  text    any other 1 to 128 bytes without control characters (0x00 to 0x1f, 0x7f): kept byte for
 //          byte and shown whole, so "007" is not 7. Bytes above 0x7f are not checked to be UTF-8
 //
 // Programs write one UUID and one ULID in several forms, and a book takes each of them for the same
@@ -44,6 +47,9 @@ class OlderIds;
 //          digits are no UUID
 //  a ULID  in either case. 26 characters that say a year before 2015 or after 2100 are no ULID, nor
 //          are 26 decimal digits
+//
+// Only a payment can have an id of more than 40 bytes. A book compares such a text by its digest,
+// which is the id "long:" followed by 175 bits of the text's BLAKE2b hash. The two compare equal.
 //
 // A UUIDv7 with hyphens and a ULID carry their time, whatever a clock says. A plain value: copied
 // freely, no function but text() and a failing parse() allocates.
@@ -55,9 +61,11 @@ class CASBOOK_EXPORT ExternalId {
   ExternalId() = default;
   // Blanks, tabs and no-break spaces (U+00A0) around the id are left out.
   // For every id but the empty one, parse(id.text()) is the same id again.
-  // bad_argument: empty, blank, longer than 40 bytes, or control characters; the detail quotes the
+  // bad_argument: empty, blank, longer than 128 bytes, or control characters; the detail quotes the
   // text.
   static Result<ExternalId> parse(std::string_view text);
+  // As parse(), with a lower limit. Precondition: it is 40 to 128.
+  static Result<ExternalId> parse_at_most(std::string_view text, uint32_t bytes_max);
   // No id when the number has more than 38 digits.
   static ExternalId of_number(uint64_t high, uint64_t low);
   static ExternalId of_number(uint64_t value) { return of_number(0, value); }
@@ -66,24 +74,32 @@ class CASBOOK_EXPORT ExternalId {
   Kind kind() const { return kind_; }
   uint8_t size() const { return size_; }  // bytes: 16 for a number or UUID, the length of a text
   // Numbers and UUIDs: {low, high, 0, 0, 0}. Texts: the bytes, zero-filled, little-endian words.
+  // A text of more than 40 bytes has the words of its digest.
   const std::array<uint64_t, 5>& words() const { return words_; }
+  bool has_digest() const { return size_ > sizeof words_; }
+  // The bytes of a text that has a digest. Empty for any other id.
+  std::string_view long_text() const { return {long_text_.data(), has_digest() ? size_ : 0u}; }
   // For ids read back from a record, which is input: no id unless parse, of_number or of_uuid could
-  // have made it, in this release or an earlier one, so that damage is seen.
+  // have made it, in this release or an earlier one, so that damage is seen. The words of
+  // a text of more than 40 bytes give its digest.
   static ExternalId of_words(Kind kind, uint8_t size, const std::array<uint64_t, 5>& words);
   // Milliseconds since 1970 that a UUIDv7 with hyphens or a ULID carries, below 2^48; -1: none.
   int64_t own_time_ms() const;
   std::string text() const;
 
-  // The form that all equal ids share: a UUID with hyphens, a ULID in upper case, any other as it
-  // is. To keep ids in a table of your own, hash its kind() and words().
+  // The form that all equal ids share: a UUID with hyphens, a ULID in upper case, the digest of a
+  // long text, any other as it is. To keep ids in a table of your own, hash its kind() and words().
   ExternalId canonical() const;
   bool operator==(const ExternalId& other) const;
 
  private:
   friend class base::OlderIds;
   static ExternalId classify(std::string_view text);
-  size_t write(char* out) const;  // its text, at most 40 bytes; returns how many
+  static ExternalId of_long_text(std::string_view text);
+  size_t write(char* out) const;  // its text or digest, at most 40 bytes; returns how many
 
+  // It comes first, so that the rest is next to the other fields that every Payment has.
+  std::array<char, kPaymentIdBytesMax> long_text_{};
   std::array<uint64_t, 5> words_{};
   Kind kind_ = Kind::none;
   uint8_t size_ = 0;
@@ -97,11 +113,11 @@ enum class Level : uint8_t {
   durable,  // synced on disk; in a cluster, on the disks of a majority
 };
 
-// parse() takes and refuses what ExternalId::parse does.
+// parse() takes and refuses what ExternalId::parse does, but an account's id has at most 40 bytes.
 struct AccountId {
   ExternalId value;
   static Result<AccountId> parse(std::string_view text) {
-    const auto id = ExternalId::parse(text);
+    const auto id = ExternalId::parse_at_most(text, kAccountIdBytesMax);
     return id ? Result(AccountId{*id}) : id.error();
   }
   bool operator==(const AccountId&) const = default;

@@ -59,6 +59,16 @@ const Operation kOperations[] = {
     {"pay_widest", 300,
      [](Stage& stage, uint64_t number) { pay_guarded(stage, stage.book.widest(number)); },
      [](Stage& stage, uint64_t number) { settle_payment(stage, stage.book.widest(number)); }},
+    {"pay_short", 80,
+     [](Stage& stage, uint64_t number) {
+       pay_guarded(stage, stage.book.narrow(number), Path::short_one);
+     },
+     [](Stage& stage, uint64_t number) { settle_payment(stage, stage.book.narrow(number)); }},
+    {"pay_extended", 150,
+     [](Stage& stage, uint64_t number) {
+       pay_guarded(stage, stage.book.widest(number), Path::short_one);
+     },
+     [](Stage& stage, uint64_t number) { settle_payment(stage, stage.book.widest(number)); }},
     {"lease_acquire", 100,
      [](Stage& stage, uint64_t) {
        Book book = stage.book.attach();

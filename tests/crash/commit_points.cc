@@ -74,6 +74,16 @@ TEST(CommitPointsOfPayments, AreThoseOfTheirLane) {
   EXPECT_GE(agreed.at("help_agreed"), 1u) << "the other's";
 }
 
+TEST(CommitPointsOfPayments, AreThoseOfTheirPath) {
+  std::map<std::string, Passages> passages;
+  for (const Scenario& scenario : scenarios()) passages[scenario.name] = passages_of(scenario);
+  // A commit on the general path passes each of these two once. The short path copies no record.
+  const Passages& short_path = passages.at("pay_short");
+  EXPECT_EQ(short_path.of(FaultPoint::commit_after_first_release),
+            short_path.of(FaultPoint::record_before_publish) + 2);
+  EXPECT_EQ(passages.at("pay_extended").of(FaultPoint::payment_after_extension_slot), 2u);
+}
+
 // Of the journal and its daemon: crash/daemon_death.cc, which has a list of its own; and of a
 // book's file that is removed: crash/lost_file.cc, or resized: crash/resize.cc.
 bool is_of_the_daemon(std::string_view name) {

@@ -27,7 +27,7 @@ class Payments(BookCase):
                 (payment("q") + " LEVEL quorum", "level_unavailable retry=now"),
                 (payment("q", "0.001"), "bad_argument retry=never.*0.001"),
                 (payment("q", "-1"), "bad_argument"),
-                (payment("q" * 41), "bad_argument.*payment id"),
+                (payment("q" * 129), "bad_argument.*payment id"),
                 (payment("q") + " DEBIT bank 1", "bad_argument.*debits must equal"),
                 (payment("q") + " DEBIT bank 1" * 7, "bad_argument.*at most 8"),
                 (payment("q") + " GUARD k", "bad_argument.*GUARD"),

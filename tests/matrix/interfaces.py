@@ -196,6 +196,17 @@ class Apply(Interface):
                 for (account, amount), text in zip(postings, amounts)]
 
 
+def payment_of(request: Request) -> casbook.Payment:
+    postings = [casbook.Posting(each.account, side_of(each), abs(each.amount)) for each in request.postings]
+    return casbook.Payment(request.id, reference=request.reference, postings=postings)
+
+
+def answer_of(result: casbook.Receipt | casbook.Error | None) -> Answer:
+    if isinstance(result, casbook.Error):
+        return Answer(result.code, result.replayed, result.position) if result.recorded else Answer(result.code)
+    return Answer(EXECUTED, result.replayed, result.position, result.time_ms) if result else Answer(EXECUTED)
+
+
 class Package(Interface):
     """The Python package, and through it the C interface."""
 
@@ -212,15 +223,13 @@ class Package(Interface):
     def send(self, call: Call) -> Answer:
         with self.book_of(call.payer) as book:
             try:
-                receipt = self._call(book, call.request)
+                return answer_of(self._call(book, call.request))
             except casbook.Error as error:
-                return Answer(error.code, error.replayed, error.position) if error.recorded else Answer(error.code)
-        return Answer(EXECUTED, receipt.replayed, receipt.position, receipt.time_ms) if receipt else Answer(EXECUTED)
+                return answer_of(error)
 
     @staticmethod
     def _call(book: casbook.Book, request: Request) -> casbook.Receipt | None:
-        postings = [casbook.Posting(each.account, side_of(each), abs(each.amount)) for each in request.postings]
-        payment = casbook.Payment(request.id, reference=request.reference, postings=postings)
+        payment = payment_of(request)
         if request.kind == "hold_void":
             return book.void(request.id, timeout=PATIENCE)
         if request.kind == "hold":
@@ -339,4 +348,25 @@ class Gateway(Interface):
         return token
 
 
-INTERFACES = [Command, Apply, Package, Gateway]
+class Batch(Interface):
+    """`pay_batch` of the Python package, and through it that of the C interface."""
+
+    name = "batch"
+
+    def can_express(self, request: Request) -> bool:
+        return request.kind == "payment"
+
+    def send(self, call: Call) -> Answer:
+        return self.retry_all([call])[0]
+
+    def retry_all(self, calls: list[Call]) -> list[Answer]:
+        answers: dict[int, Answer] = {}
+        for host in {self.deployment.host_of(call.payer) for call in calls}:
+            batch = {index: call for index, call in enumerate(calls) if self.deployment.host_of(call.payer) is host}
+            with casbook.Book.attach(host.book, host.shm) as book:
+                results = book.pay_batch([payment_of(call.request) for call in batch.values()], timeout=PATIENCE)
+            answers.update(zip(batch, map(answer_of, results)))
+        return [answers[index] for index in range(len(calls))]
+
+
+INTERFACES = [Command, Apply, Package, Batch, Gateway]

@@ -85,6 +85,32 @@ class Ids(State):
                 self.trial.probe(dataclasses.replace(request, id=request.id.swapcase()))
 
 
+class LongIds(State):
+    """Each round uses IDs of more than 40 bytes, and ends the holds that the round before has placed."""
+
+    name = "long-ids"
+
+    def grow(self) -> None:
+        hosts = self.trial.deployment.leaders().values()
+        if any(host.ask(f"status {host.book}")[0]["format"] < 9 for host in hosts):
+            return
+        customer, shop = self.account("customer"), self.account("shop")
+        placed = [id for id, hold in self.trial.model.holds.items() if hold.account == customer and hold.state == "open"]
+        for hold in placed[:1]:
+            self.trial.send(Request("capture", self._long_id("capture", 41), transfer(customer, shop, 5), related=hold))
+        for hold in placed[1:2]:
+            self.trial.send(Request("hold_void", hold))
+        for size in 64, 128:
+            self.trial.send(Request("hold", self._long_id("hold", size), (Posting(customer, -70),)))
+        sale = self._long_id("sale", 128)
+        self.trial.send(Request("payment", sale, transfer(customer, shop, 900), reference="invoice 18"))
+        self.trial.send(Request("refund", self._long_id("refund", 65), transfer(shop, customer, 2), sale))
+
+    def _long_id(self, name: str, size: int) -> str:
+        """Two such IDs differ only in their last bytes."""
+        return self.new_id(name).rjust(size, "x")
+
+
 class Refusals(State):
     """A refused payment stays refused although its payer has enough money afterwards."""
 

@@ -29,7 +29,7 @@ Kind expected_kind(const std::string& text) {
   static const std::regex uuid("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
   if (std::regex_match(text, number)) return Kind::number;
   if (std::regex_match(text, uuid)) return Kind::uuid;
-  if (text.empty() || text.size() > 40) return Kind::none;
+  if (text.empty() || text.size() > 128) return Kind::none;
   for (const char c : text) {
     if (std::iscntrl(static_cast<unsigned char>(c))) return Kind::none;
   }

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, until
 
+LONG_ID = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
+
 
 class SingleHost(Host):
     def run(self, line, code=0):
@@ -78,19 +80,43 @@ class Upgrade(Scene):
         open_accounts(group)
         ids = []
         for upgraded in group:
-            upgraded.daemon.stop()
             self.install(upgraded, BUILD / "casbook")
+            self.assertIn("daemon is from an earlier release", upgraded.run("upgrade till", 3).stderr)
+            upgraded.daemon.stop()
             upgraded.start()
             # Each host of the mixed cluster leads in turn, and each other one applies its payment.
             for host in group:
                 until(lambda: self.hand_over(group, host), host.daemon.said)
-                ids.append(f"after-{upgraded.node}-on-{host.node}")
+                if host is upgraded and host.node < 3:
+                    self.assertEqual(host.ask(payment(LONG_ID), 3)[0]["outcome"], "format_older")
+                ids.append(f"an-id-of-two-entries-after-{upgraded.node}-on-{host.node}")
                 group.run(payment(ids[-1]))
                 for reader in group:
                     until(lambda: f'"{len(ids)}.00"' in reader.run("balance till alice --json", None).stdout,
                           reader.daemon.said)
         group.run("upgrade till")
-        self.expect_paid_once(group, ids)
+        group.run(payment(LONG_ID))
+        self.expect_paid_once(group, [*ids, LONG_ID])
+
+    def test_only_the_first_long_id_needs_the_leader_to_have_met_every_member(self):
+        group = self.served_group()
+        first, second, absent = group
+
+        def restart_without_the_third():
+            for host in group:
+                host.daemon.end()
+            for host in first, second:
+                host.start()
+            return until(lambda: next((host for host in (first, second) if host.leads()), None))
+
+        leader = restart_without_the_third()
+        refusal = until(lambda: [each for each in leader.ask(payment(LONG_ID), None) if each["outcome"] != "not_leader"])
+        self.assertEqual(refusal[0]["outcome"], "format_older")
+        absent.start()
+        until(lambda: group.leader().run(payment(LONG_ID), None).returncode == 0)
+        restart_without_the_third()
+        until(lambda: any(host.run(payment(LONG_ID + "2"), None).returncode == 0 for host in (first, second)))
+        self.expect_paid_once(group, [LONG_ID, LONG_ID + "2"])
 
 
 main()

@@ -28,7 +28,12 @@ void pay_by_add(World& world) { Payer(world, 0).transfer_add(0, 1, 3); }
 void pay_back_by_add(World& world) { Payer(world, 1).transfer_add(1, 0, 2); }
 void pay_by_record(World& world) { Payer(world, 0).pay(0, 1, 3); }
 void pay_back_by_record(World& world) { Payer(world, 1).pay(1, 0, 2); }
-void pay_guarded(World& world) { Payer(world, 0).pay(0, 1, 3, true); }
+void pay_guarded(World& world) { Payer(world, 0).pay(0, 1, 3, {.is_guarded = true}); }
+void pay_extended(World& world) { Payer(world, 0).pay(2, 0, 4, {.is_extended = true, .third = 1}); }
+void apply_extended(World& world) {
+  Payer(world, 0).pay(0, 1, 4,
+                      {.is_guarded = true, .is_extended = true, .as_follower = true, .third = 2});
+}
 void change_the_lease(World& world) { Payer(world, 1).change_lease(); }
 // Together more than there is: one of them is refused.
 void pay_too_much_by_add(World& world) { Payer(world, 0).transfer_add(0, 1, 7); }
@@ -66,6 +71,12 @@ TEST(CommitExhaustive, PeekAgainstPayment) {
 }
 TEST(CommitExhaustive, SealAndOpenAgainstPayment) {
   expect_all_schedules_right({pay_by_record, seal_and_open});
+}
+TEST(CommitExhaustive, ExtendedPaymentAgainstPayment) {
+  expect_all_schedules_right({pay_extended, pay_back_by_record});
+}
+TEST(CommitExhaustive, PeekAgainstAFollowersExtendedPayment) {
+  expect_all_schedules_right({apply_extended, peek_twice});
 }
 TEST(CommitExhaustive, RefusalAgainstCommit) {
   expect_all_schedules_right({pay_too_much_by_add, pay_too_much_elsewhere});

@@ -50,11 +50,17 @@ struct Model {
   Amount refunded = 0;
 };
 
+// Two of the three IDs are so long that their texts take one and two more cells.
+std::string name_hold(uint64_t number) {
+  constexpr size_t kLetters[] = {50, 1, 100};
+  return std::string(kLetters[number], 'h') + std::to_string(number);
+}
+
 class Race : SmallBook {
  public:
   explicit Race(uint64_t seed) : random_(seed) {
     must(session.pay(transfer("sale", card_, shop_, 50)));
-    must(session.hold(hold_on("h0", card_, 20), std::chrono::hours(1)));
+    must(session.hold(hold_on(name_hold(0), card_, 20), std::chrono::hours(1)));
     base::tuning.spins_before_helping = 0;
     base::tuning.begin_slow = random_.one_in(2) ? 4 : 0;
     if (random_.one_in(2)) base::tuning.narrow_entries_max = 0;
@@ -123,7 +129,7 @@ class Race : SmallBook {
  private:
   void call(Session& own) {
     const std::string n = std::to_string(random_.below(2)),
-                      hold = "h" + std::to_string(random_.below(4) / 2 * (1 + random_.below(2)));
+                      hold = name_hold(random_.below(4) / 2 * (1 + random_.below(2)));
     const auto note = [&](const std::string& id, const Result<Receipt>& answer) {
       answers_.emplace_back(id, answer);
     };

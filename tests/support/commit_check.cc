@@ -83,10 +83,11 @@ class Checker {
     const uint64_t position = claim.record.position.value;
     const auto number = static_cast<uint64_t>(claim.record.time_ms);
     require(lsn_of_attempt_.emplace(number, lsn).second, "an attempt is in the log twice", lsn);
-    const bool has_notes = commit::is_payment(claim.content)
-                               ? claim.record.note_count == commit::kPaymentNotes
-                               : claim.record.note_count == 2 && claim.record.notes[0] == number &&
-                                     claim.record.notes[1] == ~number;
+    const bool has_notes =
+        commit::is_payment(claim.content)
+            ? claim.record.note_count >= commit::kPaymentNotes && claim.record.notes[1] == number
+            : claim.record.note_count == 2 && claim.record.notes[0] == number &&
+                  claim.record.notes[1] == ~number;
     require(has_notes, "the notes of a record", lsn);
     int64_t money = 0;
     // All of them against the state before, then all applied.

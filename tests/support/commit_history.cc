@@ -24,13 +24,14 @@ void CommitHistory::watch_log() {
     return;
   }
   if (commit::is_payment(claim.content)) {
-    commit::PaymentWords words = commit::load_words(*store.find_payment(claim.content));
+    commit::PaymentImage payment;
     log::EncodedRecord encoded;
-    if (!log::encode_payment(store, words, lsn, encoded) ||
+    if (commit::load_payment(store, claim.content, payment) != commit::Loaded::whole ||
+        !log::encode_payment(store, payment, lsn, encoded) ||
         !log::decode(encoded.words, encoded.count, claim.record))
-      schedule.fail("a damaged payment");
+      return schedule.fail("a damaged payment");
     claim.entries.resize(commit::kPaymentEntriesMax);
-    claim.entries.resize(commit::entries_of(store, words, claim.entries.data()));
+    claim.entries.resize(commit::entries_of(store.paid_cells(), payment, claim.entries.data()));
     return;
   }
   commit::Descriptor& descriptor = *store.find_descriptor(claim.content);

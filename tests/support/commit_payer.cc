@@ -1,4 +1,7 @@
+#include <cstring>
+
 #include "log/payment_commit.h"
+#include "node/payment_plan.h"
 #include "support/commit_world.h"
 
 namespace casbook::test {
@@ -7,13 +10,13 @@ using commit::CellImage;
 using commit::Outcome;
 using commit::WriteSet;
 
-// What a payment of one debit and one credit read before it began.
+// What a payment on the short path read before it began.
 struct SeenPayment {
   uint32_t place, from, to;
   uint64_t amount;
-  bool is_guarded;
+  ShortPayment form;
   uint64_t gate = 0;
-  CellImage payer, payee, bucket, lease;
+  CellImage payer, payee, third, bucket, lease;
 };
 
 namespace {
@@ -45,32 +48,56 @@ commit::PaymentWords words_of(const commit::Store& store, const SeenPayment& see
           .user_data = {~number, 0},
           .version = {seen.payer.version, seen.payee.version},
           .before = {seen.payer.value[kAvailable], seen.payee.value[kAvailable]},
-          .places = seen.place | uint64_t{seen.is_guarded} << commit::kBucketBits,
-          .token = seen.is_guarded ? seen.lease.word_version[commit::kPaidHolder] : 0,
+          .places = seen.place | uint64_t{seen.form.is_guarded} << commit::kBucketBits,
+          .token = seen.form.is_guarded ? seen.lease.word_version[commit::kPaidHolder] : 0,
           .bucket_version = seen.bucket.version,
           .prints = prints,
           .former = {former[0], former[1], former[2], former[3]},
           .gone = {gone, free < shape.entries ? gone : gone + 1}};
 }
 
+// Gives the payment a second credit if there is a third account, a long ID and a reference.
+void extend(const SeenPayment& seen, uint64_t number, commit::PaymentImage& payment) {
+  commit::PaymentWords& words = payment.words;
+  commit::PaymentExtension& extension = payment.extension;
+  const bool has_third = seen.form.third.has_value();
+  const uint64_t fee = has_third ? seen.amount / 2 : 0;
+  extension.shape = {.postings = has_third ? 3u : 2u,
+                     .sides = has_third ? 6u : 2u,
+                     .reference_bytes = seen.form.reference_bytes,
+                     .has_id_rest = true};
+  const commit::PaidPosting postings[] = {
+      {seen.from, seen.amount, seen.payer.version, words.before[0]},
+      {seen.to, seen.amount - fee, seen.payee.version, words.before[1]},
+      {seen.form.third.value_or(0), fee, has_third ? seen.third.version : 0,
+       has_third ? seen.third.value[kAvailable] : 0}};
+  const uint64_t entry = commit::places_of(words).entry;
+  commit::set_postings({postings, extension.shape.postings}, words, extension);
+  words.accounts |= entry << 2 * commit::kAccountBits;
+  const uint64_t rest = (entry + 1 + number % 2) % commit::kIdBuckets[0].entries;
+  words.answer |= rest + 1;
+  std::ranges::fill(extension.id_rest, number);
+  std::copy_n(&seen.bucket.value[commit::kPaidEntry + commit::kPaidEntryWords * rest],
+              commit::kPaidEntryWords, extension.former_rest);
+  std::ranges::fill(extension.reference, 0);
+  std::memset(extension.reference, static_cast<int>('a' + number % 26), seen.form.reference_bytes);
+}
+
 commit::PaymentRun run_of(World& world, const SeenPayment& seen,
-                          const commit::PaymentWords& words) {
+                          const commit::PaymentImage& payment) {
   const commit::Store& store = world.store();
-  const auto entry = static_cast<uint32_t>(words.accounts >> 2 * commit::kAccountBits);
-  const uint64_t print = words.head >> 47 & 0xffff;
-  const bool raises_gone = words.gone[0] != words.gone[1];
-  commit::EntryValue entries[commit::kPaymentEntriesMax];
-  commit::entries_of(store, words, entries);
+  const commit::PaymentWords& words = payment.words;
+  const commit::PaymentExtension* const extension = commit::extension_of(payment);
   commit::Cell& bucket = store.cell(world.arena.bucket(seen.place));
   return {.words = words,
           .account = {&store.cell(world.arena.account(seen.from)),
                       &store.cell(world.arena.account(seen.to))},
           .after = {words.before[0] - seen.amount, words.before[1] + seen.amount},
           .bucket = &bucket,
-          .entry = &bucket.word(commit::kPaidEntry + commit::kPaidEntryWords * entry),
-          .prints = store.paid_cells().id_bucket.with_print(words.prints, entry, print),
-          .content = entries[raises_gone ? 7 : 6].b,
-          .lease = seen.is_guarded ? &store.cell(world.arena.lease()) : nullptr};
+          .entry = commit::first_word_of_entry(bucket, commit::places_of(words).entry),
+          .prints = commit::prints_after(store.paid_cells().id_bucket, words, extension),
+          .content = commit::hash_content(words, extension),
+          .lease = seen.form.is_guarded ? &store.cell(world.arena.lease()) : nullptr};
 }
 
 }  // namespace
@@ -162,22 +189,23 @@ Outcome Payer::transfer_add(uint32_t from, uint32_t to, uint64_t amount, Extra e
 }
 
 // As book/pay/common_payment.cc has it, with ids that say nothing: a free entry of a bucket, or any.
-Outcome Payer::pay(uint32_t from, uint32_t to, uint64_t amount, bool is_guarded) {
+Outcome Payer::pay(uint32_t from, uint32_t to, uint64_t amount, const ShortPayment& form) {
   const commit::Store& store = world_.store();
   SeenPayment seen{
       .place = static_cast<uint32_t>(world_.schedule.random().below(MemoryArena::kBuckets)),
       .from = from,
       .to = to,
       .amount = amount,
-      .is_guarded = is_guarded};
+      .form = form};
   for (;;) {
     seen.gate = store.control().gate.load_acquire();
     if (!(seen.gate & 1)) return Outcome::sealed;
     seen.payer = read(from), seen.payee = read(to);
+    if (form.third) seen.third = read(*form.third);
     if (seen.payer.value[kAvailable] < amount) return Outcome::refused;
     commit::read_cell(store, executor(), world_.arena.bucket(seen.place),
                       store.paid_cells().id_bucket.words, seen.bucket);
-    if (is_guarded) commit::read_cell(store, executor(), world_.arena.lease(), 1, seen.lease);
+    if (form.is_guarded) commit::read_cell(store, executor(), world_.arena.lease(), 1, seen.lease);
     const Outcome outcome = try_payment(seen);
     if (outcome == Outcome::committed) return outcome;
     if (outcome == Outcome::backpressure) world_.schedule.idle();
@@ -188,13 +216,23 @@ Outcome Payer::try_payment(const SeenPayment& seen) {
   const uint64_t number = world_.history.attempts.size();
   world_.history.attempts.emplace_back().time.began = world_.now();
   uint64_t reference = 0, position = 0;
-  commit::PaymentRecord* const record = writer_.begin_payment(reference);
-  if (record) {
-    const commit::PaymentWords words = words_of(world_.store(), seen, number);
-    position = writer_.commit_payment(run_of(world_, seen, words), *record, reference);
-  }
+  commit::PaymentImage payment;
+  payment.words = words_of(world_.store(), seen, number);
+  if (seen.form.is_extended) extend(seen, number, payment);
+  commit::PaymentRun run = run_of(world_, seen, payment);
+  // A follower that finds other cells leaves the short path. Here the payment is planned again.
+  const bool is_planned =
+      !seen.form.as_follower || replicate::plan_payment(world_.store(), payment, run);
+  commit::PaymentRecord* const record =
+      is_planned ? writer_.begin_payment(reference, commit::count_extension_slots(payment.words))
+                 : nullptr;
+  if (record)
+    position = writer_.commit_payment(run, *record, reference, commit::extension_of(payment));
+  // Sessions that look for a block at the same time can make each other miss the free ones. The
+  // product then takes the general path.
+  const bool is_held = is_planned && !record && world_.history.may_be_held;
   Attempt& attempt = world_.history.attempts[number];
-  attempt.result = {.outcome = !record         ? Outcome::backpressure
+  attempt.result = {.outcome = is_held         ? Outcome::backpressure
                                : position == 0 ? Outcome::conflict
                                                : Outcome::committed,
                     .position = position};
@@ -291,7 +329,13 @@ Outcome Payer::commit_by_chance() {
   const uint64_t amount = 1 + random.below(6);
   const bool any_version = random.below(100) < world_.options.any_percent;
   if (world_.store().has_payment_records()) {
-    if (random.one_in(3)) return pay(from, to, amount, random.one_in(3));
+    ShortPayment form{.is_guarded = random.one_in(3),
+                      .is_extended = random.one_in(2),
+                      .as_follower = random.one_in(4)};
+    if (form.is_extended && third < accounts && random.one_in(2)) form.third = third;
+    // The smaller blocks have room for one slot of extension.
+    form.reference_bytes = world_.arena.shape().block_bytes > 512 && random.one_in(2) ? 140 : 9;
+    if (random.one_in(3)) return pay(from, to, amount, form);
     if (random.one_in(12)) return change_lease();
   }
   switch (random.below(6)) {

@@ -2,6 +2,7 @@
 // followers and operators of the gate. Everything they are answered goes into the history.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "log/follower.h"
@@ -44,6 +45,15 @@ class World {
 
 struct SeenPayment;
 
+// The form of a payment on the short path.
+struct ShortPayment {
+  bool is_guarded = false;
+  bool is_extended = false;         // it has a long ID and a reference
+  bool as_follower = false;         // it is planned as a follower plans its leader's payment
+  std::optional<uint32_t> third{};  // of an extended payment: an account that gets half
+  uint32_t reference_bytes = 9;     // of an extended payment
+};
+
 // A payer: one session's process.
 class Payer {
  public:
@@ -60,8 +70,8 @@ class Payer {
   // From one account to as many after it as to make `count`, `amount` each.
   commit::Outcome spread_set(uint32_t from, uint32_t count, uint64_t amount);
   commit::Outcome spread_add(uint32_t from, uint32_t count, uint64_t amount);
-  // By a payment record, under an id of any number; under the lease, if told so.
-  commit::Outcome pay(uint32_t from, uint32_t to, uint64_t amount, bool is_guarded = false);
+  // By a payment record, under an id of any number.
+  commit::Outcome pay(uint32_t from, uint32_t to, uint64_t amount, const ShortPayment& form = {});
   // The lease changes hands.
   commit::Outcome change_lease();
   // Within one account: available to held. By two reads of the cell, which may differ.

@@ -9,12 +9,15 @@
 namespace casbook::test_support {
 
 // Its table of IDs is small and its window short, so payments evict IDs. They have each form of ID
-// that the short path takes, codes, user data, guards, either order, and amounts of every length.
+// that the short path takes, codes, user data, guards, either order, amounts of every length,
+// further postings and references.
 class VariedPayments {
  public:
   VariedPayments() : book(make_options()), replica(book.directory.path(), "book") {
     const std::vector<Account> accounts = {book.open("a", {}), book.open("b", {}),
                                            book.open("c", {}), book.world};
+    const std::vector<Account> others = {book.open("d", {}), book.open("e", {}), book.open("f", {}),
+                                         book.open("g", {})};
     const Grant grant = must(book.session.try_acquire("job", {.ttl = std::chrono::hours(1)}));
     std::mt19937_64 random(7);
     for (uint64_t n = 1; n <= 900; ++n) {
@@ -27,6 +30,12 @@ class VariedPayments {
         payment.debit(from, amount).credit(to, amount);
       else
         payment.credit(to, amount).debit(from, amount);
+      if (n % 9 == 0)
+        payment.debit(others[0], 1)
+            .credit(others[1], amount)
+            .debit(others[2], amount)
+            .credit(others[3], 1);
+      if (n % 6 == 1) payment.reference(std::string(1 + random() % kReferenceBytesMax, 'r'));
       if (n % 5 == 0) payment.code(static_cast<uint32_t>(random()));
       if (n % 7 == 0) payment.user_data(random(), n);
       if (n % 11 == 0) payment.guard(grant.lease);
@@ -57,6 +66,8 @@ class VariedPayments {
     return options;
   }
   static PaymentId make_id(uint64_t n, std::mt19937_64& random) {
+    if (n % 13 == 0) return payment_id(std::string(n % 110 + 14, 'p') + std::to_string(n));
+    if (n % 17 == 0) return ulid(base::wall_clock_ms(), n);
     if (n % 4 == 0) return payment_id(n);
     if (n % 4 == 1) return payment_id("order-" + std::to_string(n));
     if (n % 4 == 2) return uuid_v7(base::wall_clock_ms(), n);

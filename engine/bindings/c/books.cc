@@ -89,7 +89,7 @@ CASBOOK_EXPORT void casbook_session_close(casbook_session* session) { delete ses
 CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
                                         casbook_account* account) {
   return answer([&]() -> Result<void> {
-    const auto found = book_of(book).find_account({id_of(id, "id")});
+    const auto found = book_of(book).find_account(account_id_of(id));
     if (!found) return found.error();
     if (account) *account = for_c(*found);
     return {};
@@ -97,13 +97,13 @@ CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
 }
 
 CASBOOK_EXPORT int casbook_remote_account(const char* id, casbook_account* account) {
-  return answer([&] { *given(account, "account") = for_c(remote_account({id_of(id, "id")})); });
+  return answer([&] { *given(account, "account") = for_c(remote_account(account_id_of(id))); });
 }
 
 CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* slot,
                                  uint32_t* group, uint32_t* here) {
   return answer([&] {
-    const Route route = *book_of(book).route({id_of(id, "id")});
+    const Route route = *book_of(book).route(account_id_of(id));
     if (slot) *slot = route.slot;
     if (group) *group = route.group;
     if (here) *here = route.is_here;
@@ -201,7 +201,7 @@ CASBOOK_EXPORT int casbook_open_account(casbook_session* session, const char* id
     expect(asked.frozen == 0, "terms.frozen",
            "0. Use casbook_change_account() to freeze an account");
     const Account opened = *session_of(session).open_account(
-        {id_of(id, "id")}, {given(ledger, "ledger"), limits_in(asked), asked.code});
+        account_id_of(id), {given(ledger, "ledger"), limits_in(asked), asked.code});
     if (account) *account = for_c(opened);
   });
 }

@@ -114,6 +114,7 @@ inline casbook_account for_c(Account account) { return {account.index, account.l
 inline ExternalId id_of(const char* text, const char* argument) {
   return *ExternalId::parse(given(text, argument));
 }
+inline AccountId account_id_of(const char* text) { return *AccountId::parse(given(text, "id")); }
 Level level_of(const Book& book, uint32_t level);
 
 }  // namespace casbook::bindings

@@ -82,6 +82,14 @@ PaymentList list_of(casbook_session* session, const casbook_payment* payments, u
   return list;
 }
 
+// The short field gets an ID that the book takes for the same, never a part of one.
+template <class ShortField, class WholeField>
+void put_id(ShortField& short_field, WholeField& whole_field, const ExternalId& id) {
+  const std::string text = id.text();
+  put_text(whole_field, text);
+  put_text(short_field, id.has_digest() ? id.canonical().text() : text);
+}
+
 casbook_payment_info info_for_c(const PaymentInfo& info) {
   casbook_payment_info ours{.size = sizeof ours,
                             .refusal = info.executed ? 0 : static_cast<uint32_t>(info.refusal),
@@ -96,8 +104,8 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
     const auto& [account, side, amount] = info.postings[i];
     ours.postings[i] = {for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side), amount};
   }
-  put_text(ours.id, info.id.value.text());
-  put_text(ours.related, info.related.value.text());
+  put_id(ours.id, ours.whole_id, info.id.value);
+  put_id(ours.related, ours.whole_related, info.related.value);
   put_text(ours.reference, info.reference());
   return ours;
 }
@@ -108,7 +116,11 @@ PaymentInfo original_of(const casbook_payment_info& theirs) {
   const auto text_in = [](const auto& field) {
     return std::string_view(field, strnlen(field, sizeof field));
   };
-  PaymentInfo info{.id = *PaymentId::parse(text_in(theirs.id)),
+  // The struct of an earlier release has only the short fields.
+  const auto id_in = [&](const auto& short_field, const auto& whole_field) {
+    return *PaymentId::parse(whole_field[0] != 0 ? text_in(whole_field) : text_in(short_field));
+  };
+  PaymentInfo info{.id = id_in(theirs.id, theirs.whole_id),
                    .executed = theirs.refusal == 0,
                    .position = {theirs.position},
                    .time_ms = theirs.time_ms,
@@ -120,7 +132,8 @@ PaymentInfo original_of(const casbook_payment_info& theirs) {
                    .incarnation = theirs.incarnation};
   for (uint32_t i = 0; i < info.posting_count; ++i)
     info.postings[i] = posting_of(theirs.postings[i]);
-  if (theirs.related[0] != 0) info.related = *PaymentId::parse(text_in(theirs.related));
+  if (theirs.related[0] != 0 || theirs.whole_related[0] != 0)
+    info.related = id_in(theirs.related, theirs.whole_related);
   text_in(theirs.reference).copy(info.reference_bytes.data(), kReferenceBytesMax);
   return info;
 }

@@ -17,7 +17,10 @@ namespace casbook::arena {
 
 constexpr uint64_t kMagic = 0x6b6f6f6273616300;  // "\0casbook", little-endian
 // Bump when the meaning or place of any shared byte changes.
-constexpr uint32_t kFormatVersion = 8;
+constexpr uint32_t kFormatVersion = 9;
+// Format 8 has no extensions of payment records (commit/payment_extension.h) and no payment IDs of
+// more than 40 bytes. Its cells are the same, and such a book is used as it is.
+constexpr uint32_t kFormatVersionPrevious = 8;
 // Format 7 has no payment records (commit/payment_record.h) and is else the same: such a book is
 // used as it is, beside processes of the releases that made it.
 constexpr uint32_t kFormatVersionOldest = 7;
@@ -156,12 +159,14 @@ struct ControlLines {
   // term is opened that was not promised before. Writer: its daemon.
   alignas(64) base::AtomicPair journal;
   base::AtomicU64 durable;                   // position up to which everything is synced; only grows
+  // How long a caller that waits for a level spins before it sleeps. Writer: the daemon.
+  base::AtomicU64 spin_ns;
   // Where terms began: entry t % 64 is the position of OPEN(t), for the last 64 terms. See log/terms.h.
   alignas(64) base::AtomicU64 term_starts[kTermStarts];
 };
 static_assert(std::is_standard_layout_v<ControlLines> && sizeof(ControlLines) == 16 * 64);
 static_assert(offsetof(ControlLines, journal) == 448 && offsetof(ControlLines, durable) == 464);
-static_assert(offsetof(ControlLines, term_starts) == 512);
+static_assert(offsetof(ControlLines, spin_ns) == 472 && offsetof(ControlLines, term_starts) == 512);
 static_assert(alignof(ControlLines) == 64 && offsetof(ControlLines, tail) == 0);
 static_assert(offsetof(ControlLines, gate) == 64 && offsetof(ControlLines, retention) == 128);
 static_assert(offsetof(ControlLines, reserved_time) == 192);
@@ -261,7 +266,8 @@ struct ReplicationLines {
   base::AtomicU64 digest_position;      // of the last of these that was equal, or was made
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
   base::AtomicU64 refused_disks;        // nodes met with another disk than their id had before
-  base::AtomicU64 reserved_tail[2];
+  base::AtomicU64 are_members_current;  // 1: every member is known to run a release after 0.2
+  base::AtomicU64 reserved_tail;
 };
 static_assert(std::is_standard_layout_v<ReplicationLines> &&
               std::has_unique_object_representations_v<ReplicationLines>);

@@ -12,6 +12,8 @@
 #include <optional>
 #include <type_traits>
 
+#include "base/assert.h"
+#include "base/blake2b.h"
 #include "base/id_bits.h"
 #include "base/limits.h"
 #include "base/older_ids.h"
@@ -33,9 +35,11 @@ constexpr char kHexDigits[] = "0123456789abcdef";
 
 static_assert(kNumberEnd < ~Wide{0} && kNumberEnd / kHalfEnd == kHalfEnd, "38 digits fit 128 bits");
 static_assert(kNumberDigitsMax == 2 * kHalfDigits);
-static_assert(sizeof(Words) == kIdBytesMax);
+static_assert(sizeof(Words) == kIdBytesMax && kAccountIdBytesMax == kIdBytesMax);
+static_assert(kPaymentIdBytesMax <= base::kBlake2bBlockBytes);
 static_assert(std::endian::native == std::endian::little, "words hold a text's bytes in order");
-static_assert(sizeof(ExternalId) == 48 && std::is_trivially_copyable_v<ExternalId>);
+static_assert(sizeof(ExternalId) == kPaymentIdBytesMax + 48 &&
+              std::is_trivially_copyable_v<ExternalId>);
 static_assert(sizeof(PaymentId) == sizeof(ExternalId) && sizeof(AccountId) == sizeof(ExternalId));
 static_assert(sizeof(Position) == 8 && std::is_trivially_copyable_v<Position>);
 
@@ -60,18 +64,50 @@ ExternalId number_of(std::string_view digits) {
 // smaller stores, which cost a payment 7 ns.
 ExternalId binary_id(ExternalId::Kind kind, uint64_t high, uint64_t low) {
   using TwoWords [[gnu::vector_size(16)]] = uint64_t;
-  const TwoWords parts[] = {
-      {low, high}, {0, 0}, {0, static_cast<uint64_t>(kind) | kBinaryBytes << 8}};
+  const struct {
+    TwoWords long_text[kPaymentIdBytesMax / sizeof(TwoWords)];
+    TwoWords rest[3];
+  } parts{{}, {{low, high}, {0, 0}, {0, static_cast<uint64_t>(kind) | kBinaryBytes << 8}}};
   return std::bit_cast<ExternalId>(parts);
 }
 
+// Returns whether any of the eight bytes is below 0x20, or is 0x7f.
+bool has_control_byte(uint64_t bytes) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  const auto find_below = [](uint64_t word, uint64_t limit) {
+    return (word - limit * kOnes) & ~word & 0x80 * kOnes;
+  };
+  return (find_below(bytes, 0x20) | find_below(bytes ^ 0x7f * kOnes, 1)) != 0;
+}
+
 bool is_plain_text(std::string_view text) {
-  if (text.empty() || text.size() > kIdBytesMax) return false;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f) return false;
+  uint64_t bytes = 0x2020202020202020;
+  if (text.size() < sizeof bytes) {
+    for (const char c : text) bytes = bytes << 8 | static_cast<unsigned char>(c);
+    return !text.empty() && !has_control_byte(bytes);
+  }
+  for (size_t at = 0; at < text.size(); at += sizeof bytes) {
+    std::memcpy(&bytes, text.data() + std::min(at, text.size() - sizeof bytes), sizeof bytes);
+    if (has_control_byte(bytes)) return false;
   }
   return true;
+}
+
+constexpr std::string_view kDigestPrefix = "long:";
+
+// The prefix, then the first 175 bits of the hash as 35 digits of base 32, the lowest bits first.
+Words digest_of(std::string_view text) {
+  constexpr char kDigits[] = "abcdefghijklmnopqrstuvwxyz234567";
+  const auto hash = base::blake2b_256(text);
+  std::array<char, kIdBytesMax> digest;
+  kDigestPrefix.copy(digest.data(), kDigestPrefix.size());
+#pragma GCC unroll 35
+  for (size_t i = 0; i < kIdBytesMax - kDigestPrefix.size(); ++i) {
+    const size_t word = 5 * i / 64;
+    const Wide bits = static_cast<Wide>(hash[word + 1]) << 64 | hash[word];
+    digest[kDigestPrefix.size() + i] = kDigits[static_cast<size_t>(bits >> 5 * i % 64) & 31];
+  }
+  return std::bit_cast<Words>(digest);
 }
 
 // A view into the words: they have to live as long.
@@ -117,7 +153,7 @@ std::string_view without_urn(std::string_view text) {
 ExternalId ExternalId::classify(std::string_view text) {
   if (is_number(text)) return number_of(text);
   if (const auto uuid = base::read_uuid(text)) return of_uuid(uuid->high, uuid->low);
-  if (!is_plain_text(text)) return {};
+  if (text.size() > kIdBytesMax || !is_plain_text(text)) return {};
   ExternalId id;
   std::memcpy(id.words_.data(), text.data(), text.size());
   id.kind_ = Kind::text;
@@ -125,9 +161,27 @@ ExternalId ExternalId::classify(std::string_view text) {
   return id;
 }
 
+ExternalId ExternalId::of_long_text(std::string_view text) {
+  CASBOOK_ASSERT(text.size() > kIdBytesMax && text.size() <= kPaymentIdBytesMax);
+  ExternalId id;
+  if (!is_plain_text(text)) return id;
+  text.copy(id.long_text_.data(), text.size());
+  id.words_ = digest_of(text);
+  id.kind_ = Kind::text;
+  id.size_ = static_cast<uint8_t>(text.size());
+  return id;
+}
+
 Result<ExternalId> ExternalId::parse(std::string_view text) {
+  return parse_at_most(text, kPaymentIdBytesMax);
+}
+
+Result<ExternalId> ExternalId::parse_at_most(std::string_view text, uint32_t bytes_max) {
+  CASBOOK_ASSERT(bytes_max >= kIdBytesMax && bytes_max <= kPaymentIdBytesMax);
   const base::Trimmed trimmed = base::trim_blanks(text);
-  ExternalId id = classify(without_urn(trimmed.text));
+  const std::string_view bare = without_urn(trimmed.text);
+  const bool is_long = bare.size() > kIdBytesMax && bare.size() <= bytes_max;
+  ExternalId id = is_long ? of_long_text(bare) : classify(bare);
   if (id.kind_ != Kind::none) {
     id.blanks_before_ = trimmed.before, id.blanks_after_ = trimmed.after;
     return id;
@@ -135,13 +189,13 @@ Result<ExternalId> ExternalId::parse(std::string_view text) {
   const bool is_blank = trimmed.text.empty() && !text.empty();
   return Error{.code = Code::bad_argument,
                .detail = "id " + base::quoted(text) + ": expected 1 to " +
-                         std::to_string(kIdBytesMax) + " bytes without control characters" +
+                         std::to_string(bytes_max) + " bytes without control characters" +
                          (is_blank ? ", but it has only blanks" : "")};
 }
 
 ExternalId ExternalId::of_number(uint64_t high, uint64_t low) {
   if ((static_cast<Wide>(high) << 64 | low) >= kNumberEnd) return {};
-  static_assert(offsetof(ExternalId, kind_) == 40 && offsetof(ExternalId, size_) == 41);
+  static_assert(offsetof(ExternalId, kind_) == 168 && offsetof(ExternalId, size_) == 169);
   return binary_id(Kind::number, high, low);
 }
 
@@ -154,6 +208,9 @@ ExternalId ExternalId::of_words(Kind kind, uint8_t size, const Words& words) {
   if (kind == Kind::number && size == kBinaryBytes) id = of_number(words[1], words[0]);
   if (kind == Kind::uuid && size == kBinaryBytes) id = of_uuid(words[1], words[0]);
   if (kind == Kind::text && size <= kIdBytesMax) id = classify(bytes_of(words, size));
+  if (kind == Kind::text && size > kIdBytesMax && size <= kPaymentIdBytesMax &&
+      bytes_of(words, kIdBytesMax).starts_with(kDigestPrefix))
+    id = classify(bytes_of(words, kIdBytesMax));
   // Bytes behind the text, high words of a number, a text that is a number: none of ours.
   return id.kind_ == kind && id.words_ == words ? id : ExternalId{};
 }
@@ -161,7 +218,7 @@ ExternalId ExternalId::of_words(Kind kind, uint8_t size, const Words& words) {
 int64_t ExternalId::own_time_ms() const {
   std::optional<base::IdBits> uuid;
   if (kind_ == Kind::uuid) uuid = base::IdBits{words_[1], words_[0]};
-  if (kind_ == Kind::text) {
+  if (kind_ == Kind::text && !has_digest()) {
     const std::string_view text = base::trim_blanks(bytes_of(words_, size_)).text;
     if (const auto ulid = base::read_ulid(text)) return ulid->time_ms();
     uuid = base::read_braced_uuid(text);
@@ -170,6 +227,7 @@ int64_t ExternalId::own_time_ms() const {
 }
 
 ExternalId ExternalId::canonical() const {
+  if (has_digest()) return classify(bytes_of(words_, kIdBytesMax));
   ExternalId id = *this;
   id.blanks_before_ = id.blanks_after_ = 0;
   if (kind_ != Kind::text) return id;
@@ -200,13 +258,13 @@ size_t ExternalId::write(char* out) const {
     case Kind::uuid:
       return write_uuid(value, out);
     case Kind::text:
-      std::memcpy(out, words_.data(), size_);
-      return size_;
+      return bytes_of(words_, has_digest() ? kIdBytesMax : size_).copy(out, kIdBytesMax);
   }
   return 0;
 }
 
 std::string ExternalId::text() const {
+  if (has_digest()) return std::string(long_text());
   char bytes[kIdBytesMax];
   return {bytes, write(bytes)};
 }

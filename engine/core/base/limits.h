@@ -50,9 +50,10 @@ constexpr uint32_t kFollowersMax = 16;
 constexpr uint32_t kAttachmentsMax = 1024;
 constexpr uint32_t kEventLines = 256;        // waiting: leases are hashed onto these
 constexpr uint32_t kTermStarts = 64;         // terms of which is remembered where they began
+constexpr uint64_t kSpinUsMax = 10'000;      // for which a waiter may poll before it sleeps
 constexpr uint64_t kNameLookMs = 100;        // between two looks whether a book's file has its name
 
-constexpr uint32_t kIdBytesMax = 40;         // an IBAN has up to 34
+constexpr uint32_t kIdBytesMax = 40;  // in a cell; a longer ID is kept as its digest
 constexpr uint32_t kLeaseNameBytesMax = 64;
 constexpr uint32_t kLedgerNameBytesMax = 16;
 constexpr uint32_t kLedgersMax = 4096;

@@ -47,6 +47,9 @@ char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 0x20
 }  // namespace
 
 Trimmed trim_blanks(std::string_view text) {
+  const auto is_visible_ascii = [](char c) { return c > ' ' && c < '\x7f'; };
+  if (!text.empty() && is_visible_ascii(text.front()) && is_visible_ascii(text.back())) [[likely]]
+    return {text};
   std::string_view inner = text;
   for (std::string_view blank; !(blank = blank_at_begin(inner)).empty();)
     inner.remove_prefix(blank.size());
@@ -67,7 +70,7 @@ ExternalId OlderIds::sent(const ExternalId& id) {
 }
 
 bool OlderIds::keeps_blanks(const ExternalId& id) {
-  if (id.kind() != ExternalId::Kind::text) return false;
+  if (id.kind() != ExternalId::Kind::text || id.has_digest()) return false;
   const std::string_view text(reinterpret_cast<const char*>(id.words().data()), id.size());
   const size_t size = trim_blanks(text).text.size();
   return size != 0 && size != text.size();
@@ -79,6 +82,10 @@ ExternalId OlderIds::trimmed(const ExternalId& id) {
 }
 
 OlderIds::OlderIds(const ExternalId& id) {
+  if (id.has_digest()) {
+    add(id.canonical());
+    return;
+  }
   add(sent(id));
   add(id);
   const ExternalId canonical = id.canonical();

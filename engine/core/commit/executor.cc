@@ -399,14 +399,17 @@ bool Executor::copy_body(uint64_t reference, BodyCopy& copy) {
   const uint64_t before = instance.status->lo.load_acquire();
   if (!instance.owns(before)) return false;
   body.undecided = make_status(status_sequence(before), State::undecided);
-  const bool in_bounds =
-      (is_payment(reference) ? copy_payment(*store_.find_payment(reference), copy)
-                             : copy_descriptor(copy)) &&
-      status_state(before) != State::initial;  // those have locked nothing yet
+  const Loaded loaded = is_payment(reference)   ? copy_payment(copy)
+                        : copy_descriptor(copy) ? Loaded::whole
+                                                : Loaded::damaged;
+  const bool in_bounds = loaded == Loaded::whole &&
+                         status_state(before) != State::initial;  // those have locked nothing yet
   // [recycle] Fence: the body before the second look. An owner that stored a newer body had raised
   // the sequence before, so a torn copy is seen here.
   base::acquire_fence();
-  if (instance.owns(instance.status->lo.load_relaxed())) {
+  const uint64_t after = instance.status->lo.load_relaxed();
+  const bool is_over = loaded == Loaded::extension_reused && status_state(after) > State::undecided;
+  if (instance.owns(after) && !is_over) {
     if (!in_bounds) contain_damage();
     return in_bounds;
   }
@@ -435,13 +438,15 @@ bool Executor::copy_descriptor(BodyCopy& copy) const {
   return in_bounds;
 }
 
-bool Executor::copy_payment(const PaymentRecord& record, BodyCopy& copy) const {
-  const PaymentWords words = load_words(record);
+Loaded Executor::copy_payment(BodyCopy& copy) const {
   Body& body = copy.body;
-  body.epoch = term_of(words);
-  body.count = entries_of(store_, words, copy.entries);
+  PaymentImage payment;
+  if (const Loaded loaded = load_payment(store_, body.reference, payment); loaded != Loaded::whole)
+    return loaded;
+  body.epoch = term_of(payment.words);
+  body.count = entries_of(store_.paid_cells(), payment, copy.entries);
   body.judged_count = body.count != 0 && !is_strict(copy.entries[body.count - 1].mode());
-  return body.count != 0;
+  return body.count != 0 ? Loaded::whole : Loaded::damaged;
 }
 
 // Bytes that no crash and no race leaves behind. Nothing more is committed, reading goes on; what

@@ -11,7 +11,7 @@
 #include <optional>
 #include <span>
 
-#include "commit/store.h"
+#include "commit/payment_entries.h"
 
 namespace casbook::commit {
 
@@ -33,7 +33,7 @@ struct Body {
 // A payment as its owner runs it: its record's words, and what a helper has to work out from them.
 struct PaymentRun {
   PaymentWords words;  // without their checksum
-  Cell* account[2];    // debited, credited
+  Cell* account[2];    // debited, credited; this and the next are unused with an extension
   uint64_t after[2];
   Cell* bucket;
   Word* entry;  // of the id
@@ -56,8 +56,9 @@ class Executor {
   // The same for a payment's owner, straight on as long as nobody is in the way: payment_run.h.
   // Its position; 0: somebody was, or a lease says no, and run_published() brings it to its end.
   // All log slots below `from` were filled before its term was read from the gate.
-  uint64_t run_payment(const PaymentRun& payment, PaymentRecord& record, uint64_t reference,
-                       uint64_t from);
+  // `extension` is null if the payment has none.
+  uint64_t run_payment(const PaymentRun& payment, const PaymentExtension* extension,
+                       PaymentRecord& record, uint64_t reference, uint64_t from);
   // Runs an instance of this session from where it stands.
   Decision run_published(uint64_t reference);
   // Helps the instance that `reference`, seen in the state of `unit`, names; or removes the lock if
@@ -109,7 +110,7 @@ class Executor {
 
   bool copy_body(uint64_t reference, BodyCopy& copy);
   bool copy_descriptor(BodyCopy& copy) const;
-  bool copy_payment(const PaymentRecord& record, BodyCopy& copy) const;
+  Loaded copy_payment(BodyCopy& copy) const;
   void run_left(uint64_t reference);
   void contain_damage();
   void remove_leftover(uint64_t reference, Unit unit);

@@ -7,7 +7,8 @@
 //
 // It means the same as a write set: entries_of() names the cells, what each word held and what it
 // gets. So a helper runs it, an observer looks through its locks, and the log shows it like any
-// other commit; only its owner takes a shorter way (payment_run.h).
+// other commit; only its owner takes a shorter way (payment_run.h). Further postings, a longer ID
+// and a reference are in the record's extension (payment_extension.h).
 //
 // Records lie in blocks that a session owns (../log/block_space.h), each at its line for ever:
 // whatever is written to a line later, its status tells by the use whose it is. A record is used
@@ -33,7 +34,7 @@ struct PaymentFields {
   Word answer;  // that the id's entry gets; it has the date
   Word id[2];
   Word amount;
-  Word accounts;  // debited:28 | credited:28 | entry of the bucket:3
+  Word accounts;  // debited:28 | credited:28 | entry of the bucket:3 | extension slots:3
   Word user_data[2];
   Word version[2];  // that the accounts had, the debited one first
   Word before[2];   // what was available in them
@@ -104,9 +105,10 @@ class Store;
 // An average record: a payment with id, two accounts and a guard takes 400 to 450 bytes.
 constexpr uint64_t kRecordBytesPlanned = 512;
 
-// Blocks for as many payments as the ring is planned to hold, and two more for each session.
+// Blocks for as many payments as the ring is planned to hold, each with one slot of extension, and
+// two more blocks for each session.
 constexpr uint32_t payment_blocks_for(const arena::Geometry& geometry) {
-  const uint64_t in_block = (geometry.block_bytes / kUnitBytes - 1) / kPaymentLines;
+  const uint64_t in_block = (geometry.block_bytes / kUnitBytes - 1) / kPaymentLines / 2;
   const uint64_t planned = geometry.blocks * geometry.block_bytes / kRecordBytesPlanned;
   const uint64_t payments = planned < geometry.records ? planned : geometry.records;
   return static_cast<uint32_t>(payments / in_block + 2 * geometry.sessions + 1);
@@ -124,20 +126,8 @@ PaymentWords load_words(const PaymentRecord& record);
   record.body.gone[1].store_relaxed(words.gone[1] | sum >> 16 << 48);
 }
 
-constexpr uint32_t kPaymentEntriesMax = 9;
-// The entries of the write set that the payment stands for, in order. 0: it names cells that there
-// are not.
-uint32_t entries_of(const Store& store, const PaymentWords& words, uint64_t* entry_words);
-inline uint32_t entries_of(const Store& store, const PaymentWords& words, EntryValue* entries) {
-  return entries_of(store, words, &entries->where);
-}
-
-// What the log says of it beside its changes, as book/accounts/payment_record.h describes it.
-constexpr uint32_t kPaymentNotes = 9;
-void notes_of(const PaymentWords& words, uint64_t* notes);
-
 // What makes a payment the same payment: user data, then {account << 1 | side, amount} of each
-// posting in order.
+// posting in order. This is its size for two postings.
 constexpr uint32_t kPaymentContentWords = 6;
 
 }  // namespace casbook::commit

@@ -63,20 +63,55 @@ namespace casbook::commit {
   return 0;
 }
 
+// Locks are taken by ascending address. By index: a branch would go wrong every other time.
+[[gnu::always_inline]] inline bool lock_two_accounts(const PaymentRun& payment,
+                                                     uint64_t reference) {
+  const auto& account = payment.account;
+  const auto& version = payment.words.version;
+  const size_t lower = account[0] > account[1];
+  // [lock] The record was published before: whoever sees a lock can help.
+  if (!account[lower]->state.cas_acq_rel(version[lower], reference)) return false;
+  base::fault_point(base::FaultPoint::commit_after_first_lock);
+  return account[lower ^ 1]->state.cas_acq_rel(version[lower ^ 1], reference);  // [lock]
+}
+
+[[gnu::always_inline]] inline bool lock_accounts(const Store& store, const AccountMoves& moves,
+                                                 uint64_t reference) {
+  for (const AccountMoves::Move& move : moves) {
+    Cell& account = store.cell(store.paid_cells().account(move.account));
+    if (!account.state.cas_acq_rel(move.version, reference)) return false;  // [lock]
+    if (&move == moves.begin()) base::fault_point(base::FaultPoint::commit_after_first_lock);
+  }
+  return true;
+}
+
+[[gnu::always_inline]] inline void release_account(Cell& account, uint64_t after,
+                                                   uint64_t reference, uint64_t position) {
+  write_word(account.word(kPaidAvailable), after, position);
+  base::fault_point(base::FaultPoint::commit_after_first_word);
+  // [release] The word above is visible to whoever sees the cell free.
+  account.state.cas_acq_rel(reference, position);
+  base::fault_point(base::FaultPoint::commit_after_first_release);
+}
+
+[[gnu::always_inline]] inline void write_id_entry(
+    Word* entry, const std::array<uint64_t, kPaidEntryWords>& values, uint64_t position) {
+#pragma GCC unroll 4
+  for (uint32_t i = 0; i < kPaidEntryWords; ++i) write_word(entry[i], values[i], position);
+}
+
 [[gnu::always_inline]] inline uint64_t Executor::run_payment(const PaymentRun& payment,
+                                                             const PaymentExtension* extension,
                                                              PaymentRecord& record,
                                                              uint64_t reference, uint64_t from) {
   using base::FaultPoint;
   const PaymentWords& words = payment.words;
   Cell& bucket = *payment.bucket;
-  // Locks are taken by ascending address. By index: a branch would go wrong every other time.
-  const auto& account = payment.account;
-  const size_t lower = account[0] > account[1];
-  // [lock] The record was published before: whoever sees a lock can help.
-  if (!account[lower]->state.cas_acq_rel(words.version[lower], reference)) return 0;
-  base::fault_point(FaultPoint::commit_after_first_lock);
-  if (!account[lower ^ 1]->state.cas_acq_rel(words.version[lower ^ 1], reference))
-    return 0;                                                                // [lock]
+  AccountMoves moves;
+  if (extension) moves.take(words, *extension);
+  if (!(extension ? lock_accounts(store_, moves, reference)
+                  : lock_two_accounts(payment, reference)))
+    return 0;
   if (!bucket.state.cas_acq_rel(words.bucket_version, reference)) return 0;  // [lock]
   uint64_t lease_version = 0;
   if (payment.lease) {
@@ -96,21 +131,22 @@ namespace casbook::commit {
   pass_own_claim(lsn);
   base::fault_point(FaultPoint::commit_after_decide);
 
-  write_word(account[0]->word(kPaidAvailable), payment.after[0], position);
-  base::fault_point(FaultPoint::commit_after_first_word);
-  // [release] The words above are visible to whoever sees the cell free.
-  account[0]->state.cas_acq_rel(reference, position);
-  base::fault_point(FaultPoint::commit_after_first_release);
-  write_word(account[1]->word(kPaidAvailable), payment.after[1], position);
-  account[1]->state.cas_acq_rel(reference, position);  // [release]
+  if (extension) {
+    for (const AccountMoves::Move& move : moves)
+      release_account(store_.cell(store_.paid_cells().account(move.account)), move.after, reference,
+                      position);
+  } else {
+    release_account(*payment.account[0], payment.after[0], reference, position);
+    release_account(*payment.account[1], payment.after[1], reference, position);
+  }
   if (words.gone[0] != words.gone[1]) [[unlikely]]
     write_word(bucket.word(kPaidGone), words.gone[1], position);
   write_word(bucket.word(kPaidPrints), payment.prints, position);
-  Word* const entry = payment.entry;
-  write_word(entry[0], words.id[0], position);
-  write_word(entry[1], words.id[1], position);
-  write_word(entry[2], words.answer, position);
-  write_word(entry[3], payment.content, position);
+  write_id_entry(payment.entry, {words.id[0], words.id[1], words.answer, payment.content},
+                 position);
+  if (extension && extension->shape.has_id_rest)
+    write_id_entry(first_word_of_entry(bucket, rest_entry_of(words)), rest_words_of(*extension),
+                   position);
   bucket.state.cas_acq_rel(reference, position);                                  // [release]
   if (payment.lease) payment.lease->state.cas_acq_rel(reference, lease_version);  // [release]
   if (base::mutated(base::Mutant::payment_noted_late)) note_position(record, reference, position);

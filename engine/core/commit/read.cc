@@ -67,8 +67,12 @@ Verdict judge_lock(const Store& store, uint64_t reference, uint64_t from, uint64
 // The entries of an instance as they stand, an added value as the one that it comes to. To be
 // validated.
 uint32_t load_entries(const Store& store, uint64_t reference, EntryValue* entries) {
-  if (is_payment(reference))
-    return entries_of(store, load_words(*store.find_payment(reference)), entries);
+  if (is_payment(reference)) {
+    // If its extension has been reused, the lock is a leftover and the cell's words are right.
+    PaymentImage payment;
+    const bool is_whole = load_payment(store, reference, payment) == Loaded::whole;
+    return is_whole ? entries_of(store.paid_cells(), payment, entries) : 0;
+  }
   Descriptor& descriptor = *store.find_descriptor(reference);
   const BodyPlace body = store.body_of(descriptor, descriptor.head.load_relaxed());
   const uint32_t count = body.count;

@@ -31,6 +31,8 @@ Store::Store(const arena::Mapping& mapping)
   block_lines_ = geometry.block_bytes / kUnitBytes;
   payment_lines_ = geometry.payment_blocks * block_lines_;
   payment_line_mask_ = (uint64_t{1} << std::bit_width(payment_lines_)) - 1;
+  has_payment_extensions_ =
+      has_payment_records() && mapping.header().format_version > arena::kFormatVersionPrevious;
   paid_cells_ = paid_cells_of(mapping.header());
   if (has_payment_records() &&
       mapping.header().regions[static_cast<uint32_t>(Region::descriptors)].bytes >=

@@ -69,11 +69,18 @@ class Store {
   }
   // Payments have records of their own; not so in format 7.
   bool has_payment_records() const { return payment_lines_ != 0; }
+  // Returns whether those records may have extensions, which they can from format 9 on.
+  bool has_payment_extensions() const { return has_payment_extensions_; }
   // Null when the reference names no line at which a record stands.
   PaymentRecord* find_payment(uint64_t reference) const;
   // The block in which a payment's record stands.
   uint64_t payment_block(uint64_t reference) const {
     return (reference & payment_line_mask_) >> std::countr_zero(block_lines_);
+  }
+  // Returns how many record slots its block has before it.
+  uint32_t count_slots_before(uint64_t reference) const {
+    return static_cast<uint32_t>((reference & payment_line_mask_ & (block_lines_ - 1)) /
+                                 kPaymentLines);
   }
   // Of the next use of a record, whose status says what it was used for last.
   uint64_t next_reference(const PaymentRecord& record) const {
@@ -157,6 +164,7 @@ class Store {
   std::byte* payments_;
   uint64_t payment_lines_ = 0, block_lines_ = 0;
   uint64_t payment_line_mask_ = 0;
+  bool has_payment_extensions_ = false;
   PaidCells paid_cells_;
 };
 

@@ -53,22 +53,25 @@ Try fetch_descriptor(const commit::Store& store, uint64_t lsn, uint64_t referenc
 }
 
 // From the payment record that the log slot names. `moved`: used again, so the floor has passed it.
-Try copy_payment(const commit::Store& store, uint64_t reference, commit::PaymentWords& words) {
+Try copy_payment(const commit::Store& store, uint64_t reference, commit::PaymentImage& payment) {
   const commit::Instance instance = store.find_instance(reference);
   if (!instance.status) return Try::damaged;
   // [publish] Acquire: the body.
   if (!instance.owns(instance.status->lo.load_acquire())) return Try::moved;
-  words = commit::load_words(*store.find_payment(reference));
+  const commit::Loaded loaded = commit::load_payment(store, reference, payment);
   // [recycle] Fence: the body before the second look.
   base::acquire_fence();
-  return instance.owns(instance.status->lo.load_relaxed()) ? Try::got : Try::moved;
+  if (!instance.owns(instance.status->lo.load_relaxed()) ||
+      loaded == commit::Loaded::extension_reused)
+    return Try::moved;
+  return loaded == commit::Loaded::whole ? Try::got : Try::damaged;
 }
 
 Try fetch_payment(const commit::Store& store, uint64_t lsn, uint64_t reference,
                   EncodedRecord& encoded) {
-  commit::PaymentWords words;
-  if (const Try copied = copy_payment(store, reference, words); copied != Try::got) return copied;
-  return encode_payment(store, words, lsn, encoded) ? Try::got : Try::damaged;
+  commit::PaymentImage payment;
+  if (const Try copied = copy_payment(store, reference, payment); copied != Try::got) return copied;
+  return encode_payment(store, payment, lsn, encoded) ? Try::got : Try::damaged;
 }
 
 // Slot or index of the LSN hold a later one: the floor was raised before that.
@@ -128,7 +131,7 @@ Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& rec
   }
 }
 
-bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::PaymentWords& words) {
+bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::PaymentImage& payment) {
   if (!is_above_floor(store, lsn)) return false;
   commit::LogSlot& slot = store.slot(lsn);
   // [claim] LSN, content, LSN.
@@ -137,8 +140,8 @@ bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::Payme
   base::acquire_fence();  // [claim]
   if (slot.lo.load_relaxed() != lsn) return false;
   return commit::is_reference(content) && commit::is_payment(content) &&
-         copy_payment(store, content, words) == Try::got && commit::take_checksum(words) &&
-         commit::has_places(store.paid_cells(), commit::places_of(words));
+         copy_payment(store, content, payment) == Try::got &&
+         commit::take_checksum(payment.words) && commit::has_places(store.paid_cells(), payment);
 }
 
 void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
@@ -150,6 +153,9 @@ void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
   const auto* const lines = reinterpret_cast<const std::byte*>(store.find_payment(reference));
   for (uint64_t i = 0; lines && i < commit::kPaymentLines; ++i)
     base::prefetch(lines + i * commit::kUnitBytes);
+  // The slot before it has its extension, or the previous payment, which is in the cache by now.
+  for (uint64_t i = 1; lines && i <= commit::kPaymentLines; ++i)
+    base::prefetch(lines - i * commit::kUnitBytes);
 }
 
 Fetch fetch(const commit::Store& store, uint64_t lsn, Record& record) {

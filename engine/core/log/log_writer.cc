@@ -36,12 +36,11 @@ CommitResult LogWriter::commit(const commit::WriteSet& set) {
 }
 
 // In another block, or once what a longjmp or a signal handler left half way is finished.
-commit::PaymentRecord* LogWriter::next_payment_slow() {
+commit::PaymentRecord* LogWriter::next_payment_slow(uint32_t bytes) {
   if (!committer_.admits()) return nullptr;
   if (is_payment_open_) executor().run_session(session());
-  constexpr uint32_t kBytes = sizeof(commit::PaymentRecord);
   note_newest_payment();
-  return reinterpret_cast<commit::PaymentRecord*>(payments_.reserve(kBytes, 0).words);
+  return reinterpret_cast<commit::PaymentRecord*>(payments_.reserve(bytes, 0).words);
 }
 
 // Something was in its way, or a lease says no.

@@ -27,14 +27,15 @@ class LogWriter {
   commit::CommitResult commit(const commit::WriteSet& set);
 
   // A record for the next payment, to be handed to commit_payment(): payment_commit.h.
-  // Null: the ring has no room now, or this book no such records.
-  commit::PaymentRecord* begin_payment(uint64_t& reference);
+  // Null: the ring has no room now, or this book no such records. The slots for the payment's
+  // extension are reserved before the record.
+  commit::PaymentRecord* begin_payment(uint64_t& reference, uint32_t extension_slots = 0);
   // LINEARIZATION POINT: the claim in Executor::claim_payment(). 0: a conflict, a refusal by the
   // lease, or the end of the term; nothing has changed.
   // Precondition: this session has committed nothing since it read the payment's term from the
   // gate.
   uint64_t commit_payment(const commit::PaymentRun& payment, commit::PaymentRecord& record,
-                          uint64_t reference);
+                          uint64_t reference, const commit::PaymentExtension* extension = nullptr);
 
   uint64_t agreed_value(const commit::CommitResult& result, uint32_t entry) const {
     return committer_.agreed_value(result.descriptor, entry);
@@ -48,7 +49,7 @@ class LogWriter {
  private:
   // From the descriptor: what an earlier commit, or the slot's last owner, left to be copied.
   bool copy_record(uint32_t descriptor, uint64_t lsn);
-  [[gnu::cold]] commit::PaymentRecord* next_payment_slow();
+  [[gnu::cold]] commit::PaymentRecord* next_payment_slow(uint32_t bytes);
   [[gnu::cold]] uint64_t finish_payment(uint64_t reference);
   void note_newest_payment();
   bool record(const commit::WriteSet& set, const commit::CommitResult& result);

@@ -8,15 +8,17 @@
 
 namespace casbook::log {
 
-[[gnu::always_inline]] inline commit::PaymentRecord* LogWriter::begin_payment(uint64_t& reference) {
+[[gnu::always_inline]] inline commit::PaymentRecord* LogWriter::begin_payment(
+    uint64_t& reference, uint32_t extension_slots) {
+  const uint32_t bytes = (1 + extension_slots) * uint32_t{sizeof(commit::PaymentRecord)};
   commit::PaymentRecord* record = nullptr;
   if (!is_payment_open_ && committer_.admits()) [[likely]]
-    record = reinterpret_cast<commit::PaymentRecord*>(
-        payments_.try_reserve(sizeof(commit::PaymentRecord)));
+    record = reinterpret_cast<commit::PaymentRecord*>(payments_.try_reserve(bytes));
   if (!record) [[unlikely]]
-    record = next_payment_slow();
+    record = next_payment_slow(bytes);
   if (!record) [[unlikely]]
     return nullptr;
+  record += extension_slots;
   is_payment_open_ = true;
   reference = store_.next_reference(*record);
   // [recycle] Release and fence: as in Committer::publish().
@@ -27,14 +29,16 @@ namespace casbook::log {
   return record;
 }
 
-[[gnu::always_inline]] inline uint64_t LogWriter::commit_payment(const commit::PaymentRun& payment,
-                                                                 commit::PaymentRecord& record,
-                                                                 uint64_t reference) {
+[[gnu::always_inline]] inline uint64_t LogWriter::commit_payment(
+    const commit::PaymentRun& payment, commit::PaymentRecord& record, uint64_t reference,
+    const commit::PaymentExtension* extension) {
+  if (extension) commit::store_extension(store_, *extension, record, reference);
   commit::store_words(record, payment.words);
   // [publish] Release: from here on helpers may run it.
   record.status.lo.store_release(commit::make_payment_status(reference, commit::State::undecided));
   base::fault_point(base::FaultPoint::commit_after_publish);
-  uint64_t position = executor().run_payment(payment, record, reference, committer_.next_lsn());
+  uint64_t position =
+      executor().run_payment(payment, extension, record, reference, committer_.next_lsn());
   if (position == 0) [[unlikely]] {
     position = finish_payment(reference);
     if (position == 0) return 0;
@@ -43,9 +47,10 @@ namespace casbook::log {
   base::fault_point(base::FaultPoint::commit_after_release);
   // The next one's lines are on their way while the caller goes on.
   const auto* const next = reinterpret_cast<const std::byte*>(&record + 1);
-  base::prefetch_for_write(next);
-  base::prefetch_for_write(next + commit::kUnitBytes);
-  base::prefetch_for_write(next + 2 * commit::kUnitBytes);
+  const uint64_t lines = (extension ? 2 : 1) * commit::kPaymentLines;
+#pragma GCC unroll 6
+  for (uint64_t line = 0; line < lines; ++line)
+    base::prefetch_for_write(next + line * commit::kUnitBytes);
   committer_.note_payment(position);
   CASBOOK_TRACE(commit, session(), position, 7u);
   return position;

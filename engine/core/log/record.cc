@@ -138,27 +138,30 @@ void read_descriptor(const commit::Store& store, commit::Descriptor& descriptor,
   for (uint32_t i = 0; i < record.note_count; ++i) record.notes[i] = body.note[i].load_relaxed();
 }
 
-bool encode_payment(const commit::Store& store, commit::PaymentWords& words, uint64_t lsn,
+bool encode_payment(const commit::Store& store, commit::PaymentImage& payment, uint64_t lsn,
                     EncodedRecord& record) {
-  return commit::take_checksum(words) && expand_payment(store.paid_cells(), words, lsn, record);
+  return commit::take_checksum(payment.words) &&
+         expand_payment(store.paid_cells(), payment, lsn, record);
 }
 
 // In place: recovery and every reader of the log pay this for every payment.
 [[gnu::flatten]] bool expand_payment(const commit::PaidCells& paid,
-                                     const commit::PaymentWords& words, uint64_t lsn,
+                                     const commit::PaymentImage& payment, uint64_t lsn,
                                      EncodedRecord& record) {
   // Without agreed values the changes are the entries as they stand.
   uint64_t* const changes = record.words + kRecordHeadWords;
-  const size_t change_words = size_t{4} * commit::entries_of(paid, words, changes);
-  commit::notes_of(words, changes + change_words);
+  const size_t change_words = size_t{4} * commit::entries_of(paid, payment, changes);
+  if (change_words == 0) return false;
+  const commit::PaymentWords& words = payment.words;
+  const uint32_t note_count = commit::notes_of(payment, changes + change_words);
   RecordImage image{.head = {},
                     .changes = {changes, change_words},
-                    .notes = {changes + change_words, commit::kPaymentNotes}};
+                    .notes = {changes + change_words, note_count}};
   seal(image, Kind::payment, Position::of(commit::term_of(words), lsn).value,
        static_cast<uint64_t>(commit::date_of(words)));
   std::copy_n(image.head, kRecordHeadWords, record.words);
   record.count = image.words();
-  return change_words != 0;
+  return true;
 }
 
 }  // namespace casbook::log

@@ -13,7 +13,7 @@
 
 #include <casbook/types.h>
 
-#include "commit/store.h"
+#include "commit/payment_entries.h"
 #include "commit/write_set.h"
 
 namespace casbook::log {
@@ -112,7 +112,7 @@ void read_descriptor(const commit::Store& store, commit::Descriptor& descriptor,
                      Record& record);
 
 // Encodes the record that a payment record stands for, from its words. False: they are damaged.
-bool encode_payment(const commit::Store& store, commit::PaymentWords& words, uint64_t lsn,
+bool encode_payment(const commit::Store& store, commit::PaymentImage& payment, uint64_t lsn,
                     EncodedRecord& record);
 
 // One entry, resolved; `agreed` is read for judged entries only.

@@ -22,8 +22,9 @@ std::string expected(const char* what, const std::string& text) {
   return std::string("expected ") + what + ", got " + base::quoted(text);
 }
 
+template <class Id>
 std::string check_id(const std::string& text) {
-  auto parsed = ExternalId::parse(text);
+  auto parsed = Id::parse(text);
   return parsed ? "" : parsed.error().detail;
 }
 
@@ -72,12 +73,19 @@ void add_csv(CLI::App& command, bool& as_csv) {
 
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose) {
-  return command.add_option(name, id, purpose)->type_name("ID")->check(check_id, "", "");
+  return command.add_option(name, id, purpose)->type_name("ID")->check(check_id<AccountId>, "", "");
+}
+
+CLI::Option* add_payment_id(CLI::App& command, const std::string& name, std::string& id,
+                            const std::string& purpose) {
+  return command.add_option(name, id, purpose)->type_name("ID")->check(check_id<PaymentId>, "", "");
 }
 
 CLI::Option* add_ids(CLI::App& command, const std::string& name, std::vector<std::string>& ids,
                      const std::string& purpose) {
-  return command.add_option(name, ids, purpose)->type_name("ID")->check(check_id, "", "");
+  return command.add_option(name, ids, purpose)
+      ->type_name("ID")
+      ->check(check_id<AccountId>, "", "");
 }
 
 CLI::Option* add_whole_number(CLI::App& command, const std::string& name, uint64_t& number,

@@ -31,9 +31,12 @@ CLI::App& add_with_book(Menu& menu, CLI::App& parent, const CommandText& text,
   return command;
 }
 void add_csv(CLI::App& command, bool& as_csv);
-// An account or payment id: 1 to 40 bytes. Positional unless `name` begins with dashes.
+// An account's id: 1 to 40 bytes. Positional unless `name` begins with dashes.
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose);
+// The same for a payment's ID, which has 1 to 128 bytes.
+CLI::Option* add_payment_id(CLI::App& command, const std::string& name, std::string& id,
+                            const std::string& purpose);
 // Any number of positional ids. CLI11 takes "[a,b]" for two of them: see Common::bracketed_words.
 CLI::Option* add_ids(CLI::App& command, const std::string& name, std::vector<std::string>& ids,
                      const std::string& purpose);
@@ -52,7 +55,7 @@ CLI::Option* add_duration(CLI::App& command, const std::string& name,
 CLI::Option* add_amount(CLI::App& command, const std::string& name, std::string& amount,
                         const std::string& purpose);
 
-// Precondition: add_id() checked the text.
+// Precondition: add_id() or add_payment_id() checked the text.
 AccountId account_id(const std::string& text);
 PaymentId payment_id(const std::string& text);
 

@@ -16,8 +16,9 @@ Error wrong(const char* part, const char* wanted, std::string_view text) {
                             base::quoted(text));
 }
 
-Result<void> parse_id(const char* part, std::string_view text, ExternalId& into) {
-  const auto id = ExternalId::parse(text);
+template <class Id>
+Result<void> parse_id(const char* part, std::string_view text, Id& into) {
+  const auto id = Id::parse(text);
   if (!id) {
     // The detail begins with the word "id", which must not be repeated.
     std::string name = part;
@@ -70,7 +71,7 @@ Result<void> parse_kind(const OrderText& text, Order& order) {
   if (order.kind != PaymentKind::payment && !text.link_id.empty())
     return wrong("link id", "no value unless the payment kind is payment", text.link_id);
   if (order.kind == PaymentKind::capture || order.kind == PaymentKind::refund)
-    return parse_id("related id", text.related_id, order.related.value);
+    return parse_id("related id", text.related_id, order.related);
   if (text.related_id.empty()) return {};
   return wrong("related id", "no value unless the payment kind is capture or refund",
                text.related_id);
@@ -80,15 +81,13 @@ Result<void> parse_accounts(const OrderText& text, Order& order) {
   const bool is_one_sided = order.postings != 0 || order.kind == PaymentKind::hold;
   const bool has_debit = order.postings == 0 || !text.debit_account.empty();
   if (has_debit)
-    if (auto read = parse_id("debit account", text.debit_account, order.debit.emplace().value);
-        !read)
+    if (auto read = parse_id("debit account", text.debit_account, order.debit.emplace()); !read)
       return read;
   if (is_one_sided && has_debit) {
     if (text.credit_account.empty()) return {};
     return wrong("credit account", "no value in a hold or in a debit posting", text.credit_account);
   }
-  if (auto read = parse_id("credit account", text.credit_account, order.credit.emplace().value);
-      !read)
+  if (auto read = parse_id("credit account", text.credit_account, order.credit.emplace()); !read)
     return read;
   if (order.debit != order.credit) return {};
   return base::bad_argument("credit account: expected a different account from the debit account");
@@ -98,8 +97,7 @@ Result<void> parse_accounts(const OrderText& text, Order& order) {
 
 Result<Order> parse_order_head(const OrderText& text) {
   Order order;
-  if (auto read = parse_id("payment id", text.payment_id, order.id.value); !read)
-    return read.error();
+  if (auto read = parse_id("payment id", text.payment_id, order.id); !read) return read.error();
   // A script writes 7.0 in a column that has empty cells.
   const std::string_view code =
       text.code.substr(0, text.code.size() - (text.code.ends_with(".0") ? 2 : 0));

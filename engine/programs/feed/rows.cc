@@ -30,6 +30,10 @@ std::string as_utf8(std::string_view bytes) {
 Json cell_of(const ExternalId& id) {
   return id.kind() == ExternalId::Kind::none ? Json() : Json(as_utf8(id.text()));
 }
+// A long ID has one spelling, by which users search. Its digest is only the book's own key.
+Json canonical_cell_of(const PaymentId& id) {
+  return cell_of(id.value.has_digest() ? id.value : id.value.canonical());
+}
 Json cell_of(Position position) { return std::to_string(position.value); }
 Json cell_of(std::optional<Amount> amount, const AccountInfo& account) {
   return amount ? Json(format_amount(*amount, account.scale)) : Json();
@@ -58,7 +62,7 @@ Json account_row(const AccountInfo& account) {
 
 Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
   const bool is_open = hold.state == HoldState::open;
-  return {{"canonical_id", cell_of(hold.id.value.canonical())},
+  return {{"canonical_id", canonical_cell_of(hold.id)},
           {"account", cell_of(account.id.value)},
           {"state", hold_state_name(hold.state)},
           {"captured", cell_of(hold.captured, account)},
@@ -111,9 +115,9 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
       {{"position", cell_of(payment.position)},
        {"item", item},
        {"id", cell_of(payment.id.value)},
-       {"canonical_id", cell_of(payment.id.value.canonical())},
+       {"canonical_id", canonical_cell_of(payment.id)},
        {"kind", payment_kind_name(payment.kind)},
-       {"related", cell_of(payment.related.value.canonical())},
+       {"related", canonical_cell_of(payment.related)},
        {"booked_at", cli::format_time(payment.time_ms)},
        {"code", payment.code},
        {"user_data", cell_of(payment.user_data)},

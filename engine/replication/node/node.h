@@ -87,6 +87,7 @@ class Node {
   const BookStanding& book() const { return parts_.standing; }
   const raft::Consensus& consensus() const { return parts_.consensus; }
   const raft::Rules& rules() const { return parts_.rules(); }
+  bool are_members_current() const { return parts_.are_members_current(); }
   const transport::Transport& transport() const { return *parts_.transport; }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }

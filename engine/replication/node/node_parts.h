@@ -1,6 +1,8 @@
 // What outlives the roles of a node, and what each role works with. The Node owns it.
 #pragma once
 
+#include <algorithm>
+
 #include "base/clock.h"
 #include "node/book_standing.h"
 #include "node/laggards.h"
@@ -36,6 +38,12 @@ struct NodeParts {
   bool is_there(uint64_t node) const {
     const int64_t heard_ns = transport->heard_ns(node);
     return heard_ns != 0 && now_ns - heard_ns < election_timeout_ns();
+  }
+  // Returns whether no member runs release 0.2. One that this run has not met may be running it.
+  bool are_members_current() const {
+    return std::ranges::all_of(rules().configuration().servers, [this](const raft::Server& server) {
+      return server.id == options.self.id || transport->reads_packed_entries(server.id);
+    });
   }
   void send(const Outgoing& message) const { transport->send({&message, 1}, now_ns); }
 

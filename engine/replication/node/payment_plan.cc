@@ -6,14 +6,23 @@ namespace casbook::replicate {
 
 namespace {
 
-commit::Word& first_word_of_entry(commit::Cell& bucket, uint64_t entry) {
-  return bucket.word(commit::kPaidEntry + commit::kPaidEntryWords * static_cast<uint32_t>(entry));
-}
-
 // [release] Acquire: the words that are compared next belong to this version. If they change later,
 // so does the version, and the commit's lock fails.
 bool has_version(const commit::Cell& cell, uint64_t version) {
   return !commit::is_reference(version) && cell.state.load_acquire() == version;
+}
+
+bool has_balance(const commit::Store& store, uint64_t account, uint64_t version, uint64_t before) {
+  commit::Cell& cell = store.cell(store.paid_cells().account(account));
+  return has_version(cell, version) &&
+         cell.word(commit::kPaidAvailable).lo.load_relaxed() == before;
+}
+
+bool has_former_words(const commit::Word* entry,
+                      const uint64_t (&former)[commit::kPaidEntryWords]) {
+  for (uint32_t i = 0; i < commit::kPaidEntryWords; ++i)
+    if (entry[i].lo.load_relaxed() != former[i]) return false;
+  return true;
 }
 
 bool plan_accounts(const commit::Store& store, const commit::PaymentPlaces& places,
@@ -23,53 +32,71 @@ bool plan_accounts(const commit::Store& store, const commit::PaymentPlaces& plac
   run.account[1] = &store.cell(store.paid_cells().account(places.credited));
   run.after[0] = words.before[0] - words.amount;
   run.after[1] = words.before[1] + words.amount;
-  for (size_t side = 0; side < 2; ++side) {
-    commit::Cell& account = *run.account[side];
-    if (!has_version(account, words.version[side])) return false;
-    if (account.word(commit::kPaidAvailable).lo.load_relaxed() != words.before[side]) return false;
-  }
-  return true;
+  return has_balance(store, places.debited, words.version[0], words.before[0]) &&
+         has_balance(store, places.credited, words.version[1], words.before[1]);
 }
 
 bool plan_id_entry(const commit::Store& store, const commit::PaymentPlaces& places,
-                   commit::PaymentRun& run) {
+                   const commit::PaymentExtension* extension, commit::PaymentRun& run) {
   const commit::PaidCells& paid = store.paid_cells();
   const commit::PaymentWords& words = run.words;
   commit::Cell& bucket = store.cell(paid.bucket(places.bucket));
   run.bucket = &bucket;
-  run.entry = &first_word_of_entry(bucket, places.entry);
-  run.prints = paid.id_bucket.with_print(words.prints, static_cast<uint32_t>(places.entry),
-                                         commit::print_of(words));
-  run.content = commit::hash_content(words);
+  run.entry = commit::first_word_of_entry(bucket, places.entry);
+  run.prints = commit::prints_after(paid.id_bucket, words, extension);
+  run.content = commit::hash_content(words, extension);
   if (!has_version(bucket, words.bucket_version)) return false;
   if (bucket.word(commit::kPaidPrints).lo.load_relaxed() != words.prints) return false;
   const bool moves_gone = words.gone[0] != words.gone[1];
   if (moves_gone && bucket.word(commit::kPaidGone).lo.load_relaxed() != words.gone[0]) return false;
-  for (uint32_t i = 0; i < commit::kPaidEntryWords; ++i)
-    if (run.entry[i].lo.load_relaxed() != words.former[i]) return false;
-  return true;
+  return has_former_words(run.entry, words.former);
+}
+
+// Precondition: the version of the bucket has been compared.
+bool matches_extension(const commit::Store& store, const commit::PaymentExtension& extension,
+                       const commit::PaymentRun& run) {
+  if (!store.has_payment_extensions()) return false;
+  for (const commit::PaidPosting& posting :
+       std::span(extension.further, extension.shape.postings - 2))
+    if (!has_balance(store, posting.account, posting.version, posting.before)) return false;
+  return !extension.shape.has_id_rest ||
+         has_former_words(
+             commit::first_word_of_entry(*run.bucket, commit::rest_entry_of(run.words)),
+             extension.former_rest);
 }
 
 }  // namespace
 
-void prefetch_payment(const commit::Store& store, const commit::PaymentWords& words) {
+void prefetch_payment(const commit::Store& store, const commit::PaymentImage& payment) {
   const commit::PaidCells& paid = store.paid_cells();
-  const commit::PaymentPlaces places = commit::places_of(words);
-  if (!commit::has_places(paid, places)) return;
+  if (!commit::has_places(paid, payment)) return;
+  const commit::PaymentPlaces places = commit::places_of(payment.words);
   commit::Cell& bucket = store.cell(paid.bucket(places.bucket));
   base::prefetch_for_write(&store.cell(paid.account(places.debited)));
   base::prefetch_for_write(&store.cell(paid.account(places.credited)));
   base::prefetch_for_write(&bucket);
-  base::prefetch_for_write(&first_word_of_entry(bucket, places.entry));
+  base::prefetch_for_write(commit::first_word_of_entry(bucket, places.entry));
+  const commit::PaymentExtension* const extension = commit::extension_of(payment);
+  if (!extension) return;
+  for (const commit::PaidPosting& posting :
+       std::span(extension->further, extension->shape.postings - 2))
+    base::prefetch_for_write(&store.cell(paid.account(posting.account)));
+  if (extension->shape.has_id_rest)
+    base::prefetch_for_write(
+        commit::first_word_of_entry(bucket, commit::rest_entry_of(payment.words)));
 }
 
-bool plan_payment(const commit::Store& store, const commit::PaymentWords& words,
+bool plan_payment(const commit::Store& store, const commit::PaymentImage& payment,
                   commit::PaymentRun& run) {
   const commit::PaidCells& paid = store.paid_cells();
+  if (!store.has_payment_records() || !commit::has_places(paid, payment)) return false;
+  const commit::PaymentWords& words = payment.words;
   const commit::PaymentPlaces places = commit::places_of(words);
-  if (!store.has_payment_records() || !commit::has_places(paid, places)) return false;
+  const commit::PaymentExtension* const extension = commit::extension_of(payment);
   run.words = words;
-  if (!plan_accounts(store, places, run) || !plan_id_entry(store, places, run)) return false;
+  if (!plan_accounts(store, places, run) || !plan_id_entry(store, places, extension, run))
+    return false;
+  if (extension && !matches_extension(store, *extension, run)) return false;
   run.lease = nullptr;
   if (places.lease_plus_1 == 0) return true;
   run.lease = &store.cell(paid.lease(places.lease_plus_1 - 1));

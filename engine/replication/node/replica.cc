@@ -132,14 +132,16 @@ Result<void> Replica::apply_record(const journal::BodyReader& body,
   return {};
 }
 
-// R4. Returns the position of the commit, or 0 if nothing has changed. Its linearization point and
-// its crash windows are those of LogWriter::commit_payment().
-uint64_t Replica::try_commit_payment(const commit::PaymentWords& words) {
+// R4. Returns the position of the commit, or 0 if nothing has changed. It has the linearization
+// point and the crash windows of LogWriter::commit_payment().
+uint64_t Replica::try_commit_payment(const commit::PaymentImage& payment) {
   commit::PaymentRun run;
-  if (!plan_payment(store_, words, run)) return 0;
+  if (!plan_payment(store_, payment, run)) return 0;
   uint64_t reference = 0;
-  commit::PaymentRecord* const record = writer_.begin_payment(reference);
-  return record ? writer_.commit_payment(run, *record, reference) : 0;
+  commit::PaymentRecord* const record =
+      writer_.begin_payment(reference, commit::count_extension_slots(payment.words));
+  if (!record) return 0;
+  return writer_.commit_payment(run, *record, reference, commit::extension_of(payment));
 }
 
 // Checks that a record at this position may be committed next, and follows its term.

@@ -61,7 +61,7 @@ class Replica {
   Replica(const commit::Store& store, arena::Attachment& attachment, uint32_t session);
   Result<void> apply_record(const journal::BodyReader& body, const journal::BodyRecord& record);
   Result<void> admit_next(Position position);
-  uint64_t try_commit_payment(const commit::PaymentWords& words);
+  uint64_t try_commit_payment(const commit::PaymentImage& payment);
   Result<void> commit_next(std::span<const uint64_t> words, Position position);
   Result<void> compare_held(std::span<const uint64_t> words) const;
   void count();

@@ -91,7 +91,7 @@ TransitReport read_transit(const api::Core& core, bool lists_crossings) {
     if (cell.is_open() && cell.payee_group() != 0)
       report.open.push_back({.peer = cell.payee_group(),
                              .attempt = cell.image.word_version[book::kHoldInfo],
-                             .id = base::quoted(cell.id().value.text())});
+                             .id = base::quoted(table.id_of(cell).value.text())});
     if (cell.state() == book::kDecisionState && !table.is_free(cell, 0))
       note_decision(cell, ledgers, report);
     return true;

@@ -6,7 +6,7 @@ namespace casbook::sharding {
 
 namespace {
 
-constexpr ptrdiff_t kCreditsPerMessage = 128;  // of up to 330 bytes
+constexpr ptrdiff_t kCreditsPerMessage = 128;  // of up to 465 bytes
 constexpr std::chrono::seconds kCourierPatience{2};
 // When no crossing has followed for so long, a message of its own frees the last decisions.
 constexpr std::chrono::milliseconds kSettlePause{50};

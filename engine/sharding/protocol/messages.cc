@@ -24,12 +24,20 @@
 
 namespace casbook {
 
+// A long ID is its digest followed by its bytes, so that release 0.2 reads the digest.
 inline void to_json(nlohmann::json& json, const ExternalId& id) {
-  json = {id.kind(), id.size(), id.words()};
+  json = {id.kind(), std::min<uint32_t>(id.size(), kIdBytesMax), id.words()};
+  if (id.has_digest())
+    json.push_back(nlohmann::json::binary({id.long_text().begin(), id.long_text().end()}));
 }
 inline void from_json(const nlohmann::json& json, ExternalId& id) {
   id = ExternalId::of_words(json.at(0), json.at(1), json.at(2));
   if (id.kind() == ExternalId::Kind::none) throw std::invalid_argument("empty ID");
+  if (json.size() <= 3) return;
+  const auto& bytes = json.at(3).get_binary();
+  const auto whole = ExternalId::parse(std::string(bytes.begin(), bytes.end()));
+  if (!whole || *whole != id) throw std::invalid_argument("an ID does not match its digest");
+  id = *whole;
 }
 
 namespace book {

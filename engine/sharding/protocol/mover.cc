@@ -35,7 +35,7 @@ std::vector<SlotContents> split_cargo(const SlotContents& contents) {
       (pages.back().*items).push_back(item);
     }
   };
-  add(&SlotContents::accounts, 160), add(&SlotContents::holds, 170), add(&SlotContents::ids, 72),
+  add(&SlotContents::accounts, 160), add(&SlotContents::holds, 310), add(&SlotContents::ids, 72),
       add(&SlotContents::leases, 170);
   pages.back().date_floor_ms = contents.date_floor_ms;
   return pages;

@@ -137,6 +137,7 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
   put(kHoldContent, moved.content), put(kHoldCode, moved.code);
   put(kHoldPlacedMs, moved.placed_ms), put(kHoldEndedMs, moved.ended_ms);
   for (uint32_t i = 0; i < moved.id.words().size(); ++i) put(kHoldKey + i, moved.id.words()[i]);
+  if (auto added = holds_.add_id_text(set_, {moved.id}); !added) return added.error();
   return is_open ? plan_open_hold(*account, *cell, moved) : Planned::last;
 }
 

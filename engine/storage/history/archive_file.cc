@@ -227,7 +227,7 @@ bool ArchiveWriter::add_to_frame(std::span<const uint64_t> record) {
     room_.resize(kFrameBytesMax / sizeof(uint64_t));
     pending_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
   }
-  if (commit::PaymentWords payment; log::find_payment_words(paid_, record, payment))
+  if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
     return pending_->add(payment, position_in(record).lsn());
   return pending_->add(record);
 }

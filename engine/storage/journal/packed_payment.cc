@@ -3,6 +3,7 @@
 #include <array>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -14,11 +15,15 @@ constexpr uint8_t kIsPayment = 1;
 constexpr uint8_t kHasEvicted = 2;
 constexpr uint8_t kHasRare = 4;
 constexpr uint8_t kIsCreditFirst = 8;
-constexpr uint8_t kAllPaymentFlags = 15;
+constexpr uint8_t kHasExtension = 16;
+constexpr uint8_t kAllPaymentFlags = 31;
 
 using CommonNumbers = std::array<uint64_t, 14>;
 using EvictedNumbers = std::array<uint64_t, 4>;
 using RareNumbers = std::array<uint64_t, 8>;
+using ShapeNumbers = std::array<uint64_t, 2>;
+using PostingNumbers = std::array<uint64_t, 4>;
+using IdRestNumbers = std::array<uint64_t, 8>;
 
 constexpr uint64_t fold_sign(uint64_t value) { return value << 1 ^ (0 - (value >> 63)); }
 constexpr uint64_t unfold_sign(uint64_t value) { return value >> 1 ^ (0 - (value & 1)); }
@@ -81,7 +86,72 @@ bool take_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kCount
   return true;
 }
 
+std::byte* put_text(const uint64_t* words, size_t size, std::byte* to) {
+  std::memcpy(to, words, size);
+  return to + size;
+}
+
+// Fills the rest of the words with zeros.
+bool take_text(std::span<const std::byte>& bytes, size_t size, std::span<uint64_t> words) {
+  if (size > bytes.size()) return false;
+  std::ranges::fill(words.subspan(size / sizeof(uint64_t)), 0);
+  std::ranges::copy(bytes.first(size), std::as_writable_bytes(words).begin());
+  bytes = bytes.subspan(size);
+  return true;
+}
+
 }  // namespace
+
+std::byte* PaymentCoder::encode_extension(const commit::PaymentImage& payment, Position position,
+                                          std::byte* to) {
+  const commit::PaymentExtension& extension = payment.extension;
+  const commit::ExtensionShape shape = extension.shape;
+  CASBOOK_ASSERT(shape.is_valid());
+  to =
+      put_numbers(ShapeNumbers{shape.pack(), extension.credited_amount ^ payment.words.amount}, to);
+  for (const commit::PaidPosting& posting : std::span(extension.further, shape.postings - 2))
+    to = put_numbers(PostingNumbers{posting.account, posting.amount, fold_sign(posting.before),
+                                    subtract_from(position.value, posting.version)},
+                     to);
+  if (shape.has_id_rest) {
+    IdRestNumbers rest{};
+    for (size_t i = 0; i < commit::kIdRestWords; ++i)
+      rest[i] = extension.id_rest[i] ^ std::exchange(id_rest_[i], extension.id_rest[i]);
+    std::ranges::copy(extension.former_rest, rest.begin() + commit::kIdRestWords);
+    to = put_numbers(rest, to);
+  }
+  to = put_text(extension.id_text, shape.id_text_bytes, to);
+  return put_text(extension.reference, shape.reference_bytes, to);
+}
+
+bool PaymentCoder::decode_extension(std::span<const std::byte>& bytes, Position position,
+                                    commit::PaymentImage& payment) {
+  commit::PaymentExtension& extension = payment.extension;
+  ShapeNumbers head;
+  if (!take_numbers(bytes, head)) return false;
+  const auto shape = commit::ExtensionShape::unpack(static_cast<uint32_t>(head[0]));
+  if (!shape.is_valid() || shape.pack() != head[0]) return false;
+  extension.shape = shape;
+  extension.credited_amount = head[1] ^ payment.words.amount;
+  for (commit::PaidPosting& posting : std::span(extension.further, shape.postings - 2)) {
+    PostingNumbers numbers;
+    if (!take_numbers(bytes, numbers)) return false;
+    posting = {.account = numbers[0],
+               .amount = numbers[1],
+               .version = subtract_from(position.value, numbers[3]),
+               .before = unfold_sign(numbers[2])};
+  }
+  if (shape.has_id_rest) {
+    IdRestNumbers rest;
+    if (!take_numbers(bytes, rest) || rest.back() != 0) return false;
+    for (size_t i = 0; i < commit::kIdRestWords; ++i) extension.id_rest[i] = id_rest_[i] ^= rest[i];
+    std::copy_n(rest.begin() + commit::kIdRestWords, commit::kPaidEntryWords,
+                extension.former_rest);
+  }
+  return take_text(bytes, shape.id_text_bytes, {extension.id_text, shape.id_text_words()}) &&
+         take_text(bytes, shape.reference_bytes,
+                   {extension.reference, commit::count_reference_words(shape.reference_bytes)});
+}
 
 void PaymentCoder::remember(const commit::PaymentWords& words) {
   answer_ = words.answer;
@@ -89,9 +159,10 @@ void PaymentCoder::remember(const commit::PaymentWords& words) {
   id_[1] = words.id[1];
 }
 
-size_t PaymentCoder::encode(const commit::PaymentWords& words, Position position,
+size_t PaymentCoder::encode(const commit::PaymentImage& payment, Position position,
                             std::span<std::byte> into) {
-  CASBOOK_ASSERT(into.size() >= kPackedPaymentBytesMax);
+  const commit::PaymentWords& words = payment.words;
+  CASBOOK_ASSERT(into.size() >= packed_bytes_max(words));
   CASBOOK_ASSERT(commit::term_of(words) == position.term());
   const commit::PaymentPlaces places = commit::places_of(words);
   const CommonNumbers common{words.id[0] ^ id_[0],
@@ -130,13 +201,18 @@ size_t PaymentCoder::encode(const commit::PaymentWords& words, Position position
     flags |= kHasRare;
     end = put_numbers(rare, end);
   }
+  if (commit::is_extended(words)) {
+    flags |= kHasExtension;
+    end = encode_extension(payment, position, end);
+  }
   into[0] = std::byte{flags};
   remember(words);
   return static_cast<size_t>(end - into.data());
 }
 
 bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
-                          commit::PaymentWords& words) {
+                          commit::PaymentImage& payment) {
+  commit::PaymentWords& words = payment.words;
   if (bytes.empty() || position.term() > kTermMax) return false;
   const auto flags = static_cast<uint8_t>(bytes[0]);
   if (!(flags & kIsPayment) || flags > kAllPaymentFlags) return false;
@@ -150,11 +226,11 @@ bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
   const auto [id_0, id_1, answer, amount, debited, credited, before_0, before_1, version_0,
               version_1, bucket_and_entry, bucket_version, prints, print] = common;
   const auto [code, data_0, data_1, lease_plus_1, token, gone, gone_change, reserved] = rare;
-  const commit::PaymentPlaces places{.debited = debited,
-                                     .credited = credited,
-                                     .bucket = bucket_and_entry >> 3,
-                                     .entry = bucket_and_entry & 7,
-                                     .lease_plus_1 = lease_plus_1};
+  commit::PaymentPlaces places{.debited = debited,
+                               .credited = credited,
+                               .bucket = bucket_and_entry >> 3,
+                               .entry = bucket_and_entry & 7,
+                               .lease_plus_1 = lease_plus_1};
   if ((debited | credited) > commit::kAccountMask || places.bucket > commit::kBucketMask ||
       lease_plus_1 > commit::kLeaseMask || print > UINT16_MAX || code > UINT32_MAX ||
       (gone | gone_change) > commit::kGoneMask || reserved != 0)
@@ -172,6 +248,10 @@ bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
            .prints = prints,
            .former = {evicted[0], evicted[1], xor_with(answer ^ answer_, evicted[2]), evicted[3]},
            .gone = {gone, gone ^ gone_change}};
+  if (flags & kHasExtension) {
+    if (!decode_extension(bytes, position, payment)) return false;
+    places.extension_slots = payment.extension.shape.slots();
+  }
   commit::set_places(words, places);
   remember(words);
   return true;

@@ -1,7 +1,8 @@
 // The bytes of one payment in a packed body. FORMAT.md, "Packed records", has the tables.
 //
-// A payment is a byte of flags and up to three groups of numbers. Each number takes only the bytes
-// that it needs, and most are stored as the difference to something that the reader knows.
+// A payment is a byte of flags, up to three groups of numbers, and perhaps an extension. Each
+// number takes only the bytes that it needs, and most are stored as the difference to something
+// that the reader knows.
 #pragma once
 
 #include <span>
@@ -13,22 +14,31 @@
 namespace casbook::journal {
 
 // With 8 bytes to spare, because each number is stored as a whole word.
-constexpr size_t kPackedPaymentBytesMax = 1 + 13 + 26 * 8 + 8;
+constexpr size_t kPackedWordsBytesMax = 1 + 13 + 26 * 8 + 8;
+constexpr size_t kPackedExtensionBytesMax = 17 + 34 * 8 + kPaymentIdBytesMax + kReferenceBytesMax;
+constexpr size_t packed_bytes_max(const commit::PaymentWords& words) {
+  return kPackedWordsBytesMax + (commit::is_extended(words) ? kPackedExtensionBytesMax : 0);
+}
 
 // Encoder and decoder of one body. It remembers the previous payment.
 class PaymentCoder {
  public:
   // Returns the number of bytes. The first of them is not 0.
-  // Precondition: `into` has kPackedPaymentBytesMax bytes, and the words are of that term.
-  size_t encode(const commit::PaymentWords& words, Position position, std::span<std::byte> into);
-  // Takes a payment off the front of `bytes`, which are input. Returns false if there is none.
-  bool decode(std::span<const std::byte>& bytes, Position position, commit::PaymentWords& words);
+  // Precondition: `into` has packed_bytes_max() bytes, and the payment has that term.
+  size_t encode(const commit::PaymentImage& payment, Position position, std::span<std::byte> into);
+  // Takes a payment off the front of `bytes`, which are input. Returns false if they are invalid.
+  bool decode(std::span<const std::byte>& bytes, Position position, commit::PaymentImage& payment);
 
  private:
+  std::byte* encode_extension(const commit::PaymentImage& payment, Position position,
+                              std::byte* to);
+  bool decode_extension(std::span<const std::byte>& bytes, Position position,
+                        commit::PaymentImage& payment);
   void remember(const commit::PaymentWords& words);
 
   uint64_t answer_ = 0;
   uint64_t id_[2] = {};
+  uint64_t id_rest_[commit::kIdRestWords] = {};  // of the last payment that had one
 };
 
 }  // namespace casbook::journal

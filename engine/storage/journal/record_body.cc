@@ -85,13 +85,13 @@ bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
   return true;
 }
 
-bool BodyWriter::add(const commit::PaymentWords& words, uint64_t lsn, size_t bytes_max) {
+bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max) {
   CASBOOK_ASSERT(form_ == BodyForm::packed);
-  CASBOOK_ASSERT(commit::has_places(paid_, commit::places_of(words)));
-  if (used_ + kPackedPaymentBytesMax > room_.size()) return false;
-  const Position position = Position::of(commit::term_of(words), lsn);
+  CASBOOK_ASSERT(commit::has_places(paid_, payment));
+  if (used_ + packed_bytes_max(payment.words) > room_.size()) return false;
+  const Position position = Position::of(commit::term_of(payment.words), lsn);
   PaymentCoder coder = coder_;
-  const size_t bytes = coder.encode(words, position, room_.subspan(used_));
+  const size_t bytes = coder.encode(payment, position, room_.subspan(used_));
   if (!accept(position, used_ + bytes, bytes_max)) return false;
   coder_ = coder;
   return true;
@@ -164,7 +164,7 @@ bool BodyReader::take_packed(BodyRecord& record) {
     record.encoded = {};
     record.position = position;
     return coder_.decode(rest_, position, record.payment) &&
-           commit::has_places(*paid_, commit::places_of(record.payment));
+           commit::has_places(*paid_, record.payment);
   }
   const size_t zeros = count_zeros_before_record(rest_.data());
   constexpr std::byte kZeros[kWordBytes] = {};

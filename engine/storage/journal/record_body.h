@@ -26,12 +26,12 @@ class BodyWriter {
   // `paid` is the layout of the book whose records these are. Precondition: `room` is aligned to 8.
   BodyWriter(BodyForm form, const commit::PaidCells& paid, std::span<std::byte> room);
 
-  // These return false, and change nothing, if the record is of another term or does not fit. A
+  // These return false, and change nothing, if the record has another term or does not fit. A
   // record after the first also does not fit if it would make the body longer than `bytes_max`.
   // Precondition: the record follows the previous one.
   bool add(std::span<const uint64_t> record, size_t bytes_max = SIZE_MAX);
-  // Precondition: the form is packed, and commit::has_places() holds for the words.
-  bool add(const commit::PaymentWords& words, uint64_t lsn, size_t bytes_max = SIZE_MAX);
+  // Precondition: the form is packed, and commit::has_places() holds for the payment.
+  bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
 
   BodyForm form() const { return form_; }
   uint32_t count() const { return count_; }
@@ -54,7 +54,7 @@ class BodyWriter {
 struct BodyRecord {
   Position position;
   std::span<const uint64_t> encoded;  // empty for a packed payment
-  commit::PaymentWords payment;
+  commit::PaymentImage payment;
 
   bool is_packed() const { return encoded.empty(); }
 };
@@ -66,7 +66,7 @@ class BodyReader {
   explicit BodyReader(std::span<const std::byte> body);
 
   // Returns false at the end, and at the first bytes that are not a record with a valid checksum.
-  // The records of a packed body have consecutive positions. Those of a plain one can have any.
+  // The records of a packed body have consecutive positions. In a plain body they need not.
   bool next(BodyRecord& record);
   bool is_at_end() const { return rest_.empty() && !has_failed_; }
 

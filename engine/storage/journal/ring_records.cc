@@ -16,7 +16,7 @@ constexpr uint32_t kRecordsPerBodyMax = 4096;
 Result<bool> take_records(const commit::Store& store, uint64_t from_lsn, BodyWriter& body,
                           size_t bytes_max, const char* destination) {
   CASBOOK_ASSERT(body.count() == 0);
-  commit::PaymentWords payment;
+  commit::PaymentImage payment;
   log::EncodedRecord record;
   for (uint64_t lsn = from_lsn; body.count() < kRecordsPerBodyMax; ++lsn) {
     log::prefetch_next_records(store, lsn);

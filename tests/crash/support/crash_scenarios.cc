@@ -43,9 +43,16 @@ void leave_behind(Stage& stage, const Strike& strike, const std::function<void()
   ASSERT_TRUE(is_there) << "nobody was struck";
 }
 
-void pay_plain(Stage& stage, const Payment& payment) {
+// The first payment of a session takes the general path. This one is refused, and leaves no trace.
+void enable_short_path(Session& session) {
+  Payment payment(PaymentId{ExternalId::of_number(UINT64_MAX)});
+  (void)!session.pay(payment.debit({UINT32_MAX - 1, 0}, 1).credit({UINT32_MAX - 2, 0}, 1));
+}
+
+void pay_plain(Stage& stage, const Payment& payment, Path path = Path::general) {
   Book book = stage.book.attach();
   Session session = must_open(book);
+  if (path == Path::short_one) enable_short_path(session);
   (void)!session.pay(payment);
 }
 
@@ -86,16 +93,18 @@ void settle_guarded(Stage& stage, const Payment& payment) {
   stage.book.settle(payment);
 }
 
-Scenario pay_scenario(const char* name, Payment (*payment)(const Stage&)) {
-  return {name, [](Stage&) {}, [payment](Stage& stage) { pay_guarded(stage, payment(stage)); },
+Scenario pay_scenario(const char* name, Payment (*payment)(const Stage&),
+                      Path path = Path::general) {
+  return {name, [](Stage&) {}, [=](Stage& stage) { pay_guarded(stage, payment(stage), path); },
           [payment](Stage& stage) { settle_guarded(stage, payment(stage)); }};
 }
 
 // The victim finds the accounts locked by a process that is stopped, and helps it.
-Scenario help_scenario(const char* name, FaultPoint point, Payment (*other)(const Stage&)) {
+Scenario help_scenario(const char* name, FaultPoint point, Payment (*other)(const Stage&),
+                       Path path = Path::general) {
   return {name,
           [=](Stage& stage) {
-            leave_behind(stage, {point, 1, SIGSTOP}, [&] { pay_plain(stage, other(stage)); });
+            leave_behind(stage, {point, 1, SIGSTOP}, [&] { pay_plain(stage, other(stage), path); });
           },
           [](Stage& stage) { pay_guarded(stage, stage.book.narrow(2)); },
           [=](Stage& stage) {
@@ -378,9 +387,10 @@ Scenario audit() {
 
 }  // namespace
 
-void pay_guarded(Stage& stage, const Payment& payment) {
+void pay_guarded(Stage& stage, const Payment& payment, Path path) {
   Book book = stage.book.attach();
   Session session = must_open(book);
+  if (path == Path::short_one) enable_short_path(session);
   Payment guarded = payment;
   guarded.guard(must_hold(session, "till", stage.ttl));
   stage.begin();
@@ -395,12 +405,15 @@ const std::vector<Scenario>& scenarios() {
       pay_scenario("pay_fast", narrow),
       pay_scenario("pay_slow", wide),
       pay_scenario("pay_widest", widest),
+      pay_scenario("pay_short", narrow, Path::short_one),
+      pay_scenario("pay_extended", widest, Path::short_one),
       many_payments(),
       conflict(),
       help_scenario("help_locked", FaultPoint::commit_after_locks, narrow),
       help_scenario("help_claimed", FaultPoint::commit_after_claim, narrow),
       help_scenario("help_half_written", FaultPoint::commit_after_first_word, wide),
       help_scenario("help_agreed", FaultPoint::commit_after_agree, wide),
+      help_scenario("help_extended", FaultPoint::commit_after_first_word, widest, Path::short_one),
       take_over(),
       attach(),
       create(),

@@ -49,8 +49,9 @@ inline void PrintTo(const Scenario& scenario, std::ostream* out) { *out << scena
 
 const std::vector<Scenario>& scenarios();
 
+enum class Path { general, short_one };
 // In a child: attaches, opens a session, acquires the lease "till" and pays under it.
-void pay_guarded(Stage& stage, const Payment& payment);
+void pay_guarded(Stage& stage, const Payment& payment, Path path = Path::general);
 
 // Runs the scenario to its end, unstruck, and tells what its victim passed.
 Passages passages_of(const Scenario& scenario);

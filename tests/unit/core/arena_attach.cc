@@ -168,7 +168,7 @@ TEST_F(Attach, EveryFlippedByteOfTheHeaderIsSeen) {
       const Code answer = code();
       if (i < 8)
         EXPECT_EQ(answer, Code::foreign_file) << i;
-      else if (i < 12)
+      else if (i < 12 && (i != 8 || bytes[i] != kFormatVersionPrevious))
         EXPECT_TRUE(answer == Code::format_older || answer == Code::format_newer) << i;
       else
         EXPECT_EQ(answer, Code::damaged) << i;

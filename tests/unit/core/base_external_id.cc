@@ -126,9 +126,10 @@ TEST(ExternalIdParse, LeavesOutTheBlanksAroundAnId) {
 
 TEST(ExternalIdParse, RefusesBlanksAlone) {
   for (const std::string text : {" ", "\t", "\xc2\xa0", "    "})
-    EXPECT_THAT(detail_of(text),
-                testing::EndsWith(
-                    ": expected 1 to 40 bytes without control characters, but it has only blanks"));
+    EXPECT_THAT(
+        detail_of(text),
+        testing::EndsWith(
+            ": expected 1 to 128 bytes without control characters, but it has only blanks"));
 }
 
 TEST(ExternalIdParse, TakesAUuidAsUrnThoughThatIsLongerThanAnId) {
@@ -139,34 +140,40 @@ TEST(ExternalIdParse, TakesAUuidAsUrnThoughThatIsLongerThanAnId) {
     EXPECT_EQ(parsed(text), uuid) << text;
   }
   for (const std::string text : {"urn:uuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398g",
-                                 "urn-uuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398f",
-                                 "urn\x1auuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398f"})
-    EXPECT_FALSE(ExternalId::parse(text)) << text;
+                                 "urn-uuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398f"})
+    EXPECT_EQ(parsed(text).long_text(), text);
+  EXPECT_FALSE(ExternalId::parse("urn\x1auuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398f"));
 }
 
 TEST(ExternalIdParse, FillsTheWordsOfATextWithZeros) {
   EXPECT_EQ(parsed("abcdefghi").words(), (Words{0x6867666564636261, 0x69, 0, 0, 0}));
 }
 
-TEST(ExternalIdParse, RefusesLengthsBeside1To40) {
-  EXPECT_EQ(detail_of(""), "id \"\": expected 1 to 40 bytes without control characters");
-  EXPECT_EQ(detail_of(std::string(41, 'x')), "id \"" + std::string(41, 'x') +
-                                                 "\": expected 1 to 40 bytes without control "
-                                                 "characters");
-  EXPECT_EQ(detail_of(std::string(41, '1')).substr(0, 8), "id \"1111");
+TEST(ExternalIdParse, RefusesLengthsBeside1To128) {
+  EXPECT_EQ(detail_of(""), "id \"\": expected 1 to 128 bytes without control characters");
+  EXPECT_EQ(detail_of(std::string(129, 'x')), "id \"" + std::string(64, 'x') +
+                                                  "...\": expected 1 to 128 bytes without control "
+                                                  "characters");
+  EXPECT_EQ(detail_of(std::string(129, '1')).substr(0, 8), "id \"1111");
 }
 
 TEST(ExternalIdParse, RefusesEveryControlCharacterAndNoOtherByte) {
   for (int byte = 0; byte < 256; ++byte) {
-    const std::string text = {'a', static_cast<char>(byte), 'z'};
     const bool is_control = byte < 0x20 || byte == 0x7f;
-    EXPECT_EQ(static_cast<bool>(ExternalId::parse(text)), !is_control) << byte;
+    for (const size_t size : {3, 7, 8, 9, 16, 27, 43}) {
+      for (size_t at = 1; at + 1 < size; ++at) {
+        std::string text(size, at % 2 ? 'a' : '\xe4');
+        text[at] = static_cast<char>(byte);
+        ASSERT_EQ(static_cast<bool>(ExternalId::parse(text)), !is_control) << byte << " at " << at;
+      }
+    }
   }
 }
 
 TEST(ExternalIdParse, QuotesAForeignTextHarmlessly) {
-  EXPECT_EQ(detail_of("\x1b[2J\"\\\xc3\xa9"),
-            "id \"\\x1b[2J\\\"\\\\\\xc3\\xa9\": expected 1 to 40 bytes without control characters");
+  EXPECT_EQ(
+      detail_of("\x1b[2J\"\\\xc3\xa9"),
+      "id \"\\x1b[2J\\\"\\\\\\xc3\\xa9\": expected 1 to 128 bytes without control characters");
   const std::string cut = "id \"" + std::string(64, 'x') + "...\": ";
   EXPECT_EQ(detail_of(std::string(100'000, 'x')).substr(0, cut.size()), cut);
 }

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "log/log_reader.h"
+#include "log/payment_words.h"
 #include "support/id_table.h"
 #include "unit/support/aging.h"
 #include "workload/random.h"
@@ -41,15 +43,45 @@ void expect_complete_changes(const SmallBook& small, const IdTable& below) {
   }
 }
 
+bool has_extension(const IdTable& below, Position position) {
+  commit::PaymentImage payment;
+  return log::fetch_payment_words(below.store, position.lsn(), payment) &&
+         commit::is_extended(payment.words);
+}
+
+// Returns the notes of the record, which say all that a reader learns about the payment.
+std::string notes_at(const IdTable& below, Position position) {
+  const auto record = std::make_unique<log::Record>();
+  EXPECT_EQ(log::fetch(below.store, position.lsn(), *record), log::Fetch::got);
+  return testing::PrintToString(std::vector(record->notes, record->notes + record->note_count));
+}
+
+PaymentId varied_id(uint64_t n) {
+  switch (n % 6) {
+    case 0:
+      return payment_id(n);
+    case 1:
+      return uuid_v7(base::wall_clock_ms(), n);
+    case 2:
+      return ulid(base::wall_clock_ms(), n);
+    case 3:
+      return payment_id(std::string(13 + n % 111, 'p') + std::to_string(n));
+    default:
+      return payment_id("t" + std::to_string(n));
+  }
+}
+
 struct Answers {
   std::vector<std::string> texts;
   uint32_t short_ways = 0;
+  uint32_t extended = 0;
 };
 
 // The same traffic for several windows, in a time that only this test moves.
 Answers answers_to_traffic(bool has_short_way) {
   CreateOptions options = small_options();
   options.records = 8192;
+  options.payments = 600;
   SmallBook small(options);
   const IdTable below(small);
   base::injected_clock.virtual_ns = 1'800'000'000'000'000'000;
@@ -69,19 +101,23 @@ Answers answers_to_traffic(bool has_short_way) {
   for (uint64_t i = 0; i < 2000; ++i) {
     if (i % 100 == 0) pass_window(small.book, small.session);
     const uint64_t n = i % 100 != 0 && random.one_in(10) ? i - 1 : i;
-    Payment payment(n % 3 == 0   ? payment_id(n)
-                    : n % 3 == 1 ? uuid_v7(base::wall_clock_ms(), n)
-                                 : payment_id("t" + std::to_string(n)));
+    Payment payment(varied_id(n));
     const Amount amount = random.one_in(30) ? INT64_MAX : random.below32(20);
     const Account one = accounts[random.below(6)], other = accounts[random.below(5)];
     if (random.one_in(2))
       payment.debit(one, amount).credit(other, amount);
     else
       payment.credit(one, amount).debit(other, amount);
+    if (random.one_in(4))
+      payment.credit(accounts[random.below(5)], 2)
+          .debit(accounts[random.below(5)], 2 + random.one_in(20));
+    if (random.one_in(4)) payment.reference(std::string(random.below(kReferenceBytesMax + 2), 'r'));
     payment.code(random.below32(3)).user_data(i, ~i);
     if (random.one_in(3)) payment.guard(random.one_in(4) ? stale : held);
     const Result<Receipt> answer = small.session.pay(payment);
     answers.short_ways += answer && went_short_way(below, answer->position);
+    answers.extended += answer && has_extension(below, answer->position);
+    if (answer) answers.texts.push_back(notes_at(below, answer->position));
     answers.texts.push_back(text_of(answer) + ", again: " + text_of(small.session.pay(payment)));
   }
   expect_complete_changes(small, below);
@@ -94,6 +130,8 @@ TEST(CommonPayment, AnswersAndRecordsAsTheGeneralPathDoes) {
   const Answers general = answers_to_traffic(false), common = answers_to_traffic(true);
   EXPECT_EQ(general.short_ways, 0u);
   EXPECT_GT(common.short_ways, 400u);
+  EXPECT_GT(common.extended, 150u);
+  ASSERT_EQ(common.texts.size(), general.texts.size());
   for (size_t i = 0; i < general.texts.size(); ++i)
     ASSERT_EQ(common.texts[i], general.texts[i]) << i;
 }
@@ -122,7 +160,8 @@ TEST(CommonPayment, KeepsAnIdThatIsDatedAheadUntilItsDateHasLeftTheWindow) {
   EXPECT_TRUE(must(pay(ahead)).replayed);
 }
 
-class CommonPaymentInterrupted : public testing::Test {
+// The parameter says whether the payment has an extension.
+class CommonPaymentInterrupted : public testing::TestWithParam<bool> {
  protected:
   // Pays, and runs `between` before its nth access to the book. Nothing: it has fewer.
   std::optional<Result<Receipt>> pay(const Payment& payment, int nth,
@@ -142,19 +181,24 @@ class CommonPaymentInterrupted : public testing::Test {
     EXPECT_TRUE(small_.audit_is_ok());
     return std::nullopt;
   }
-  Payment fresh() { return Payment(small_.fresh_id()).debit(small_.world, 1).credit(a_, 1); }
+  Payment fresh() {
+    if (!GetParam()) return Payment(small_.fresh_id()).debit(small_.world, 1).credit(a_, 1);
+    Payment payment(payment_id("pi_3MtwBwLkdIwHu7ix" + small_.fresh_id().value.text()));
+    return payment.debit(small_.world, 3).credit(a_, 1).credit(fees_, 2).reference("Invoice 17");
+  }
   static CreateOptions roomy() {
     CreateOptions options = small_options();
-    options.payments = 4000;
+    options.payments = 100'000;
     return options;
   }
 
   SmallBook small_{roomy()};
   Account a_ = small_.open_with("a", 1);
+  Account fees_ = small_.open("fees");
   Session other_ = must(small_.book.open_session());
 };
 
-TEST_F(CommonPaymentInterrupted, ByItsOwnIdIsPaidOnce) {
+TEST_P(CommonPaymentInterrupted, ByItsOwnIdIsPaidOnce) {
   for (int nth = 0;; ++nth) {
     const Payment payment = fresh();
     Receipt second;
@@ -166,7 +210,7 @@ TEST_F(CommonPaymentInterrupted, ByItsOwnIdIsPaidOnce) {
   }
 }
 
-TEST_F(CommonPaymentInterrupted, ByTheReleaseOfItsLeaseIsPaidBeforeOrNotAtAll) {
+TEST_P(CommonPaymentInterrupted, ByTheReleaseOfItsLeaseIsPaidBeforeOrNotAtAll) {
   Amount paid = 1;
   for (int nth = 0;; ++nth) {
     const Lease lease = must(other_.try_acquire("job")).lease;
@@ -184,7 +228,7 @@ TEST_F(CommonPaymentInterrupted, ByTheReleaseOfItsLeaseIsPaidBeforeOrNotAtAll) {
 }
 
 // With a tick of the book's age due, which is a commit of the same session.
-TEST_F(CommonPaymentInterrupted, ByTheEndOfItsTermNeverStandsBehindTheSeal) {
+TEST_P(CommonPaymentInterrupted, ByTheEndOfItsTermNeverStandsBehindTheSeal) {
   for (int nth = 0;; ++nth) {
     step_time(tick_ms(small_.book));
     Position opened;
@@ -199,6 +243,8 @@ TEST_F(CommonPaymentInterrupted, ByTheEndOfItsTermNeverStandsBehindTheSeal) {
     ASSERT_EQ(small_.available(a_), nth + 2);
   }
 }
+
+INSTANTIATE_TEST_SUITE_P(PlainAndExtended, CommonPaymentInterrupted, testing::Bool());
 
 }  // namespace
 }  // namespace casbook::book_common_payment_test

@@ -95,7 +95,7 @@ TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
       "9,good,payment_conflict,differs in: amount of the first posting,true,alice,bob,11,CZK\n"
       "10,\"st\"\"ay\",bad_argument,an unquoted field contains a quotation "
       "mark,true,alice,bob,1,CZK\n"
-      "11,,bad_argument,\"payment id \"\"\"\": expected 1 to 40 bytes without control "
+      "11,,bad_argument,\"payment id \"\"\"\": expected 1 to 128 bytes without control "
       "characters\",true,alice,bob,1,CZK\n");
   EXPECT_EQ(available("bob"), "11.00");
 }

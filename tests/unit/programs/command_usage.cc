@@ -93,7 +93,7 @@ TEST_F(CommandUsage, AWrongPaymentChangesNothing) {
   for (const std::string amount : {"1.234", "0", "1e2", "9223372036854775808"})
     EXPECT_EQ(pay("p", "alice", "bob", amount).exit_code, 2) << amount;
   EXPECT_EQ(pay("p", "alice", "alice", "1").exit_code, 2);
-  EXPECT_EQ(pay(std::string(41, 'x'), "alice", "bob", "1").exit_code, 2);
+  EXPECT_EQ(pay(std::string(129, 'x'), "alice", "bob", "1").exit_code, 2);
   EXPECT_EQ(pay("p", "alice", "bob", "1", {"--code", "x"}).exit_code, 2);
   EXPECT_EQ(pay("p", "alice", "bob", "1", {"--time", "yesterday"}).exit_code, 2);
   EXPECT_EQ(pay("p", "alice", "bob", "1", {"--lease", "l"}).exit_code, 2);  // no token

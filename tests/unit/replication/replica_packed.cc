@@ -1,4 +1,6 @@
 // A follower applies packed payments by the short path, and still finds divergence at the record.
+#include <set>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -14,13 +16,25 @@ class ReplicaPacked : public testing::Test {
  protected:
   static int count_short_payments(const commit::Store& store) {
     int count = 0;
-    commit::PaymentWords words;
+    commit::PaymentImage payment;
     for (uint64_t lsn = 1; lsn < log::log_end(store); ++lsn)
-      count += log::fetch_payment_words(store, lsn, words);
+      count += log::fetch_payment_words(store, lsn, payment);
     return count;
   }
-  static bool uses_every_cell(const commit::PaymentWords& words) {
-    return words.token != 0 && words.gone[0] != words.gone[1];
+  // Returns the words of the follower that it must compare before it applies the payment.
+  std::vector<base::AtomicU64*> list_compared_words(const commit::PaymentImage& payment) const {
+    const commit::Store& store = follower_.store();
+    const commit::PaidCells& paid = store.paid_cells();
+    commit::EntryValue entries[commit::kPaymentEntriesMax];
+    std::vector<base::AtomicU64*> words;
+    for (const auto& entry : std::span(entries, commit::entries_of(paid, payment, entries))) {
+      commit::Cell& cell = store.cell(entry.unit());
+      if (entry.mode() == commit::Mode::check)
+        words.push_back(&cell.word(entry.word()).hi);
+      else
+        words.insert(words.end(), {&cell.state, &cell.word(entry.word()).lo});
+    }
+    return words;
   }
 
   VariedPayments leader_;
@@ -50,28 +64,12 @@ TEST_F(ReplicaPacked, TakesBothFormsInOneLog) {
 
 TEST_F(ReplicaPacked, NamesEachWordThatDiffersAndChangesNothing) {
   const commit::Store& store = follower_.store();
-  const commit::PaidCells& paid = store.paid_cells();
-  int tried = 0;
+  std::set<size_t> word_counts;
   for (const LogEntry& entry : leader_.entries(1, BodyForm::packed)) {
-    commit::PaymentWords words;
-    if (log::fetch_payment_words(leader_.store(), entry.first_lsn, words) &&
-        uses_every_cell(words)) {
-      ++tried;
-      const commit::PaymentPlaces places = commit::places_of(words);
-      commit::Cell& debited = store.cell(paid.account(places.debited));
-      commit::Cell& credited = store.cell(paid.account(places.credited));
-      commit::Cell& bucket = store.cell(paid.bucket(places.bucket));
-      commit::Cell& lease = store.cell(paid.lease(places.lease_plus_1 - 1));
-      std::vector<base::AtomicU64*> compared = {&debited.state,
-                                                &credited.state,
-                                                &bucket.state,
-                                                &debited.word(commit::kPaidAvailable).lo,
-                                                &credited.word(commit::kPaidAvailable).lo,
-                                                &bucket.word(commit::kPaidGone).lo,
-                                                &bucket.word(commit::kPaidPrints).lo,
-                                                &lease.word(commit::kPaidHolder).hi};
-      const auto first = static_cast<uint32_t>(commit::kPaidEntry + 4 * places.entry);
-      for (uint32_t i = 0; i < 4; ++i) compared.push_back(&bucket.word(first + i).lo);
+    commit::PaymentImage payment;
+    if (log::fetch_payment_words(leader_.store(), entry.first_lsn, payment)) {
+      const std::vector<base::AtomicU64*> compared = list_compared_words(payment);
+      word_counts.insert(compared.size());
       for (base::AtomicU64* const word : compared) {
         const uint64_t right = word->load_relaxed();
         word->store_relaxed(right ^ 1);
@@ -85,7 +83,9 @@ TEST_F(ReplicaPacked, NamesEachWordThatDiffersAndChangesNothing) {
     }
     must(follower_->apply(entry));
   }
-  EXPECT_GT(tried, 0);
+  // Plain, with a lease, with GONE, with both, with a long ID or four more postings, and with these
+  // two.
+  EXPECT_THAT(word_counts, testing::IsSupersetOf({14, 15, 16, 17, 22, 30}));
   EXPECT_EQ(difference(leader_.store(), store), "");
 }
 

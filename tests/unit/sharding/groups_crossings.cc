@@ -39,6 +39,19 @@ class Crossing : public testing::Test {
   std::optional<GroupBooks> books{std::in_place, files};
 };
 
+TEST_F(Crossing, KeepsALongIdWholeInBothGroups) {
+  const std::string id = "order:" + std::string(122, 'x');
+  EXPECT_EQ(send(id.c_str(), 30), Code::outcome_unknown);
+  EXPECT_EQ(pay(id.c_str(), 30), kDone);
+  EXPECT_EQ(pay(id.c_str(), 30), kDone);
+  EXPECT_EQ(funds(), "70/0 30/0");
+  for (const char* account : {"alice", "bob"}) {
+    const auto lines = must(books->home_of(account).book.history(books->handle_of(account)));
+    EXPECT_EQ(lines.back().payment.id.value.text(), id) << account;
+  }
+  EXPECT_EQ(books->find_problems(), "");
+}
+
 TEST_F(Crossing, HoldsThenCreditsThenCapturesAndSumsToZeroAtEachStep) {
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
   EXPECT_EQ(funds(), "70/30 0/0");

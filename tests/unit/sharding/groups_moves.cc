@@ -107,6 +107,18 @@ TEST_F(SlotMove, BringsTheFirstAnswersOfItsPayments) {
   EXPECT_TRUE(must(books.pay(payment_id("funds"), "bank", "{a}1", 100)).replayed);
 }
 
+TEST_F(SlotMove, BringsLongIdsOfPaymentsAndHolds) {
+  const std::string paid(128, 'p');
+  const std::string held(100, 'h');
+  must(session().pay(payment(paid.c_str(), 1)));
+  must(session().hold(hold(held.c_str(), 20), 1h));
+  move_to(2);
+  EXPECT_TRUE(must(session().pay(payment(paid.c_str(), 1))).replayed);
+  EXPECT_EQ(must(books[2].book.holds(books.handle_of("{a}1"))).at(0).id.value.text(), held);
+  EXPECT_EQ(books.funds_of("{a}1"), "79/20");
+  EXPECT_EQ(books.find_problems(), "");
+}
+
 TEST_F(SlotMove, WithoutItsIdsWouldPayTwice) {
   base::probes.mutant = base::Mutant::ids_left_behind;
   EXPECT_EQ(send_twice(books, [this](auto id, auto amount) { return payment(id, amount); }),

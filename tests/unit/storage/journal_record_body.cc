@@ -1,4 +1,6 @@
 // Packing loses nothing, saves most of a payment's bytes, and refuses what it did not write.
+#include <set>
+
 #include <gtest/gtest.h>
 
 #include "history/archive_file.h"
@@ -46,18 +48,29 @@ TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
   int evicting = 0;
   int guarded = 0;
   int moving_gone = 0;
+  std::set<uint32_t> extension_slots;
+  int evicting_a_rest = 0;
+  int with_id_text = 0;
   for (const raft::LogEntry& entry : leader_.entries(1 << 20, BodyForm::packed)) {
     BodyReader body(entry.body);
     for (BodyRecord record; body.next(record);) {
       if (!record.is_packed()) continue;
-      evicting += record.payment.former[2] != 0;
-      guarded += record.payment.token != 0;
-      moving_gone += record.payment.gone[0] != record.payment.gone[1];
+      evicting += record.payment.words.former[2] != 0;
+      guarded += record.payment.words.token != 0;
+      moving_gone += record.payment.words.gone[0] != record.payment.words.gone[1];
+      extension_slots.insert(commit::count_extension_slots(record.payment.words));
+      const commit::PaymentExtension* const extension = commit::extension_of(record.payment);
+      evicting_a_rest +=
+          extension && extension->shape.has_id_rest && extension->former_rest[0] != 0;
+      with_id_text += extension && extension->shape.id_text_bytes != 0;
     }
   }
   EXPECT_GT(evicting, 100);
   EXPECT_GT(guarded, 50);
   EXPECT_GT(moving_gone, 10);
+  EXPECT_GT(evicting_a_rest, 10);
+  EXPECT_GT(with_id_text, 50);
+  EXPECT_TRUE(extension_slots.contains(1) && extension_slots.contains(2));
 }
 
 TEST_F(RecordBody, PackingSavesMoreThanHalf) {
@@ -82,7 +95,7 @@ TEST_F(RecordBody, AWriterNeverExceedsItsRoom) {
     std::vector<std::byte> memory(bytes + 64, std::byte{0xee});
     BodyWriter body(BodyForm::packed, paid, std::span(memory).first(bytes));
     for (size_t i = 100; i < ring_.size(); ++i) {
-      commit::PaymentWords words;
+      commit::PaymentImage words;
       const bool is_payment = i % 3 != 0 && log::find_payment_words(paid, ring_[i], words);
       if (!(is_payment ? body.add(words, i + 1) : body.add(ring_[i]))) break;
     }
@@ -95,7 +108,7 @@ TEST_F(RecordBody, TheWordsOfEveryCommonPaymentAreFoundInItsRecord) {
   const commit::PaidCells& paid = leader_.store().paid_cells();
   int payments = 0;
   for (uint64_t lsn = 1; lsn <= ring_.size(); ++lsn) {
-    commit::PaymentWords words;
+    commit::PaymentImage words;
     if (!log::fetch_payment_words(leader_.store(), lsn, words)) continue;
     ++payments;
     EXPECT_TRUE(log::find_payment_words(paid, ring_[lsn - 1], words)) << lsn;

@@ -348,16 +348,16 @@ class Book:
         high, low = divmod(info.user_data, 2**64)
         return _c.PaymentInfo(0, info.kind == "capture", info.code, info.position, len(info.postings),
                               (low, high), info.time_ms, tuple(self._encode_postings(info.postings)),
-                              *(_c.text(each, "of") for each in (info.id, info.related, info.reference)),
-                              info.incarnation)
+                              b"", b"", _c.text(info.reference, "of"), info.incarnation,
+                              _c.text(info.id, "of"), _c.text(info.related, "of"))
 
     def _decode(self, info: _c.PaymentInfo) -> PaymentInfo:
         postings = tuple(Posting(self._describe(each.account).id,
                                  "debit" if each.side == _c.DEBIT else "credit", each.amount)
                          for each in info.postings[:info.posting_count])
         refusal = _c.code_name(info.refusal).decode() if info.refusal else None
-        decoded = PaymentInfo(_c.decoded(info.id), refusal, info.position, info.time_ms, postings,
-                              _KINDS.get(info.kind) if postings else None, _c.decoded(info.related),
+        decoded = PaymentInfo(_c.decoded(info.whole_id), refusal, info.position, info.time_ms, postings,
+                              _KINDS.get(info.kind) if postings else None, _c.decoded(info.whole_related),
                               _c.decoded(info.reference), info.code,
                               info.user_data[1] << 64 | info.user_data[0])
         decoded.incarnation = info.incarnation

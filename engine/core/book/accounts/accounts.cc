@@ -86,9 +86,10 @@ Error failure_of(const commit::Store& store, Outcome outcome) {
   return {code, false, 0, 0, {}};
 }
 
-Error needs_upgrade(const char* what) {
+Error needs_upgrade(const char* what, uint32_t format) {
   return {.code = Code::format_older,
-          .detail = std::string(what) + " need a book of format 8: run casbook upgrade"};
+          .detail = std::string(what) + " need a book of format " + std::to_string(format) +
+                    ": run casbook upgrade"};
 }
 
 Accounts::Accounts(const commit::Store& store, const Tables& tables)
@@ -299,6 +300,7 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
                                const AccountOptions& options, int64_t now_ms,
                                uint64_t cluster_traits) const {
   if (id.value.kind() == ExternalId::Kind::none) return bad_argument("the account ID is missing");
+  if (id.value.has_digest()) return AccountId::parse(id.value.long_text()).error();
   if (auto ok = check_limits(options.limits); !ok) return ok.error();
   auto ledger = find_ledger(options.ledger);
   if (!ledger) return ledger.error();

@@ -61,6 +61,6 @@ class Accounts {
 // How an uncommitted attempt ended, as the caller is told; conflict never gets here.
 Error failure_of(const commit::Store& store, commit::Outcome outcome);
 // Returns format_older for what a book of format 7 does not have.
-Error needs_upgrade(const char* what);
+Error needs_upgrade(const char* what, uint32_t format = arena::kFormatVersionPrevious);
 
 }  // namespace casbook::book

@@ -28,7 +28,16 @@ HoldKey HoldKey::of_refunds(const PaymentInfo& payment) {
   return {{payment.position.value, base::hash_bytes(&id, sizeof id)}, 0};
 }
 
+HoldKey HoldKey::of_id_text(const PaymentId& id, uint32_t part) {
+  return {id.value.words(), kIdTextState + part};
+}
+
 HoldKey HoldKey::of(const HoldCell& cell) {
+  if (cell.state() >= kIdTextState) {
+    HoldKey key{.kind = cell.state()};
+    std::copy_n(cell.image.value + kHoldKey, key.words.size(), key.words.begin());
+    return key;
+  }
   if (cell.state() < kRefundsState) return of_hold(cell.id());
   return {{cell.image.value[kHoldKey], cell.image.value[kHoldKey + 1]},
           cell.state() == kRefundsState ? 0 : cell.state()};
@@ -74,6 +83,12 @@ bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
     const auto source = static_cast<uint32_t>(cell.image.value[kHoldKey]);
     return cell.image.value[kHoldKey + 1] < SlotTable(store_).group_word(source, kSettled);
   }
+  if (cell.state() >= kIdTextState) {
+    // A commit that places the hold again also writes this cell, which was read before the hold.
+    const HoldCell hold =
+        find({HoldKey::of(cell).words, static_cast<uint64_t>(ExternalId::Kind::text)});
+    return hold.index == 0 || is_free(hold, horizon);
+  }
   if (cell.state() > kRefundsState) return cell.state() == kSpentState;
   return !cell.is_open() && cell.image.word_version[kHoldInfo] <= horizon;
 }
@@ -118,6 +133,20 @@ bool HoldTable::visit_open(uint32_t account, const Visit& visit) const {
   return true;
 }
 
+PaymentId HoldTable::id_of(const HoldCell& hold) const {
+  const PaymentId digest = hold.id();
+  const uint32_t bytes = hold.image.value[kHoldInfo] >> 16 & 0xff;
+  if (bytes <= kIdBytesMax || bytes > kPaymentIdBytesMax) return digest;
+  uint64_t words[kPaymentIdBytesMax / sizeof(uint64_t)];
+  for (uint32_t part = 0; part < count_id_text_cells(bytes); ++part) {
+    const HoldCell cell = find(HoldKey::of_id_text(digest, part));
+    if (cell.index == 0) return digest;
+    std::copy_n(cell.image.value + kIdText, kIdTextWords, words + size_t{part} * kIdTextWords);
+  }
+  const auto id = PaymentId::parse({reinterpret_cast<const char*>(words), bytes});
+  return id && *id == digest ? *id : digest;
+}
+
 HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
   const commit::CellImage& image = cell.image;
   const auto number = [&](uint32_t word) { return static_cast<int64_t>(image.value[word]); };
@@ -125,7 +154,7 @@ HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
       cell.account() < tables_.account_count()
           ? commit::peek_word(store_, tables_.account(cell.account()), kTraits).value
           : 0;
-  HoldInfo info{.id = cell.id(),
+  HoldInfo info{.id = id_of(cell),
                 .account = {cell.account(), static_cast<uint32_t>(traits & kLedgerMask)},
                 .state = static_cast<HoldState>(cell.state()),
                 .amount = cell.amount(),

@@ -27,22 +27,33 @@ enum HoldWord : uint32_t {
   kHoldCode = 6,
   kHoldPlacedMs = 7,
   kHoldEndedMs = 8,
-  kHoldKey = 9,  // 5 words: the id as it was sent
+  kHoldKey = 9,  // 5 words: the id as it was sent, or its digest
   kReach = 14,   // of the keys at home here: how many cells of their sequences they have used
   kHoldWords = 15,
   // In state kRefundsState. Its key is the payment's position and a hash of its id.
   kRefunded = 1,  // 8 words, one for each posting
+  // In the states from kIdTextState on.
+  kIdText = 1,  // kIdTextWords words
   // In cell 0, which never has a hold.
   kRefundFloor = 1,  // payments before this position are not refunded
   kTickBoot = 2,     // this one and the next two: see age.h
   kTickOrigin = 3,
   kDurableAge = 4,
+  kHasLongIds = 5,  // see long_ids.h
 };
 // Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
 constexpr uint64_t kRefundsState = 5;
 constexpr uint64_t kOrderState = 6;
 constexpr uint64_t kDecisionState = 7;
 constexpr uint64_t kSpentState = 8;  // free at once, and found by no key
+// A hold's ID of more than 40 bytes is stored in one or two more cells, which have this state plus
+// their number. Their key has the words of the digest. They are free when the hold's cell is.
+constexpr uint64_t kIdTextState = 9, kHoldStatesEnd = 11;
+constexpr uint32_t kIdTextWords = 8;
+constexpr uint32_t count_id_text_cells(uint32_t id_bytes) {
+  return id_bytes <= kIdBytesMax ? 0 : (id_bytes + 8 * kIdTextWords - 1) / (8 * kIdTextWords);
+}
+static_assert(kIdTextState + count_id_text_cells(kPaymentIdBytesMax) == kHoldStatesEnd);
 constexpr uint64_t kNeverDue = INT64_MAX;
 // In a table that is four fifths full, fewer than one key in 10^12 finds no room.
 constexpr uint64_t kHoldProbesMax = 128;
@@ -70,6 +81,7 @@ struct HoldCell {
   Amount amount() const { return static_cast<Amount>(image.value[kHoldAmount]); }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
   uint32_t newer() const { return static_cast<uint32_t>(image.value[kHoldLinks]); }
+  // Of a long ID this is the digest. HoldTable::id_of() returns its text.
   PaymentId id() const;
 };
 
@@ -77,6 +89,7 @@ struct HoldCell {
 struct HoldKey {
   static HoldKey of_hold(const PaymentId& id);
   static HoldKey of_refunds(const PaymentInfo& payment);
+  static HoldKey of_id_text(const PaymentId& id, uint32_t part);
   static HoldKey of(const HoldCell& cell);
   bool operator==(const HoldKey&) const = default;
 
@@ -111,6 +124,8 @@ class HoldTable {
   // Of the open holds of an account, oldest first, each once. Returns false for a damaged ring.
   bool visit_open(uint32_t account, const Visit& visit) const;
 
+  // Returns a hold's ID as it was sent. Of a hold that may be forgotten it can be the digest.
+  PaymentId id_of(const HoldCell& hold) const;
   HoldInfo describe(const HoldCell& cell, int64_t age_ms) const;
 
  private:

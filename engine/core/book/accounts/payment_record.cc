@@ -15,15 +15,19 @@ uint64_t posting_word(const Posting& posting) {
   return uint64_t{posting.account.index} << 1 | static_cast<uint64_t>(posting.side);
 }
 
-constexpr uint64_t kHasReference = 1 << 23;
-constexpr size_t kReferenceWordsMax = kReferenceBytesMax / 8 + 1;
+using commit::count_id_words;
+using commit::count_reference_words;
+using commit::kNoteHasReference;
+using commit::kReferenceWordsMax;
 
 uint64_t id_head(const ExternalId& id) {
   return static_cast<uint64_t>(id.kind()) | uint64_t{id.size()} << 8;
 }
-uint32_t id_words(uint64_t bytes) { return bytes > 16 ? 5 : 2; }
-uint32_t reference_words(size_t bytes) {
-  return bytes == 0 ? 0 : static_cast<uint32_t>(bytes / 8 + 1);
+void note_id_words(commit::WriteSet& set, const ExternalId& id) {
+  if (!id.has_digest()) return set.note({id.words().data(), count_id_words(id.size())});
+  uint64_t words[commit::kIdTextWordsMax] = {};
+  id.long_text().copy(reinterpret_cast<char*>(words), sizeof words);
+  set.note({words, count_id_words(id.size())});
 }
 bool is_related(PaymentKind kind) {
   return kind == PaymentKind::capture || kind == PaymentKind::refund;
@@ -70,7 +74,7 @@ class PaymentReader {
       if (posting.account.index >= tables_.account_count()) return false;
     }
     if (is_related(info.kind)) info.related = take_id(take());
-    if (head & kHasReference) take_reference(info);
+    if (head & kNoteHasReference) take_reference(info);
     if (info.kind == PaymentKind::hold) info.ttl = std::chrono::milliseconds(take());
     const bool is_whole = left_ == 0 ? at_ == record_.note_count : at_ < record_.note_count;
     return is_whole && add_available(info);
@@ -81,9 +85,17 @@ class PaymentReader {
 
   PaymentId take_id(uint64_t head) {
     const auto size = static_cast<uint8_t>(head >> 8);
+    if (size > kIdBytesMax) return take_long_id(size);
     std::array<uint64_t, 5> words{};
-    for (uint32_t i = 0; i < id_words(size); ++i) words[i] = take();
+    for (uint32_t i = 0; i < count_id_words(size); ++i) words[i] = take();
     return {ExternalId::of_words(static_cast<ExternalId::Kind>(head & 0xff), size, words)};
+  }
+
+  PaymentId take_long_id(uint8_t size) {
+    uint64_t words[count_id_words(UINT8_MAX)];
+    for (uint32_t i = 0; i < count_id_words(size); ++i) words[i] = take();
+    const auto id = PaymentId::parse({reinterpret_cast<const char*>(words), size});
+    return id && id->value.size() == size ? *id : PaymentId{};
   }
 
   void take_reference(PaymentInfo& info) {
@@ -164,23 +176,23 @@ void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentCo
   const ExternalId& id = payment.id().value;
   const std::string_view reference = payment.reference();
   set.note(id_head(id) | uint64_t{payment.posting_count()} << 16 |
-           static_cast<uint64_t>(kind) << 20 | (reference.empty() ? 0 : kHasReference) |
+           static_cast<uint64_t>(kind) << 20 | (reference.empty() ? 0 : kNoteHasReference) |
            uint64_t{answer} << 24 | uint64_t{payment.code()} << 32);
-  set.note({id.words().data(), id_words(id.size())});
+  note_id_words(set, id);
   set.note(content.words());
   if (is_related(kind)) {
     set.note(id_head(related.value));
-    set.note({related.value.words().data(), id_words(related.value.size())});
+    note_id_words(set, related.value);
   }
   if (reference.empty()) return;
   uint64_t words[kReferenceWordsMax] = {};
-  set.note(
-      {words, reference_words(reference.copy(reinterpret_cast<char*>(words), kReferenceBytesMax))});
+  set.note({words, count_reference_words(
+                       reference.copy(reinterpret_cast<char*>(words), kReferenceBytesMax))});
 }
 
 uint32_t count_note_words(const Payment& payment) {
-  return 3 + id_words(payment.id().value.size()) + 2 * payment.posting_count() +
-         reference_words(payment.reference().size());
+  return 3 + count_id_words(payment.id().value.size()) + 2 * payment.posting_count() +
+         count_reference_words(payment.reference().size());
 }
 
 const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word) {

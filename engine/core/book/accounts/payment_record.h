@@ -2,7 +2,8 @@
 //
 // Notes: 0  id kind | id bytes << 8 | postings << 16 | PaymentKind << 20 | has a reference << 23 |
 //           answer << 24 | code << 32
-//        1  id words: 2, or 5 for an id of more than 16 bytes
+//        1  id words: 2, or 5 for an id of more than 16 bytes; for one of more than 40 its whole
+//        text
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
 //        .. of a capture and a refund the related id: kind | bytes << 8, and its words
 //        .. the reference, with 1 to 8 zeros that fill its last word

@@ -45,7 +45,8 @@ bool IdForm::take_trimmed(const ExternalId& id) {
 
 void IdForm::take_older(const ExternalId& id) {
   take_words(id);
-  const auto ulid = kind == kTextKind ? base::read_ulid(text_of(id)) : std::nullopt;
+  const bool may_be_ulid = kind == kTextKind && !id.has_digest();
+  const auto ulid = may_be_ulid ? base::read_ulid(text_of(id)) : std::nullopt;
   if (ulid && !ulid->has_lower_case) take_bits(ulid->high, ulid->low, kUlidKind);
 }
 

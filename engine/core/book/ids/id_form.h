@@ -17,7 +17,7 @@ constexpr auto kTextKind = static_cast<uint8_t>(ExternalId::Kind::text);
 constexpr uint8_t kUlidKind = 4;  // beside ExternalId::Kind
 
 // As it is, but of a ULID and of a UUID in any form the 128 bits that its characters say, so that
-// all forms are one entry. A longer text takes two.
+// all forms are one entry. A longer text takes two, and one of more than 40 bytes is its digest.
 struct IdForm {
   std::array<uint64_t, 5> words;
   uint8_t kind, bytes;  // kind: ExternalId::Kind, or that of id_form.cc
@@ -27,7 +27,7 @@ struct IdForm {
 
   // True where release 0.1 kept what was sent in another form, that of take_older().
   bool take(const ExternalId& id) {
-    if (id.kind() == ExternalId::Kind::text) return take_text(id);
+    if (id.kind() == ExternalId::Kind::text && !id.has_digest()) return take_text(id);
     take_words(id);
     return base::OlderIds::had_blanks(id);
   }
@@ -50,7 +50,7 @@ struct IdForm {
   void take_words(const ExternalId& id) {
     words = id.words();
     kind = static_cast<uint8_t>(id.kind());
-    bytes = id.size();
+    bytes = id.has_digest() ? sizeof words : id.size();
     is_undated = false;
   }
   void take_bits(uint64_t high, uint64_t low, uint8_t of_kind);

@@ -48,7 +48,8 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
 // The entry that a new id gets, and what its bucket held at one moment.
 struct HomeRoom {
   uint64_t version, prints, gone, gone_after;
-  uint32_t entry;  // at first: where the search for an expired one begins
+  uint32_t entry;       // at first: where the search for an expired one begins
+  uint32_t rest_entry;  // of an ID of more than 16 bytes
 };
 
 struct IdClocks {
@@ -84,15 +85,51 @@ struct IdClocks {
                       .kind = kind};
     const int64_t date = form.own_time_ms();
     if (date >= age.horizon_date_ms()) continue;
-    if (date >= 0) room.gone_after = std::max(room.gone, static_cast<uint64_t>(date));
+    if (date >= 0) room.gone_after = std::max(room.gone_after, static_cast<uint64_t>(date));
     return true;
   }
   return false;
 }
 
-// Finds room for a new id of up to 16 bytes. False: its home is locked, may hold the id or have
-// evicted it, has no entry that is free or expired, or an id went past it; or the id is dated
-// ahead.
+// Finds the two entries of an expired ID that has more than 16 bytes. Such an ID has no date.
+inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shape, const Age& age,
+                              HomeRoom& room) {
+  for (uint32_t entry = 0; entry < shape.entries; ++entry) {
+    const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
+    const auto rest = static_cast<uint32_t>(answer.lo.load_relaxed() & kContinuationMask) - 1;
+    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > age.horizon())
+      continue;
+    room.entry = entry;
+    room.rest_entry = rest;
+    return true;
+  }
+  return false;
+}
+
+inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& shape, const Age& age,
+                               HomeRoom& room) {
+  const uint32_t free = shape.first_free(room.prints);
+  const uint32_t next_free =
+      free < shape.entries ? shape.first_free(shape.with_print(room.prints, free, 1)) : free;
+  if (next_free < shape.entries) {
+    room.entry = free;
+    room.rest_entry = next_free;
+    return true;
+  }
+  if (find_expired_pair(bucket, shape, age, room)) return true;
+  room.rest_entry = free;
+  if (free == shape.entries) {
+    if (!find_expired(bucket, shape, age, room)) return false;
+    room.rest_entry = room.entry;
+    room.entry = (room.entry + 1) % shape.entries;
+  }
+  return find_expired(bucket, shape, age, room) && room.entry != room.rest_entry;
+}
+
+// Finds room for a new id, which takes two entries if `kIsLong`. False: its home is locked, may
+// hold the id or have evicted it, has too few entries that are free or expired, or an id went past
+// it; or the id is dated ahead.
+template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_at_home(commit::Cell& bucket,
                                                      const commit::IdBucket& shape,
                                                      const PaymentIds::Key& key,
@@ -109,10 +146,13 @@ struct IdClocks {
   if (own >= 0 && (static_cast<uint64_t>(own) <= room.gone ||
                    own > clocks.now_ms + kFutureToleranceMs)) [[unlikely]]
     return false;
-  if (shape.has(room.prints, 0))
+  if constexpr (kIsLong) {
+    if (!choose_two_entries(bucket, shape, clocks.age, room)) return false;
+  } else if (shape.has(room.prints, 0)) {
     room.entry = shape.first_free(room.prints);
-  else if (!find_expired(bucket, shape, clocks.age, room))
+  } else if (!find_expired(bucket, shape, clocks.age, room)) {
     return false;
+  }
   base::acquire_fence();  // [lock]
   return bucket.state.load_relaxed() == room.version;
 }

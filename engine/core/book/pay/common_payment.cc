@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "book/ids/id_home.h"
+#include "book/pay/extension_plan.h"
 #include "log/payment_commit.h"
 
 namespace casbook::book {
@@ -30,6 +31,12 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
 // that.
 [[gnu::noinline, gnu::cold]] CommonPayer::Paid leave_to_general_path() {
   return CommonPayer::Paid::not_common;
+}
+
+// Only tests choose this: for payments that begin in the slow lane, or with bit 0 for all.
+// Precondition: the payment has at most kPostingsMax postings.
+bool begins_on_general_path(const Payment& payment) {
+  return (base::tuning.begin_slow & (1u | 1u << payment.posting_count())) != 0;
 }
 
 // As PaymentContent::hash().
@@ -93,7 +100,7 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
          one.account.index < account_count_ && other.account.index < account_count_ &&
          // The id as it is shown is the id as it is compared.
          key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
-         !key.form.is_long() && !key.is_apart_in_older && base::tuning.begin_slow == 0;
+         !key.form.is_long() && !key.is_apart_in_older && !begins_on_general_path(payment);
 }
 
 // Judges a limit that stands in the profile. A change of it writes the hot cell too, so that cell's
@@ -109,14 +116,12 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
 [[gnu::always_inline]] inline bool CommonPayer::plan_head(const Payment& payment, const Key& key,
                                                           int64_t now_ms) {
   commit::PaymentWords& words = run_.words;
-  // Of an id that is shown as it is compared; such a one is never undated.
+  // An undated ID is spelt in a form that takes the general path.
   words.answer = pack_answer(now_ms, 0, {.kind = key.form.kind, .bytes = key.form.bytes}, 0);
   words.id[0] = key.form.words[0], words.id[1] = key.form.words[1];
-  words.amount = static_cast<uint64_t>(payment.postings()[0].amount);
   words.user_data[0] = payment.user_data()[0], words.user_data[1] = payment.user_data()[1];
   words.places = key.home, words.token = 0;
   run_.lease = nullptr;
-  run_.content = hash_pair(payment);
   if (!store_.mapping().name().holds(now_ms)) return false;
   // Before the gate is read: a tick is a commit, and may be one of a later term.
   ids_.keep_age(writer_, now_ms);
@@ -145,53 +150,64 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
 }
 
 // Reads an account that another commit has locked, helping that one.
-[[gnu::noinline, gnu::cold]] CommonPayer::AccountRest CommonPayer::read_account_slow(
-    Side side, uint32_t account) {
+[[gnu::noinline, gnu::cold]] CommonPayer::AccountWords CommonPayer::read_account_slow(
+    uint32_t account) {
   const auto hot = commit::read_cell<3>(store_, writer_.executor(), tables_.account(account));
-  run_.words.version[static_cast<size_t>(side)] = hot.version;
-  run_.words.before[static_cast<size_t>(side)] = hot.value[kAvailable];
-  return {hot.value[kHeld], hot.value[kTraits]};
+  return {hot.version, hot.value[kAvailable], hot.value[kHeld], hot.value[kTraits]};
 }
 
-[[gnu::always_inline]] inline bool CommonPayer::plan_account(Side side, const Account& account) {
-  const auto i = static_cast<size_t>(side);
+// `side` is that of the posting. It is passed separately so that it can be a constant.
+[[gnu::always_inline]] inline bool CommonPayer::plan_account(Side side, const Posting& posting,
+                                                             PlannedAccount& planned) {
+  const Account& account = posting.account;
   Cell& cell = *reinterpret_cast<Cell*>(accounts_ + account.index * kUnitBytes);
-  run_.account[i] = &cell;
-  const uint64_t version = run_.words.version[i] = cell.state.load_acquire();  // [release]
-  run_.words.before[i] = cell.word(kAvailable).lo.load_relaxed();
-  AccountRest rest{.held = side == Side::credit ? cell.word(kHeld).lo.load_relaxed() : 0,
-                   .traits = cell.word(kTraits).lo.load_relaxed()};
+  AccountWords read{.version = cell.state.load_acquire(),  // [release]
+                    .available = cell.word(kAvailable).lo.load_relaxed(),
+                    .held = side == Side::credit ? cell.word(kHeld).lo.load_relaxed() : 0,
+                    .traits = cell.word(kTraits).lo.load_relaxed()};
   base::acquire_fence();  // [lock]
-  if (commit::is_reference(version) || cell.state.load_relaxed() != version)
-    rest = read_account_slow(side, account.index);
-  const uint64_t traits = rest.traits;
+  if (commit::is_reference(read.version) || cell.state.load_relaxed() != read.version)
+    read = read_account_slow(account.index);
+  const uint64_t traits = read.traits;
   const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
   // Apart: the ledger of a handle may be any number.
   if ((traits & kLedgerMask) != account.ledger ||
       (traits & (kOpened | kClosed | kNamed | frozen)) != kOpened)
     return false;
-  const auto before = static_cast<int64_t>(run_.words.before[i]);
-  const auto amount = static_cast<int64_t>(run_.words.amount);
+  const auto before = static_cast<int64_t>(read.available);
+  const Amount amount = posting.amount;
   int64_t after = 0;
   if (side == Side::credit ? __builtin_add_overflow(before, amount, &after)
                            : __builtin_sub_overflow(before, amount, &after))
     return false;
-  run_.after[i] = static_cast<uint64_t>(after);
+  planned = {&cell, read.version, read.available, static_cast<uint64_t>(after)};
   if (side == Side::credit) {
     int64_t total = 0;
-    if (__builtin_add_overflow(after, static_cast<int64_t>(rest.held), &total)) return false;
+    if (__builtin_add_overflow(after, static_cast<int64_t>(read.held), &total)) return false;
     return !(traits & kHasMax) || keeps_limit(account.index, kMaxAvailable, after);
   }
   if (traits & kMinIsZero) return after >= 0;
   return !(traits & kHasMin) || keeps_limit(account.index, kMinAvailable, after);
 }
 
+[[gnu::always_inline]] inline bool CommonPayer::plan_one_of_two(Side side, const Posting& posting) {
+  PlannedAccount planned;
+  if (!plan_account(side, posting, planned)) return false;
+  const auto i = static_cast<size_t>(side);
+  run_.account[i] = planned.cell;
+  run_.words.version[i] = planned.version;
+  run_.words.before[i] = planned.before;
+  run_.after[i] = planned.after;
+  return true;
+}
+
+template <bool kIsLong>
 [[gnu::always_inline]] inline bool CommonPayer::plan_id(const commit::IdBucket& shape,
                                                         const Key& key, int64_t now_ms) {
   Cell& bucket =
       *reinterpret_cast<Cell*>(buckets_ + key.home * commit::units_of(shape.words) * kUnitBytes);
   HomeRoom room{.entry = ids_.last_entry()};
-  if (!find_room_at_home(bucket, shape, key, {ids_.age(), now_ms}, room)) return false;
+  if (!find_room_at_home<kIsLong>(bucket, shape, key, {ids_.age(), now_ms}, room)) return false;
   commit::Word* const entry = &bucket.word(kEntries) + size_t{room.entry} * kIdEntryWords;
   ids_.note_entry(room.entry);
   run_.bucket = &bucket, run_.entry = entry;
@@ -203,7 +219,64 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   // Relaxed: they are of the bucket's version, or the commit fails.
 #pragma GCC unroll 4
   for (uint32_t i = 0; i < kIdEntryWords; ++i) words.former[i] = entry[i].lo.load_relaxed();
+  if constexpr (kIsLong) {
+    words.answer |= room.rest_entry + 1;
+    run_.prints = shape.with_print(run_.prints, room.rest_entry, shape.print_mask());
+    const commit::Word* const rest = commit::first_word_of_entry(bucket, room.rest_entry);
+    for (uint32_t i = 0; i < kIdEntryWords; ++i)
+      extension_.former_rest[i] = rest[i].lo.load_relaxed();
+  }
   return true;
+}
+
+// Fills all of the receipt but the balances.
+[[gnu::always_inline]] inline CommonPayer::Paid CommonPayer::commit_plan(
+    const commit::PaymentExtension* extension, int64_t now_ms, Receipt& receipt) {
+  base::fault_point(FaultPoint::payment_planned);
+  uint64_t reference = 0;
+  commit::PaymentRecord* const record =
+      writer_.begin_payment(reference, extension ? commit::count_extension_slots(run_.words) : 0);
+  if (!record) return leave_to_general_path();
+  const uint64_t position = writer_.commit_payment(run_, *record, reference, extension);
+  if (position == 0) return Paid::lost;
+  base::fault_point(FaultPoint::payment_committed);
+  receipt.position = {position};
+  receipt.time_ms = now_ms;
+  receipt.balances_known = true;
+  return Paid::yes;
+}
+
+[[gnu::noinline, gnu::flatten]] CommonPayer::Paid CommonPayer::try_pay_extended(
+    const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
+  if (!has_extensions_ || (payment.id().value.has_digest() && !takes_long_ids_) ||
+      !describe_extension(payment, key, account_count_, extension_) ||
+      begins_on_general_path(payment))
+    return leave_to_general_path();
+  const int64_t now_ms = base::wall_clock_ms();
+  if (!plan_head(payment, key, now_ms) || (guard && !plan_lease(payment, *guard)))
+    return leave_to_general_path();
+  const uint32_t count = payment.posting_count();
+  commit::PaidPosting postings[kPostingsMax];
+  Amount available[kPostingsMax];
+  for (uint32_t i = 0; i < count; ++i) {
+    const Posting& posting = payment.postings()[i];
+    PlannedAccount planned;
+    if (!plan_account(posting.side, posting, planned)) return leave_to_general_path();
+    postings[i] = {posting.account.index, static_cast<uint64_t>(posting.amount), planned.version,
+                   planned.before};
+    available[i] = static_cast<Amount>(planned.after);
+  }
+  commit::set_postings({postings, count}, run_.words, extension_);
+  run_.content = commit::hash_content(run_.words, &extension_);
+  const commit::IdBucket& shape = commit::kIdBuckets[kDenseShape];
+  if (!(key.form.is_long() ? plan_id<true>(shape, key, now_ms)
+                           : plan_id<false>(shape, key, now_ms)))
+    return leave_to_general_path();
+  const Paid paid = commit_plan(&extension_, now_ms, receipt);
+  if (paid != Paid::yes) return paid;
+  receipt.balance_count = count;
+  std::copy_n(available, count, receipt.available.begin());
+  return Paid::yes;
 }
 
 // All that it calls is compiled into it: a payment is mostly this function.
@@ -213,28 +286,22 @@ template <uint32_t kShape>
                                                                      const Guard* guard,
                                                                      const Key& key,
                                                                      Receipt& receipt) {
-  if (!self.is_common(payment, key)) return leave_to_general_path();
+  if (!self.is_common(payment, key)) [[unlikely]]
+    return self.try_pay_extended(payment, guard, key, receipt);
   const int64_t now_ms = base::wall_clock_ms();
+  commit::PaymentRun& run = self.run_;
+  run.words.amount = static_cast<uint64_t>(payment.postings()[0].amount);
+  run.content = hash_pair(payment);
   if (!self.plan_head(payment, key, now_ms) || (guard && !self.plan_lease(payment, *guard)))
     return leave_to_general_path();
   const auto debit = static_cast<size_t>(payment.postings()[0].side), credit = debit ^ 1;
-  const Account &from = payment.postings()[debit].account, &to = payment.postings()[credit].account;
-  commit::PaymentRun& run = self.run_;
-  run.words.accounts = from.index | uint64_t{to.index} << commit::kAccountBits;
-  if (!self.plan_account(Side::debit, from) || !self.plan_account(Side::credit, to) ||
-      !self.plan_id(commit::kIdBuckets[kShape], key, now_ms))
+  const Posting &from = payment.postings()[debit], &to = payment.postings()[credit];
+  run.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits;
+  if (!self.plan_one_of_two(Side::debit, from) || !self.plan_one_of_two(Side::credit, to) ||
+      !self.plan_id<false>(commit::kIdBuckets[kShape], key, now_ms))
     return leave_to_general_path();
-  base::fault_point(FaultPoint::payment_planned);
-  log::LogWriter& writer = self.writer_;
-  uint64_t reference = 0;
-  commit::PaymentRecord* const record = writer.begin_payment(reference);
-  if (!record) return leave_to_general_path();
-  const uint64_t position = writer.commit_payment(run, *record, reference);
-  if (position == 0) return Paid::lost;
-  base::fault_point(FaultPoint::payment_committed);
-  receipt.position = {position};
-  receipt.time_ms = now_ms;
-  receipt.balances_known = true;
+  const Paid paid = self.commit_plan(nullptr, now_ms, receipt);
+  if (paid != Paid::yes) return paid;
   receipt.balance_count = 2;
   receipt.available[debit] = static_cast<Amount>(run.after[0]);
   receipt.available[credit] = static_cast<Amount>(run.after[1]);
@@ -252,6 +319,7 @@ CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentId
       bucket_count_(tables.payment_buckets()),
       seed_(store_.mapping().geometry().hash_seed),
       is_dense_(store_.mapping().geometry().id_buckets == kDenseShape),
+      has_extensions_(is_dense_ && store_.has_payment_extensions()),
       try_pay_(is_dense_ ? try_pay_in<kDenseShape> : try_pay_in<0>) {}
 
 }  // namespace casbook::book

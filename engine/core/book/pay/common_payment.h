@@ -1,5 +1,6 @@
-// The short way of the payment that nearly all are: one debit, one credit of the same amount, an id
-// of up to 16 bytes, at most one lease. One per session.
+// The short path, which nearly all payments take. It requires different accounts of one ledger and
+// at most one lease. A payment with more than two postings, a reference or an ID of more than 16
+// bytes gets a record with an extension. One per session.
 //
 // It has an inlined copy of judge_move() (money_rules.h), and only ever answers that the payment
 // was made. Where anything says no, or is not known yet, it has written nothing, and Payer finds
@@ -36,6 +37,10 @@ class CommonPayer {
     return try_pay_(*this, payment, guards.data(), key, receipt);
   }
 
+  // An ID of more than 40 bytes takes the general path until admit_long_ids() has succeeded.
+  bool takes_long_ids() const { return takes_long_ids_; }
+  void take_long_ids() { takes_long_ids_ = true; }
+
  private:
   using TryPay = Paid (*)(CommonPayer&, const Payment&, const Guard*, const Key&, Receipt&);
 
@@ -43,17 +48,26 @@ class CommonPayer {
   template <uint32_t kShape>
   static Paid try_pay_in(CommonPayer& self, const Payment& payment, const Guard* guard,
                          const Key& key, Receipt& receipt);
+  Paid try_pay_extended(const Payment& payment, const Guard* guard, const Key& key,
+                        Receipt& receipt);
   void prefetch_slow(const Payment& payment, Key& key);
   void prefetch_home(uint64_t index, uint64_t bytes);
   bool is_common(const Payment& payment, const Key& key) const;
   bool plan_head(const Payment& payment, const Key& key, int64_t now_ms);
   bool plan_lease(const Payment& payment, const Guard& guard);
-  bool plan_account(Side side, const Account& account);
-  bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
-  struct AccountRest {
-    uint64_t held, traits;
+  struct PlannedAccount {
+    commit::Cell* cell;
+    uint64_t version, before, after;
   };
-  AccountRest read_account_slow(Side side, uint32_t account);
+  bool plan_account(Side side, const Posting& posting, PlannedAccount& planned);
+  bool plan_one_of_two(Side side, const Posting& posting);
+  template <bool kIsLong>
+  bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
+  Paid commit_plan(const commit::PaymentExtension* extension, int64_t now_ms, Receipt& receipt);
+  struct AccountWords {
+    uint64_t version, available, held, traits;
+  };
+  AccountWords read_account_slow(uint32_t account);
   bool keeps_limit(uint32_t account, ProfileWord which, int64_t after) const;
 
   log::LogWriter& writer_;
@@ -65,9 +79,12 @@ class CommonPayer {
   const uint64_t account_count_;  // 0 where the book has no payment records
   const uint64_t bucket_count_, seed_;
   const bool is_dense_;
+  const bool has_extensions_;
   const TryPay try_pay_;
+  bool takes_long_ids_ = false;
   uint64_t last_home_ = 0;
   commit::PaymentRun run_{};  // the payment that is planned
+  commit::PaymentExtension extension_{};
 };
 
 }  // namespace casbook::book

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "book/accounts/accounts.h"
+#include "book/ids/long_ids.h"
 #include "book/pay/crossings.h"
 #include "book/pay/refunds.h"
 
@@ -17,6 +18,9 @@ void CompoundPayer::Attempt::refuse(Error error) {
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
+  const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
+  if (std::ranges::any_of(request.payments, has_long_id))
+    if (auto admitted = admit_long_ids(writer_, tables_); !admitted) return admitted;
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   // Progress: each further attempt follows another commit on a cell of this one.
@@ -203,6 +207,7 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
     holds_.add_open(
         set_, *cell,
         {payment, now.request.ttl, kept_contents_[0], now.date_ms, payee ? payee->group : 0});
+    if (auto added = holds_.add_id_text(set_, payment.id(), room); !added) return added;
     return payee ? add_order(holds_, set_, payment, payee->account) : Result<void>();
   }
   if (is_new) {

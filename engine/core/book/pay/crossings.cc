@@ -85,7 +85,7 @@ std::optional<Crossings::Order> Crossings::read_order(const HoldCell& hold) cons
   std::copy_n(words + kOrderPayee, payee.size(), payee.begin());
   order.credit = {
       .attempt = attempt,
-      .id = hold.id().value,
+      .id = holds_.table().id_of(hold).value,
       .payee = ExternalId::of_words(static_cast<ExternalId::Kind>(words[kOrderInfo]),
                                     static_cast<uint8_t>(words[kOrderInfo] >> 8), payee),
       .ledger = payer->ledger,

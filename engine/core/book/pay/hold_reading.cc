@@ -14,7 +14,7 @@ namespace {
 const char* look_at_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
   const HoldTable table(store, tables);
   const HoldCell cell = table.read(index);
-  if (cell.state() > kSpentState) return "has an invalid state";
+  if (cell.state() >= kHoldStatesEnd) return "has an invalid state";
   if (cell.state() == kSpentState) return nullptr;
   if (table.find(HoldKey::of(cell)).index != index) return "cannot be found by its ID";
   if (!cell.is_open()) return nullptr;
@@ -61,7 +61,9 @@ Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, con
   if (auto served = read_balance(store, tables, {cell.account(), 0});
       !served && served.error().code == Code::slot_moved)
     return served.error();
-  return ShownHolds(store, tables).describe(cell);
+  HoldInfo info = ShownHolds(store, tables).describe(cell);
+  if (id.value.has_digest()) info.id = id;
+  return info;
 }
 
 Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,

@@ -19,6 +19,11 @@ void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t val
   set.amend(tables_.hold(cell.index), word, version, value, cell.image.value[word]);
 }
 
+bool Holds::is_taken_in(const WriteSet& set, const HoldCell& cell) const {
+  const auto planned = set.entries_of(tables_.hold(cell.index));
+  return !planned.empty() && planned.front().word() == kHoldInfo;
+}
+
 Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home,
                                   Room room) {
   for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
@@ -27,8 +32,7 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
     // Else a hold whose money nobody needs would keep its cell for ever.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
     if (!table_.is_free(cell, age_.horizon())) continue;
-    const auto planned = set.entries_of(tables_.hold(cell.index));
-    if (!planned.empty() && planned.front().word() == kHoldInfo) continue;
+    if (is_taken_in(set, cell)) continue;
     commit::CellImage reached = home.image;
     commit::overlay(set, tables_.hold(home.index), reached);
     put(set, home, kReach, std::max(reached.value[kReach], k + 1));
@@ -79,6 +83,26 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
     if (id.words()[i] != 0) put(set, cell, kHoldKey + i, id.words()[i]);
 }
 
+Result<void> Holds::add_id_text(WriteSet& set, const PaymentId& id, Room room) {
+  if (!id.value.has_digest()) return {};
+  uint64_t words[kPaymentIdBytesMax / sizeof(uint64_t)] = {};
+  id.value.long_text().copy(reinterpret_cast<char*>(words), sizeof words);
+  for (uint32_t part = 0; part < count_id_text_cells(id.value.size()); ++part) {
+    const HoldKey key = HoldKey::of_id_text(id, part);
+    HoldCell home;
+    // An earlier hold with this ID may have left the cell. It is written again, so that a commit
+    // that has found it free conflicts with this one.
+    Result<HoldCell> cell = table_.find(key, home);
+    if (cell->index == 0 || is_taken_in(set, *cell)) cell = take_cell(set, key, home, room);
+    if (!cell) return cell.error();
+    put(set, *cell, kHoldInfo, key.kind);
+    for (uint32_t i = 0; i < kIdTextWords; ++i)
+      put(set, *cell, kIdText + i, words[part * kIdTextWords + i]);
+    for (uint32_t i = 0; i < key.words.size(); ++i) put(set, *cell, kHoldKey + i, key.words[i]);
+  }
+  return {};
+}
+
 void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const {
   relink(set, hold.account(), hold.older(), Link::newer, hold.newer());
   relink(set, hold.account(), hold.newer(), Link::older, hold.older());
@@ -94,7 +118,7 @@ void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) con
   set.add(tables_.account(hold.account()), kAvailable, hold.amount(), INT64_MIN, INT64_MAX);
   set.add(tables_.account(hold.account()), kHeld, -hold.amount(), 0, INT64_MAX);
   add_end(set, hold, state, date_ms);
-  Payment back(hold.id());
+  Payment back(table_.id_of(hold));
   back.credit({hold.account(), 0}, hold.amount());
   back.code(static_cast<uint32_t>(hold.image.value[kHoldCode]));
   PaymentContent content;

@@ -34,13 +34,16 @@ class Holds {
   const HoldTable& table() const { return table_; }
   bool is_due(const HoldCell& hold) const { return hold.is_due(age_.now_ms()); }
 
-  // These five add to `set` and commit nothing of it.
+  // These six add to `set` and commit nothing of it.
   void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
   // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
   // is taken. Errors: book_full.
   Result<HoldCell> take_cell(commit::WriteSet& set, const HoldKey& key, const HoldCell& home,
                              Room room = Room::all);
   void add_open(commit::WriteSet& set, const HoldCell& cell, const NewHold& hold) const;
+  // Stores the text of a long ID. Precondition: the hold's kHoldInfo is in the set.
+  // Errors: book_full.
+  Result<void> add_id_text(commit::WriteSet& set, const PaymentId& id, Room room = Room::all);
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
   // Ends it, gives its money back, and describes the commit.
   void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state) const;
@@ -57,6 +60,7 @@ class Holds {
   Result<void> forget_refunds(Position before);
 
  private:
+  bool is_taken_in(const commit::WriteSet& set, const HoldCell& cell) const;
   Result<void> check_return(const HoldCell& hold) const;
   uint64_t due_after(std::chrono::milliseconds ttl) const;
   enum class Link { older, newer };

@@ -9,6 +9,7 @@
 #include "base/duration.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
+#include "book/ids/long_ids.h"
 #include "book/ids/window_fill.h"
 #include "book/pay/compound.h"
 #include "book/remote_handle.h"
@@ -94,6 +95,13 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
   if (!payment.reference().empty() && !store_.has_later_room()) {
     answer = needs_upgrade("references");
     return;
+  }
+  if (payment.id().value.has_digest() && !common_.takes_long_ids()) {
+    if (auto admitted = admit_long_ids(writer_, tables_); !admitted) {
+      answer = admitted.error();
+      return;
+    }
+    common_.take_long_ids();
   }
   content_.take(payment);
   // Progress: each further attempt means that another commit changed a cell of this payment; from

@@ -3,6 +3,7 @@
 #include "api/book_impl.h"
 #include "base/error.h"
 #include "book/accounts/accounts.h"
+#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "cli/apply/dry_book.h"
 
@@ -101,6 +102,9 @@ class Forecaster {
     const bool is_single = request.is_list() && request.payments.size() == 1;
     auto sound =
         is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
+    for (const Payment& payment : request.payments)
+      if (sound && payment.id().value.has_digest())
+        sound = book::check_long_ids(core_->store, core_->tables);
     if (!sound || core_->store.has_later_room()) return sound;
     if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
     if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");

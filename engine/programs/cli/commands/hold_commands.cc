@@ -242,7 +242,7 @@ void add_hold_commands(Menu& menu) {
   CLI::App& group = menu.group("hold", "Place, capture, void and list holds");
   const auto add_on_hold = [&](const CommandText& text, auto run) -> CLI::App& {
     CLI::App& command = add_with_book(menu, group, text, arguments, run);
-    add_id(command, "HOLD", arguments->related, "ID of the hold")->required();
+    add_payment_id(command, "HOLD", arguments->related, "ID of the hold")->required();
     return command;
   };
   CLI::App& place = add_with_book(menu, group, kPlaceHoldText, arguments, place_hold);

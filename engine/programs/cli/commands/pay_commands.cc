@@ -184,7 +184,7 @@ void add_refund(Menu& menu) {
     return run_payment(*arguments, common, PaymentKind::refund, complete_refund);
   });
   add_book(command, arguments->book);
-  add_id(command, "PAYMENT", arguments->related, "ID of the payment or capture to refund")
+  add_payment_id(command, "PAYMENT", arguments->related, "ID of the payment or capture to refund")
       ->required();
   add_amount(command, "--amount", arguments->amount,
              "Amount to refund, if the payment was between two accounts");

@@ -136,7 +136,8 @@ void add_guard_options(CLI::App& command, PayArguments& arguments) {
 }
 
 void add_payment_options(CLI::App& command, PayArguments& arguments) {
-  add_id(command, "--id", arguments.id, "Payment ID, which is the idempotency key")->required();
+  add_payment_id(command, "--id", arguments.id, "Payment ID, which is the idempotency key")
+      ->required();
   command
       .add_option("--code", arguments.code, "Your own category number, stored for reconciliation")
       ->type_name("N");

@@ -171,7 +171,7 @@ void add_payment_commands(Menu& menu) {
   CLI::App& group =
       menu.group("payment", "Look up, search and export payments, or make linked payments");
   CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
-  add_id(show, "ID", arguments->id, "ID of the payment")->required();
+  add_payment_id(show, "ID", arguments->id, "ID of the payment")->required();
   show.add_flag("--recent", arguments->is_recent,
                 "Look only among the IDs in the window, without searching history");
   CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);
@@ -181,8 +181,8 @@ void add_payment_commands(Menu& menu) {
       ->type_name("TEXT");
   add_id(search, "--account", arguments->account,
          "List only payments that debit or credit this account");
-  add_id(search, "--id", arguments->id,
-         "List only this payment or hold, with its refunds or its capture");
+  add_payment_id(search, "--id", arguments->id,
+                 "List only this payment or hold, with its refunds or its capture");
   add_whole_number(search, "--code", arguments->code, "List only payments with this code");
   add_period(search, arguments->period);
   add_csv(search, arguments->as_csv);

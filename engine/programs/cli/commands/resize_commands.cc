@@ -33,13 +33,13 @@ constexpr CommandText kResizeText{
 constexpr CommandText kUpgradeText{
     "upgrade", "Convert a book to this release's format",
     "A book from an earlier release works in its old format, but payments are slower\n"
-    "and their IDs take more than twice the memory. This command copies the book into\n"
-    "the current format, in the same way as casbook resize. Programs that are linked\n"
-    "to the earlier release cannot open the book afterwards.\n"
+    "and some features are missing. This command copies the book into the current\n"
+    "format, in the same way as casbook resize. Programs that are linked to the\n"
+    "earlier release cannot open the book afterwards.\n"
     "\n"
-    "On a single host, the daemon upgrades the book automatically when it starts. In\n"
-    "a cluster, install this release on every host, and then run this command once on\n"
-    "the leader.\n"
+    "On a single host, stop the daemon first. A daemon converts a book of release 0.1\n"
+    "by itself when it starts. In a cluster, install this release on every host, and\n"
+    "then run this command once on the leader.\n"
     "\n"
     "Example:\n"
     "  casbook upgrade demo"};

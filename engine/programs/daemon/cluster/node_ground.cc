@@ -56,7 +56,8 @@ Result<journal::BookShape> find_shape(Ground& ground, journal::Storage& storage,
 
 // A follower's arena holds what was committed, so its log has it.
 bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
-  if (!arena.store().has_later_room()) return false;  // the leader's records may need it
+  // In an earlier format it could not apply all of the leader's records, or serve all calls itself.
+  if (!arena.store().has_payment_extensions()) return false;
   if (shape.is_restored() && arena.mapping().cells(arena::CellTable::incarnations).count == 0)
     return false;
   const Position position = arena.position();

@@ -8,7 +8,7 @@
 
 namespace casbook::daemon {
 
-// Returns whether the cells are laid out as in format 7. So are those of a file of format 8 that
+// Returns whether the cells are laid out as in format 7. So are those of a later file that
 // was rebuilt from a journal of release 0.1.
 inline bool has_former_cells(const arena::Mapping& mapping) {
   return mapping.geometry().id_buckets == 0;

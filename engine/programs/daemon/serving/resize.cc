@@ -210,6 +210,14 @@ Resized describe_format(const arena::Mapping& mapping) {
           .format = arena::kFormatVersion};
 }
 
+// A cluster's daemon of this release rebuilds a file of an earlier format when it starts.
+bool has_earlier_cluster_daemon(const std::string& directory, const std::string& book) {
+  const auto mapping = arena::attach(directory, book, arena::Access::read_only);
+  if (!mapping || commit::Store::fault_of(**mapping)) return false;
+  const commit::Store store(**mapping);
+  return store.is_replicated() && !store.has_payment_extensions();
+}
+
 }  // namespace
 
 Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
@@ -244,6 +252,11 @@ Result<Resized> format_of(const std::string& directory, const std::string& book)
 Result<Resized> upgrade(const std::string& directory, const std::string& book, History history) {
   auto format = format_of(directory, book);
   if (!format || format->old_format == format->format) return format;
+  if (has_earlier_cluster_daemon(directory, book))
+    return error_of(
+        Code::format_older,
+        "this host's daemon is from an earlier release. Restart the daemons of all hosts "
+        "with this release first");
   return resize(directory, book, {}, history);
 }
 

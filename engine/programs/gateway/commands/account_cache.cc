@@ -88,9 +88,9 @@ void AccountCache::find_all(std::span<const std::string_view> words,
       continue;
     }
     accounts[i].reset();
-    const auto id = ExternalId::parse(words[i]);
+    const auto id = AccountId::parse(words[i]);
     if (!id) continue;
-    misses.push_back({i, {*id}, DirectoryHint(core_, *id)});
+    misses.push_back({i, *id, DirectoryHint(core_, id->value)});
     misses.back().hint.prefetch_bucket();
   }
   for (const Miss& miss : misses) miss.hint.prefetch_account();

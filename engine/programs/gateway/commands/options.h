@@ -24,9 +24,9 @@ Result<void> parse_position(std::string_view field, std::string_view word,
 
 template <class Id>
 Result<void> parse_id(std::string_view field, std::string_view word, Id& into) {
-  const auto id = ExternalId::parse(word);
+  const auto id = Id::parse(word);
   if (!id) return base::bad_argument(std::string(field) + ": " + id.error().detail);
-  into.value = *id;
+  into = *id;
   return {};
 }
 

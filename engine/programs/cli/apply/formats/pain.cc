@@ -282,7 +282,10 @@ class PainReader {
 
 std::string make_transfer_id(const PainBatch& batch, uint64_t number) {
   std::string id = batch.message_id + "/" + batch.id + "/" + std::to_string(number);
-  if (std::ranges::count(id, '/') == 2 && ExternalId::parse(id)) return id;
+  // Earlier releases hashed what is longer, and a transfer must keep its ID.
+  constexpr uint32_t kPlainIdBytesMax = 40;
+  if (std::ranges::count(id, '/') == 2 && ExternalId::parse_at_most(id, kPlainIdBytesMax))
+    return id;
   id = batch.message_id + '\0' + batch.id + '\0' + std::to_string(number);
   const XXH128_hash_t hash = XXH3_128bits(id.data(), id.size());
   // Version 8: one of version 7 would carry a time.

@@ -1,0 +1,141 @@
+// Payment IDs of 41 to 128 bytes: compared by a digest, and shown whole.
+#include <sodium.h>
+
+#include <gmock/gmock.h>
+
+#include "base/blake2b.h"
+#include "daemon/serving/resize.h"
+#include "support/ledger_day.h"
+#include "unit/support/aging.h"
+
+namespace casbook::book_long_ids_test {
+namespace {
+
+using namespace test_support;
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+const std::string kOrder = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab";
+
+std::string of_size(size_t bytes, char last) { return std::string(bytes - 1, 'x') + last; }
+
+TEST(Blake2b, EqualsThatOfLibsodiumForEveryLength) {
+  ASSERT_GE(sodium_init(), 0);
+  std::string message;
+  for (size_t size = 0; size <= base::kBlake2bBlockBytes; ++size) {
+    std::array<uint64_t, 4> expected;
+    crypto_generichash(reinterpret_cast<unsigned char*>(expected.data()), sizeof expected,
+                       reinterpret_cast<const unsigned char*>(message.data()), size, nullptr, 0);
+    EXPECT_EQ(base::blake2b_256(message), expected) << size;
+    message += static_cast<char>(37 * size + 200);
+  }
+}
+
+// The digest is part of the stored format.
+TEST(LongId, HasAFixedDigestThatIsTheSameId) {
+  const ExternalId id = text_id(kOrder);
+  EXPECT_EQ(id.text(), kOrder);
+  EXPECT_EQ(id.canonical().text(), "long:rsu7i6telx3oicw7ckckepnifccbptgmxty");
+  EXPECT_EQ(id, text_id(id.canonical().text()));
+  EXPECT_EQ(id, text_id("  " + kOrder + "\t"));
+  EXPECT_EQ(id, ExternalId::of_words(id.kind(), id.size(), id.words()));
+  EXPECT_NE(id, text_id(kOrder + "0"));
+  EXPECT_FALSE(text_id(of_size(40, 'a')).has_digest());
+  EXPECT_FALSE(ExternalId::parse(kOrder + "\n0"));
+}
+
+class LongIds : public testing::Test, protected SmallBook {
+ protected:
+  LongIds() : SmallBook(ledger_options()) {}
+  void TearDown() override { EXPECT_THAT(book.check().problems, testing::IsEmpty()); }
+
+  // Returns "KIND ID" or "KIND ID of RELATED" for each record of the card after its funding.
+  std::vector<std::string> history() const {
+    std::vector<std::string> lines;
+    for (const auto& line : must(book.history(card_))) {
+      const PaymentInfo& info = line.payment;
+      const std::string related = info.related.value.text();
+      lines.push_back(payment_kind_name(info.kind) + (" " + info.id.value.text()) +
+                      (related.empty() ? "" : " of " + related));
+    }
+    return {lines.begin() + 1, lines.end()};
+  }
+
+  const Account card_ = open_with("card", 1000);
+  const Account shop_ = open("shop");
+};
+
+TEST_F(LongIds, ThatDifferInOneByteAreEachPaidOnce) {
+  for (size_t bytes = 39; bytes <= kPaymentIdBytesMax; bytes += bytes < 66 ? 1 : 31) {
+    for (const char last : {'a', 'b'}) {
+      const std::string id = of_size(bytes, last);
+      EXPECT_FALSE(must(session.pay(transfer(id, card_, shop_, 1))).replayed) << id;
+      EXPECT_TRUE(must(session.pay(transfer(id, card_, shop_, 1))).replayed) << id;
+      EXPECT_EQ(code_of(session.pay(transfer(id, card_, shop_, 2))), Code::payment_conflict);
+      EXPECT_EQ(history().back(), "payment " + id);
+    }
+  }
+  EXPECT_EQ(available(shop_), 60);
+}
+
+TEST_F(LongIds, AreRefusedForAccounts) {
+  EXPECT_THAT(AccountId::parse(kOrder).error().detail, HasSubstr("expected 1 to 40 bytes"));
+  EXPECT_THAT(session.open_account({text_id(kOrder)}, {.ledger = "EUR"}).error().message(),
+              HasSubstr("expected 1 to 40 bytes"));
+  EXPECT_EQ(code_of(book.find_account({text_id(kOrder)})), Code::account_missing);
+}
+
+TEST_F(LongIds, StayWholeInEveryKindOfRecord) {
+  const std::string held = of_size(128, 'h');
+  const std::string voided = of_size(64, 'v');
+  const std::string expired = of_size(65, 'e');
+  const std::string back = of_size(41, 'r');
+  const std::string linked = of_size(127, 'l');
+  const std::string reference(kReferenceBytesMax, 'r');
+  must(session.hold(hold_on(held, card_, 50).reference(reference), 1h));
+  must(session.hold(hold_on(voided, card_, 50), 1h));
+  must(session.hold(hold_on(expired, card_, 50), 1min));
+  EXPECT_EQ(must(book.holds(card_)).at(0).id.value.text(), held);
+  must(session.capture(payment_id(held), transfer(kOrder, card_, shop_, 40)));
+  EXPECT_EQ(must(session.void_hold(payment_id(voided))).id.value.text(), voided);
+  step_time(120'000);
+  EXPECT_EQ(must(session.expire_holds()), 1u);
+  must(session.refund({payment_id(kOrder), 5}, Payment(payment_id(back))));
+  must(session.pay_linked(
+      std::array{transfer("short", world, shop_, 1), transfer(linked, card_, shop_, 1)}));
+  EXPECT_THAT(history(), ElementsAre("hold " + held, "hold " + voided, "hold " + expired,
+                                     "capture " + kOrder + " of " + held, "hold_void " + voided,
+                                     "hold_expiry " + expired, "refund " + back + " of " + kOrder,
+                                     "payment " + linked));
+  EXPECT_EQ(available(card_), 964);
+}
+
+// The table has 112 cells, so this passes only if the texts of forgotten holds are freed.
+TEST_F(LongIds, OfOpenHoldsOutlastManyThatEnd) {
+  const std::string open_hold = of_size(128, 'o');
+  must(session.hold(hold_on(open_hold, card_, 1), kHoldForever));
+  for (int i = 0; i < 400; ++i) {
+    if (i % 20 == 0) pass_window(book, session);
+    const std::string id = of_size(100, '-') + std::to_string(i);
+    must(session.hold(hold_on(id, card_, 1), 1h));
+    const std::vector<HoldInfo> holds = must(book.holds(card_));
+    ASSERT_EQ(holds.at(0).id.value.text(), open_hold) << i;
+    ASSERT_EQ(holds.at(1).id.value.text(), id);
+    must(session.void_hold(payment_id(id)));
+  }
+}
+
+TEST_F(LongIds, SurviveAResize) {
+  const std::string held = of_size(128, 'h');
+  must(session.pay(transfer(kOrder, card_, shop_, 1)));
+  must(session.hold(hold_on(held, card_, 50), 1h));
+  must(daemon::resize(directory.path(), "book", {.payments = 5000}));
+  book = attach();
+  session = must(book.open_session());
+  EXPECT_TRUE(must(session.pay(transfer(kOrder, card_, shop_, 1))).replayed);
+  EXPECT_EQ(must(book.holds(card_)).at(0).id.value.text(), held);
+}
+
+}  // namespace
+}  // namespace casbook::book_long_ids_test

@@ -4,7 +4,7 @@ import json
 import signal
 
 from payment_files import HEADER
-from scene import Host, Scene, main, open_accounts, until
+from scene import BUILD, Host, Scene, main, need, open_accounts, run, until
 
 
 class Levels(Scene):
@@ -64,6 +64,34 @@ class Levels(Scene):
         host.daemon.send_signal(signal.SIGCONT)
         for each in waiting:
             self.assertEqual((each.wait(), json.loads(each.said())["level"]), (0, "durable"))
+
+    def test_a_caller_spins_only_if_the_daemon_says_so_and_then_sleeps(self):
+        host = self.served_host()
+        text = host.config.read_text()
+        self.assertFalse(self.spins(host))
+        host.daemon.end()
+        host.config.write_text(text + "journal.spin_us = 10001\n")
+        self.assertIn("journal.spin_us: expected 0 to 10000", host.run(f"serve {host.config} --check", 2).stderr)
+        host.config.write_text(text + "journal.spin_us = 10000\n")
+        host.start()
+        self.assertTrue(self.spins(host))
+        self.expect_level(host, "--durable --timeout 60s", "durable")
+        self.reboot(host)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "12.00")
+
+    def spins(self, host):
+        """Pays 1.00 while the daemon is paused. Returns whether the caller polled before it slept."""
+        trace = self.folder / "calls"
+        host.daemon.pause()
+        done = run(need("strace"), "-o", trace, "-e", "trace=sched_yield,futex", BUILD / "casbook", "pay", "till",
+                   "--dir", host.shm, "--id", f"s{next(self.numbers)}", "--debit", "bank=1", "--credit", "alice=1",
+                   "--timeout", "1s", "--json")
+        host.daemon.send_signal(signal.SIGCONT)
+        self.assertEqual(json.loads(done.stdout)["level"], "memory")
+        before_sleep, sleep, after_sleep = trace.read_text().partition("FUTEX_WAIT_BITSET,")
+        self.assertTrue(sleep)
+        self.assertNotIn("sched_yield", after_sleep)
+        return "sched_yield" in before_sleep
 
     def test_without_the_daemon_a_lower_level_is_a_warning(self):
         host = self.served_host()

@@ -116,6 +116,8 @@ Result<void> wait(const Core& core, Position position, Level level,
   const auto wanted = std::min(timeout, std::chrono::milliseconds(kWaitMsMax));
   const int64_t began = base::monotonic_ns();
   const int64_t until = began + std::chrono::nanoseconds(wanted).count();
+  const uint64_t spin_ns = std::min(store.control().spin_ns.load_relaxed(), 1000 * kSpinUsMax);
+  const int64_t spin_until = std::min(until, began + static_cast<int64_t>(spin_ns));
   // Of a majority it is asked once: what is sent for one is on its way for all. What was sent when
   // nobody waited for the disk may lie in memory.
   bool must_ask = true;
@@ -153,6 +155,7 @@ Result<void> wait(const Core& core, Position position, Level level,
       const auto purpose = level == Level::quorum ? base::kForQuorum : base::kForDurable;
       const int64_t wake_ns = std::min(until, now + kSleepNsMax);
       CASBOOK_TRACE(wait, purpose, wake_ns);
+      if (now < spin_until) arena::spin_for(event_of(store, level), ticket, spin_until);
       const auto end = arena::wait(event_of(store, level), ticket, wake_ns);
       CASBOOK_TRACE(woken, purpose, static_cast<uint32_t>(end));
       must_ask = end != arena::WaitEnd::notified || level == Level::durable;

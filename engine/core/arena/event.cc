@@ -5,6 +5,7 @@
 #include <climits>
 
 #include <linux/futex.h>
+#include <sched.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -56,6 +57,12 @@ WaitEnd wait(EventLine& event, uint64_t ticket, int64_t deadline_ns) {
     return errno == ETIMEDOUT ? WaitEnd::timed_out : WaitEnd::interrupted;
   }
   return WaitEnd::notified;
+}
+
+void spin_for(const EventLine& event, uint64_t ticket, int64_t deadline_ns) {
+  // Relaxed: wait() acquires the sequence. Yielding lets the waker run on a busy host.
+  while (event.sequence.load_relaxed() == ticket && base::monotonic_ns() < deadline_ns)
+    sched_yield();
 }
 
 bool is_awaited(const EventLine& event) {

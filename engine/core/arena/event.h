@@ -40,6 +40,9 @@ enum class WaitEnd { notified, timed_out, interrupted };
 uint64_t prepare_wait(EventLine& event);
 // Sleeps until notified or until `deadline_ns` on CLOCK_MONOTONIC. `interrupted`: a signal came.
 WaitEnd wait(EventLine& event, uint64_t ticket, int64_t deadline_ns);
+// Polls until notified or until `deadline_ns`, and uses the processor meanwhile. Follow it with
+// wait(), which then returns at once.
+void spin_for(const EventLine& event, uint64_t ticket, int64_t deadline_ns);
 // Two loads and a fence when nobody waits. Returns whether the kernel woke a sleeper.
 bool notify(EventLine& event);
 // Whether somebody has announced that he waits since the last notify(). Errs towards yes where he

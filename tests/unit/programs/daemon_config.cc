@@ -77,6 +77,7 @@ mode = "0640"
 directory = "/srv/till"
 segment = "8MiB"
 flush_interval = "20ms"
+spin_us = 200
 direct = false
 [checkpoint]
 every_bytes = 1048576
@@ -99,6 +100,7 @@ level = "warn"
   EXPECT_EQ(config.create.mode, 0640u);
   EXPECT_EQ(config.journal.segment_bytes, 8u << 20);
   EXPECT_EQ(config.journal.flush_interval, milliseconds(20));
+  EXPECT_EQ(config.journal.spin_us, 200u);
   EXPECT_FALSE(config.journal.direct);
   EXPECT_EQ(config.checkpoint.every_bytes, 1u << 20);
   EXPECT_EQ(config.checkpoint.every, milliseconds(0));

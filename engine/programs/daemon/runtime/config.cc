@@ -242,6 +242,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.text("directory", config.journal.directory);
   journal.bytes("segment", config.journal.segment_bytes);
   journal.duration("flush_interval", config.journal.flush_interval);
+  journal.number("spin_us", config.journal.spin_us);
   journal.flag("direct", config.journal.direct);
   journal.flag("in_memory", config.journal.in_memory);
   journal.flag("archive", config.journal.archive);
@@ -303,6 +304,7 @@ MaybeFault find_out_of_range(const Config& config) {
       {"journal.segment", config.journal.segment_bytes, journal::kSegmentBytesMin,
        journal::kSegmentBytesMax, base::format_bytes},
       {"journal.flush_interval", ms_of(config.journal.flush_interval), 1, 10'000, as_duration},
+      {"journal.spin_us", config.journal.spin_us, 0, kSpinUsMax, as_number},
   };
   return find_out_of(ranges);
 }

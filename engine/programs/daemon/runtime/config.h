@@ -20,6 +20,8 @@ struct JournalConfig {
   uint64_t segment_bytes = 64ull << 20;  // 4 MiB to 4 GiB
   // A record that nobody waits for is written after this time at the latest. 1 ms to 10 s.
   std::chrono::milliseconds flush_interval{5};
+  // For how long waiting callers and the collector poll before they sleep. 0 to 10,000.
+  uint64_t spin_us = 0;
   bool direct = true;  // O_DIRECT where the file system can
   bool in_memory = false;  // for tests: a directory in memory is taken, and nothing is durable
   bool archive = false;    // keeps an archive; an active one is kept up in any case

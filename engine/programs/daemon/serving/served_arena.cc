@@ -50,6 +50,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
   tell_kept_limits(config_, mapping().geometry());
   introduce_daemon(mapping().journal(), storage.describe());
+  store().control().spin_ns.store_relaxed(1000 * config_.journal.spin_us);
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
   equip(*checkpoints_);
   checkpoints_->tell_kept();
@@ -99,11 +100,15 @@ void ServedArena::publish_state(arena::JournalState state, Code code) const {
   arena::notify(store().own_event(arena::kQuorumEvent));
 }
 
-void ServedArena::await_demand(uint64_t ticket) const {
-  const int64_t until =
-      base::monotonic_ns() + std::chrono::nanoseconds(config_.journal.flush_interval).count();
+void ServedArena::await_demand(uint64_t ticket) {
+  const int64_t now = base::monotonic_ns();
+  const int64_t until = now + std::chrono::nanoseconds(config_.journal.flush_interval).count();
+  const auto spin_ns = static_cast<int64_t>(1000 * config_.journal.spin_us);
   CASBOOK_TRACE(wait, base::kForDemand, until);
+  if (spin_ns != 0 && was_demanded_)
+    arena::spin_for(demand(), ticket, std::min(until, now + spin_ns));
   const auto end = arena::wait(demand(), ticket, until);
+  was_demanded_ = end == arena::WaitEnd::notified;
   CASBOOK_TRACE(woken, base::kForDemand, static_cast<uint32_t>(end));
 }
 

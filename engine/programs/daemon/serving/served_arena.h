@@ -49,8 +49,9 @@ class ServedArena {
   void shut() const;
   // Publishes the journal's state, and wakes the callers that wait for a level.
   void publish_state(arena::JournalState state, Code code = {}) const;
-  // Sleeps until a caller has rung demand() since `ticket`, or for the flush interval.
-  void await_demand(uint64_t ticket) const;
+  // Sleeps until a caller has rung demand() since `ticket`, or for the flush interval. With
+  // journal.spin_us it polls first, unless the book is idle. Only the collector calls it.
+  void await_demand(uint64_t ticket);
   // Lets the ring go on below `lsn`.
   void release_up_to(uint64_t lsn);
 
@@ -76,6 +77,7 @@ class ServedArena {
   journal::BookShape shape_{};
   ClockWatch clock_watch_;
   WindowWatch window_watch_;
+  bool was_demanded_ = false;  // the collector's last wait was ended by a caller
   std::mutex releasing_;
   std::optional<log::Follower> follower_;
   mutable std::mutex mutex_;  // of what follows

@@ -1,19 +1,17 @@
-// Followers that cannot keep up with the leader.
+// Followers that cannot keep up with the leader (PROTOCOL.md, "Lagging followers").
 //
-//   in step     less than `soft_bytes` behind
-//   lagging     between: the leader takes records a little slower, so that it can close up
-//   out         more than `hard_bytes` behind: it gets heartbeats and offers of a copy, no entries
-//   and
-//               so no repairs. Only a copy brings it back, and what was paid meanwhile it gets by
-//               the log: if another copy were needed, which takes longer than the one before,
-//               payments that go on could keep it out for ever
+// A follower lags from when it is `soft_bytes` behind until it has nearly caught up. Meanwhile the
+// leader takes only half as many bytes as the follower receives, but never less than a fixed rate.
+// A follower that makes no progress slows nobody down.
 //
-// Only who is there counts: one that is silent slows nobody down, and one whose place in the log is
-// not known yet is in step.
+// A follower that is more than `hard_bytes` behind is out. It gets heartbeats and offers of a copy,
+// and no entries. After the copy, it gets the newer payments through the log. Otherwise payments
+// that continue could make one copy after another necessary.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace casbook::replicate {
@@ -31,8 +29,7 @@ class Laggards {
   // Of a follower that was heard of: so many bytes of entries behind the end of the log.
   void note(uint64_t node, uint64_t bytes_behind, int64_t now_ns) {
     Follower& follower = find(node);
-    follower.heard_ns = now_ns;
-    follower.is_lagging = bytes_behind >= limits_.soft_bytes;
+    note_progress(follower, bytes_behind, now_ns);
     if (now_ns < follower.may_be_out_ns && bytes_behind < follower.least_behind)
       follower.may_be_out_ns = now_ns + kMomentNs;
     follower.least_behind = std::min(follower.least_behind, bytes_behind);
@@ -51,33 +48,54 @@ class Laggards {
       if (follower.node == node) return follower.is_out;
     return false;
   }
-  // Somebody closes up: those that are out do so by a copy, those that are silent not at all.
-  bool is_anybody_lagging(int64_t now_ns, int64_t silence_ns) const {
-    return std::any_of(followers_.begin(), followers_.end(), [&](const Follower& follower) {
-      return follower.is_lagging && !follower.is_out && now_ns - follower.heard_ns < silence_ns;
-    });
-  }
 
-  // --- the leader's pace: an entry was taken, and the next one may be from `may_take_ns()` on.
-  // While somebody lags, that is a quarter later than it would have been, at most 1 ms.
-  void took(bool is_anybody_lagging, int64_t now_ns) {
-    const int64_t since = last_ns_ == 0 ? 0 : now_ns - last_ns_;
-    pause_until_ns_ =
-        is_anybody_lagging ? now_ns + std::clamp<int64_t>(since / 4, 0, kPauseMaxNs) : 0;
-    last_ns_ = now_ns;
+  // The leader has appended an entry of this size.
+  void note_entry(uint64_t bytes, int64_t now_ns) {
+    for (Follower& follower : followers_) {
+      follower.bytes_behind += bytes;
+      follower.allowance = std::max(follower.allowance - static_cast<int64_t>(bytes), -kBurstBytes);
+    }
+    pause_until_ns_ = now_ns + static_cast<int64_t>(bytes) * kPauseNsPerByte;
   }
-  int64_t may_take_ns() const { return pause_until_ns_; }
+  // Returns until when the leader takes no entry, unless a lagging follower makes progress first.
+  std::optional<int64_t> find_end_of_pause(int64_t now_ns) const {
+    const auto is_waited_for = [now_ns](const Follower& follower) {
+      return follower.is_lagging && !follower.is_out && follower.allowance < 0 &&
+             now_ns - follower.advanced_ns < kStalledNs;
+    };
+    if (now_ns >= pause_until_ns_) return std::nullopt;
+    if (std::none_of(followers_.begin(), followers_.end(), is_waited_for)) return std::nullopt;
+    return pause_until_ns_;
+  }
 
  private:
-  static constexpr int64_t kPauseMaxNs = 1'000'000;
+  static constexpr int64_t kPauseNsPerByte = 50;  // The leader may always take 20 MB a second.
+  static constexpr int64_t kBurstBytes = 1 << 20;
+  static constexpr int64_t kStalledNs = 100'000'000;
   static constexpr int64_t kMomentNs = 1'000'000'000;
+  static constexpr uint64_t kCaughtUpDivisor = 16;
 
   struct Follower {
     uint64_t node = 0;
-    int64_t heard_ns = 0, may_be_out_ns = 0;
+    uint64_t bytes_behind = 0;
     uint64_t least_behind = UINT64_MAX;
-    bool is_lagging = false, is_out = false;
+    int64_t allowance = 0;  // The bytes that the leader may take without a pause.
+    int64_t advanced_ns = 0;
+    int64_t may_be_out_ns = 0;
+    bool is_lagging = false;
+    bool is_out = false;
   };
+
+  void note_progress(Follower& follower, uint64_t bytes_behind, int64_t now_ns) const {
+    if (bytes_behind < follower.bytes_behind) {
+      const auto received = static_cast<int64_t>(follower.bytes_behind - bytes_behind);
+      follower.allowance = std::min(follower.allowance + received / 2, kBurstBytes);
+      follower.advanced_ns = now_ns;
+    }
+    follower.bytes_behind = bytes_behind;
+    const uint64_t divisor = follower.is_lagging ? kCaughtUpDivisor : 1;
+    follower.is_lagging = bytes_behind >= limits_.soft_bytes / divisor;
+  }
   Follower& find(uint64_t node) {
     for (Follower& follower : followers_)
       if (follower.node == node) return follower;
@@ -86,7 +104,7 @@ class Laggards {
 
   const LagLimits limits_;
   std::vector<Follower> followers_;
-  int64_t last_ns_ = 0, pause_until_ns_ = 0;
+  int64_t pause_until_ns_ = 0;
 };
 
 }  // namespace casbook::replicate

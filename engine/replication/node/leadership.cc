@@ -23,6 +23,11 @@ void Leadership::receive(uint64_t from, const Message& message) {
   }
 }
 
+int64_t Leadership::deadline_ns() const {
+  const auto end_of_pause = followers_.laggards().find_end_of_pause(node_.now_ns);
+  return std::min(next_round_ns_, end_of_pause.value_or(next_round_ns_));
+}
+
 void Leadership::tick() {
   if (node_.now_ns >= next_round_ns_ || count_questions() > sent_.asked) begin_round();
   followers_.bid_farewell(sent_.number);
@@ -44,20 +49,15 @@ Result<bool> Leadership::collect() {
   // A payer that waits for nothing has waited for the collector instead.
   if (const Waits waits = node_.book.waits(); waits != Waits::for_majority || is_alone())
     request_sync(entry->index, waits);
+  followers_.laggards().note_entry(entry->body.size(), node_.now_ns);
   if (auto done = node_.consensus.submit(std::move(entry), node_.now_ns); !done)
     return done.error();
-  Laggards& laggards = followers_.laggards();
-  laggards.took(laggards.is_anybody_lagging(node_.now_ns, node_.election_timeout_ns()),
-                node_.now_ns);
   return true;
 }
 
-// Release 0.2 cannot read packed entries, and a member that this run has not met may be running it.
+// Release 0.2 cannot read packed entries.
 journal::BodyForm Leadership::choose_form() const {
-  for (const Server& server : node_.rules().configuration().servers)
-    if (server.id != node_.options.self.id && !node_.transport->reads_packed_entries(server.id))
-      return journal::BodyForm::plain;
-  return journal::BodyForm::packed;
+  return node_.are_members_current() ? journal::BodyForm::packed : journal::BodyForm::plain;
 }
 
 bool Leadership::may_take_entry() const {
@@ -66,7 +66,7 @@ bool Leadership::may_take_entry() const {
   const uint64_t last = node_.log.last_index(), commit = node_.rules().commit_index();
   return last - commit < node_.options.window_entries &&
          node_.log.bytes_behind(commit) < node_.options.window_bytes &&
-         node_.now_ns >= followers_.laggards().may_take_ns() &&
+         !followers_.laggards().find_end_of_pause(node_.now_ns) &&
          (end - next >= kRecordsWorthAnEntry || last - quorum_index() < kEntriesUnderWay);
 }
 

@@ -23,7 +23,7 @@ class Leadership {
   // Takes a message of this term, behind the Rules where it is one of theirs.
   void receive(uint64_t from, const Message& message);
   void tick();
-  int64_t deadline_ns() const { return next_round_ns_; }
+  int64_t deadline_ns() const;
   // Submits the next entry of records. False: there is none, or it has to wait.
   Result<bool> collect();
   // Adds the round to what the Rules send, and spares laggards.

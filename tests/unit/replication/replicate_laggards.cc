@@ -1,4 +1,4 @@
-// Followers that cannot keep up: first the leader goes a little slower, then they are left out.
+// Followers that cannot keep up: first the leader slows down, then they are left out.
 #include <gtest/gtest.h>
 
 #include "node/laggards.h"
@@ -8,28 +8,44 @@
 namespace casbook::replicate::replicate_laggards_test {
 namespace {
 
-constexpr int64_t kMs = 1'000'000, kSilence = 150 * kMs;
+constexpr int64_t kMs = 1'000'000;
+constexpr double kMb = 1e6;
 constexpr LagLimits kLimits{.soft_bytes = 100, .hard_bytes = 1000};
 
-TEST(Laggards, AreSlowedForThenLeftOutThenInAgain) {
+struct Race {
+  double leader_mb = 0;  // What the leader took in one second.
+  uint64_t lag = 0;
+};
+
+// Runs for one second. The leader has an entry of 10 kB every 100 us, which is 100 MB a second.
+Race race(uint64_t lag, double follower_mb_per_second) {
+  constexpr int64_t kStep = 100'000;
+  constexpr uint64_t kEntryBytes = 10'000;
+  const auto step_bytes = static_cast<uint64_t>(follower_mb_per_second * 100);
+  Laggards laggards(LagLimits{});
+  Race result{.lag = lag};
+  for (int64_t now = 1000 * kMs; now < 2000 * kMs; now += kStep) {
+    result.lag -= std::min(result.lag, step_bytes);
+    laggards.note(2, result.lag, now);
+    if (laggards.find_end_of_pause(now)) continue;
+    laggards.note_entry(kEntryBytes, now);
+    result.lag += kEntryBytes;
+    result.leader_mb += kEntryBytes / kMb;
+  }
+  return result;
+}
+
+TEST(Laggards, AreLeftOutBeyondTheHardLimitOnly) {
   Laggards laggards(kLimits);
-  int64_t now = 1000 * kMs;
-  const auto note = [&](uint64_t bytes) {
-    laggards.note(2, bytes, now);
-    return laggards.is_anybody_lagging(now, kSilence);
+  const auto is_out = [&](uint64_t bytes) {
+    laggards.note(2, bytes, 1000 * kMs);
+    return laggards.is_out(2);
   };
   EXPECT_FALSE(laggards.is_out(2)) << "not heard of yet";
-  EXPECT_FALSE(note(99));
-  EXPECT_TRUE(note(100));
-  EXPECT_FALSE(laggards.is_out(2));
-  EXPECT_TRUE(note(1000));
-  EXPECT_FALSE(laggards.is_out(2));
-  EXPECT_FALSE(note(1001)) << "nobody waits for who is left out";
-  EXPECT_TRUE(laggards.is_out(2));
-  EXPECT_TRUE(note(1000)) << "what was paid while it was copied comes by the log";
-  EXPECT_FALSE(laggards.is_out(2));
-  EXPECT_FALSE(note(99));
-  EXPECT_FALSE(laggards.is_out(2));
+  EXPECT_FALSE(is_out(100));
+  EXPECT_FALSE(is_out(1000));
+  EXPECT_TRUE(is_out(1001));
+  EXPECT_FALSE(is_out(1000)) << "what was paid while it was copied comes by the log";
 }
 
 // Else it would be offered a second copy at once, by what was known of it before the first.
@@ -51,32 +67,27 @@ TEST(Laggards, ThatBeginAnewHaveAMomentToSayWhatTheyHave) {
   EXPECT_TRUE(is_out(3000, later + 1001 * kMs)) << "that is as any other's";
 }
 
-TEST(Laggards, ThatAreSilentSlowNobodyDown) {
-  Laggards laggards(kLimits);
-  laggards.note(2, 500, 1000 * kMs);
-  EXPECT_TRUE(laggards.is_anybody_lagging(1149 * kMs, kSilence));
-  EXPECT_FALSE(laggards.is_anybody_lagging(1150 * kMs, kSilence));
+TEST(Laggards, ReceiveTwiceWhatTheLeaderTakes) {
+  const Race result = race(100'000'000, 80);
+  EXPECT_NEAR(result.leader_mb, 40, 1);
+  EXPECT_NEAR(static_cast<double>(result.lag) / kMb, 60, 1);
 }
 
-TEST(Laggards, CostAQuarterOfThePaceAtMost) {
-  for (const bool is_lagging : {false, true}) {
-    Laggards laggards(kLimits);
-    int64_t now = 1000 * kMs;
-    uint64_t taken = 0;
-    // A leader that has an entry every 100 us.
-    for (const int64_t end = now + 1000 * kMs; now < end;) {
-      laggards.took(is_lagging, now);
-      ++taken;
-      now = std::max(now + 100'000, laggards.may_take_ns());
-    }
-    if (!is_lagging)
-      EXPECT_EQ(taken, 10'000u);
-    else
-      EXPECT_GE(taken, 7'500u);
-    // And nothing beyond a millisecond after a pause of its own.
-    laggards.took(is_lagging, now + 1000 * kMs);
-    EXPECT_LE(laggards.may_take_ns(), now + 1001 * kMs);
-  }
+TEST(Laggards, AreWaitedForUntilTheyHaveNearlyCaughtUp) {
+  // The lag falls by 50 MB a second, and then stays, because both run at the same rate.
+  const Race result = race(21'000'000, 100);
+  EXPECT_LT(result.lag, 1'100'000u);
+  EXPECT_NEAR(result.leader_mb, 80, 1);
+}
+
+TEST(Laggards, ThatAreSlowLeaveTheLeaderItsLeastRate) {
+  EXPECT_NEAR(race(100'000'000, 1).leader_mb, 20, 1);
+}
+
+TEST(Laggards, SlowNobodyDownWhenInStepOrStalledOrOut) {
+  EXPECT_NEAR(race(15'000'000, 100).leader_mb, 100, 0.01);
+  EXPECT_NEAR(race(100'000'000, 0).leader_mb, 100, 0.01);
+  EXPECT_NEAR(race(300'000'000, 80).leader_mb, 100, 0.01);
 }
 
 TEST(Laggards, AreSoManyBytesBehind) {

@@ -25,7 +25,7 @@ struct Scale {
   double steady_seconds = 4;
   double sustained_seconds = 60;
   double absence_seconds = 3;
-  double catch_up_seconds_max = 15;
+  double catch_up_seconds_max = 40;
 
   static Scale tiny() {
     return {.turns = 1,

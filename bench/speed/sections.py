@@ -98,7 +98,7 @@ SECTIONS = {
     "catch-up": Section(
         "Catch-up under load",
         "A follower is killed for three seconds while one caller pays at full speed. The time counts from its restart "
-        "until it has caught up by the log, or until 15 seconds have passed. Rates and lags count records.",
+        "until it has caught up by the log, or until 40 seconds have passed. Rates and lags count records.",
         ["restarted follower"],
         {"Written a second, before": show("healthy_rate"), "Written a second, meanwhile": show("write_rate"),
          "Applied a second": show("apply_rate"), "Applied to written": divide("apply_rate", "write_rate"),

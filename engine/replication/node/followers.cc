@@ -41,9 +41,23 @@ void Followers::note_received(uint64_t from, const Received& received) {
   Follower& follower = found->second;
   follower.received = std::max(follower.received, received.index);
   follower.round = std::max(follower.round, received.round);
-  if (const uint64_t index = received_index(from))
-    laggards_.note(from, node_.log.bytes_behind(index), node_.now_ns);
+  note_lag(from, follower);
   prove_contact(from, follower);
+}
+
+void Followers::note_applied(uint64_t from, uint64_t index) {
+  const auto found = followers_.find(from);
+  if (found == followers_.end()) return;
+  found->second.applied = index;
+  note_lag(from, found->second);
+}
+
+void Followers::note_lag(uint64_t from, const Follower& follower) {
+  const uint64_t received = received_index(from);
+  if (received == 0) return;
+  laggards_.note_unreceived(from, node_.log.bytes_behind(received), node_.now_ns);
+  const uint64_t applied = std::min(received, follower.applied);
+  laggards_.note_unapplied(from, node_.log.bytes_behind(applied), node_.now_ns);
 }
 
 // Repeats the follower's last answer to the Rules: one whose disk stands still answers no entries,

@@ -16,6 +16,7 @@ class Followers {
   // until it acknowledges anew, since its disk may have gone back.
   void refresh();
   void note_received(uint64_t from, const Received& received);
+  void note_applied(uint64_t from, uint64_t index);
   void note_result(uint64_t from, const AppendResult& result);
 
   uint64_t received_index(uint64_t node) const;
@@ -39,8 +40,9 @@ class Followers {
  private:
   struct Follower {
     uint64_t boot = 0, received = 0, round = 0;
-    AppendResult result{};  // the last that was no rejection
-    int64_t heard_ns = 0;   // by the Rules
+    uint64_t applied = UINT64_MAX;  // Release 0.2 does not report it.
+    AppendResult result{};          // the last that was no rejection
+    int64_t heard_ns = 0;           // by the Rules
     bool is_voter = false;
   };
   struct Leaving {
@@ -50,6 +52,7 @@ class Followers {
 
   template <class Value>
   uint64_t majority_of(uint64_t own, bool do_all_count, Value value_of) const;
+  void note_lag(uint64_t from, const Follower& follower);
   void prove_contact(uint64_t from, Follower& follower);
 
   NodeParts& node_;

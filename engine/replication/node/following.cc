@@ -6,12 +6,14 @@ namespace {
 
 // Callers of `durable` need no acknowledgement of memory; one of `quorum` that comes gets it soon.
 constexpr int64_t kAnswerDelayNs = 2 * base::kNsPerMs;
+constexpr uint64_t kReportsInSoftLimit = 64;
 
 }  // namespace
 
 void Following::receive(Message&& message) {
   if (const auto* const append = std::get_if<AppendEntries>(&message)) {
     acknowledge(*append);
+    report_applied();
   } else if (const auto* const question = std::get_if<Received>(&message)) {
     round_ = std::max(round_, question->round);
     send_received();
@@ -49,6 +51,15 @@ void Following::acknowledge(const AppendEntries& append) {
 void Following::send_received() {
   answer_due_ns_ = INT64_MAX;
   node_.send({leader_, Received{term_, matched_, round_}});
+}
+
+void Following::report_applied() {
+  const uint64_t applied = node_.standing.applied_index();
+  const uint64_t bytes = node_.log.bytes_behind(std::min(applied, reported_applied_)) -
+                         node_.log.bytes_behind(std::max(applied, reported_applied_));
+  if (bytes < node_.options.lag.soft_bytes / kReportsInSoftLimit) return;
+  reported_applied_ = applied;
+  node_.send({leader_, Applied{term_, applied}});
 }
 
 void Following::tick() {

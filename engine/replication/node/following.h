@@ -32,12 +32,14 @@ class Following {
  private:
   void acknowledge(const AppendEntries& append);
   void send_received();
+  void report_applied();
   void take_digest(Digest&& digest);
 
   NodeParts& node_;
   const uint64_t leader_, term_;
   uint64_t round_ = 0, matched_ = 0;
   uint64_t goal_ = 0;  // of catching up: a commit index of the leader
+  uint64_t reported_applied_ = 0;
   int64_t answer_due_ns_ = INT64_MAX;
   Offer offer_;
   DigestCheck check_;

@@ -1,12 +1,12 @@
 // Followers that cannot keep up with the leader (PROTOCOL.md, "Lagging followers").
 //
-// A follower lags from when it is `soft_bytes` behind until it has nearly caught up. Meanwhile the
-// leader takes only half as many bytes as the follower receives, but never less than a fixed rate.
-// A follower that makes no progress slows nobody down.
+// A follower lags from when its book is `soft_bytes` behind until it has nearly caught up.
+// Meanwhile the leader takes only half as many bytes as the follower applies, but never less than a
+// fixed rate. A follower that makes no progress slows nobody down.
 //
-// A follower that is more than `hard_bytes` behind is out. It gets heartbeats and offers of a copy,
-// and no entries. After the copy, it gets the newer payments through the log. Otherwise payments
-// that continue could make one copy after another necessary.
+// A follower whose log is more than `hard_bytes` behind is out. It gets heartbeats and offers of a
+// copy, and no entries. After the copy, it gets the newer payments through the log. Otherwise
+// payments that continue could make one copy after another necessary.
 #pragma once
 
 #include <algorithm>
@@ -26,10 +26,21 @@ class Laggards {
  public:
   explicit Laggards(const LagLimits& limits) : limits_(limits) {}
 
-  // Of a follower that was heard of: so many bytes of entries behind the end of the log.
-  void note(uint64_t node, uint64_t bytes_behind, int64_t now_ns) {
+  // The follower has not applied so many bytes of entries yet.
+  void note_unapplied(uint64_t node, uint64_t bytes_behind, int64_t now_ns) {
     Follower& follower = find(node);
-    note_progress(follower, bytes_behind, now_ns);
+    if (bytes_behind < follower.bytes_behind) {
+      const auto applied = static_cast<int64_t>(follower.bytes_behind - bytes_behind);
+      follower.allowance = std::min(follower.allowance + applied / 2, kBurstBytes);
+      follower.advanced_ns = now_ns;
+    }
+    follower.bytes_behind = bytes_behind;
+    const uint64_t divisor = follower.is_lagging ? kCaughtUpDivisor : 1;
+    follower.is_lagging = bytes_behind >= limits_.soft_bytes / divisor;
+  }
+  // The follower has not received so many bytes of entries yet.
+  void note_unreceived(uint64_t node, uint64_t bytes_behind, int64_t now_ns) {
+    Follower& follower = find(node);
     if (now_ns < follower.may_be_out_ns && bytes_behind < follower.least_behind)
       follower.may_be_out_ns = now_ns + kMomentNs;
     follower.least_behind = std::min(follower.least_behind, bytes_behind);
@@ -86,16 +97,6 @@ class Laggards {
     bool is_out = false;
   };
 
-  void note_progress(Follower& follower, uint64_t bytes_behind, int64_t now_ns) const {
-    if (bytes_behind < follower.bytes_behind) {
-      const auto received = static_cast<int64_t>(follower.bytes_behind - bytes_behind);
-      follower.allowance = std::min(follower.allowance + received / 2, kBurstBytes);
-      follower.advanced_ns = now_ns;
-    }
-    follower.bytes_behind = bytes_behind;
-    const uint64_t divisor = follower.is_lagging ? kCaughtUpDivisor : 1;
-    follower.is_lagging = bytes_behind >= limits_.soft_bytes / divisor;
-  }
   Follower& find(uint64_t node) {
     for (Follower& follower : followers_)
       if (follower.node == node) return follower;

@@ -16,6 +16,8 @@ constexpr size_t kRoundsKept = 256;
 void Leadership::receive(uint64_t from, const Message& message) {
   if (const auto* const result = std::get_if<AppendResult>(&message))
     followers_.note_result(from, *result);
+  if (const auto* const applied = std::get_if<Applied>(&message))
+    followers_.note_applied(from, applied->index);
   if (const auto* const answer = std::get_if<DigestAnswer>(&message)) judge(from, *answer);
   if (const auto* const received = std::get_if<Received>(&message)) {
     followers_.note_received(from, *received);

@@ -17,6 +17,7 @@ using raft::Role;
 using raft::Server;
 using raft::ServerRole;
 
+using transport::Applied;
 using transport::Digest;
 using transport::DigestAnswer;
 using transport::DigestBlock;

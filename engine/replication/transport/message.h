@@ -104,9 +104,15 @@ struct DiskNotice {
   bool is_trouble() const { return is_older || refused_leader != 0; }
 };
 
+// From a follower whose book has applied the entries up to `index`. It only sets the leader's pace.
+struct Applied {
+  uint64_t term = 0;
+  uint64_t index = 0;
+};
+
 using Message = std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow,
                              Received, Offer, Digest, DigestAnswer, DigestVerdict, DiskWanted,
-                             HistoryQuestion, HistoryAnswer, DiskNotice>;
+                             HistoryQuestion, HistoryAnswer, DiskNotice, Applied>;
 
 // Returns 0 for a message that is of no term.
 inline uint64_t term_of(const Message& message) {

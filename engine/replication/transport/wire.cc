@@ -88,6 +88,7 @@ void fields(auto& io, Is<HistoryAnswer> auto& f) {
 void fields(auto& io, Is<DiskNotice> auto& f) {
   io(f.is_older, f.refused_leader, f.shared, f.last);
 }
+void fields(auto& io, Is<Applied> auto& f) { io(f.term, f.index); }
 void fields(auto& io, Is<DatagramHeader> auto& f) {
   io(f.version, f.cipher, f.key, f.cluster, f.sender, f.destination, f.boot, f.seq);
 }

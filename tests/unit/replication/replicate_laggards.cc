@@ -26,7 +26,8 @@ Race race(uint64_t lag, double follower_mb_per_second) {
   Race result{.lag = lag};
   for (int64_t now = 1000 * kMs; now < 2000 * kMs; now += kStep) {
     result.lag -= std::min(result.lag, step_bytes);
-    laggards.note(2, result.lag, now);
+    laggards.note_unreceived(2, result.lag, now);
+    laggards.note_unapplied(2, result.lag, now);
     if (laggards.find_end_of_pause(now)) continue;
     laggards.note_entry(kEntryBytes, now);
     result.lag += kEntryBytes;
@@ -38,7 +39,7 @@ Race race(uint64_t lag, double follower_mb_per_second) {
 TEST(Laggards, AreLeftOutBeyondTheHardLimitOnly) {
   Laggards laggards(kLimits);
   const auto is_out = [&](uint64_t bytes) {
-    laggards.note(2, bytes, 1000 * kMs);
+    laggards.note_unreceived(2, bytes, 1000 * kMs);
     return laggards.is_out(2);
   };
   EXPECT_FALSE(laggards.is_out(2)) << "not heard of yet";
@@ -52,10 +53,10 @@ TEST(Laggards, AreLeftOutBeyondTheHardLimitOnly) {
 TEST(Laggards, ThatBeginAnewHaveAMomentToSayWhatTheyHave) {
   Laggards laggards(kLimits);
   const int64_t now = 1000 * kMs, later = now + 1000 * kMs;
-  laggards.note(2, 1001, now);
+  laggards.note_unreceived(2, 1001, now);
   ASSERT_TRUE(laggards.is_out(2));
   const auto is_out = [&](uint64_t bytes, int64_t at) {
-    laggards.note(2, bytes, at);
+    laggards.note_unreceived(2, bytes, at);
     return laggards.is_out(2);
   };
   laggards.began_anew(2, now);
@@ -67,7 +68,7 @@ TEST(Laggards, ThatBeginAnewHaveAMomentToSayWhatTheyHave) {
   EXPECT_TRUE(is_out(3000, later + 1001 * kMs)) << "that is as any other's";
 }
 
-TEST(Laggards, ReceiveTwiceWhatTheLeaderTakes) {
+TEST(Laggards, ApplyTwiceWhatTheLeaderTakes) {
   const Race result = race(100'000'000, 80);
   EXPECT_NEAR(result.leader_mb, 40, 1);
   EXPECT_NEAR(static_cast<double>(result.lag) / kMb, 60, 1);

@@ -112,7 +112,8 @@ std::vector<Frame> one_of_each() {
           DiskWanted{3, 4, true},
           HistoryQuestion{1, 2, {3}, {4, 5, 6}},
           HistoryAnswer{1, 2, {3, 4, 5}, {6, 7, 8}, true},
-          DiskNotice{true, 2, {3}, {4}}};
+          DiskNotice{true, 2, {3}, {4}},
+          Applied{1, 2}};
 }
 
 TEST(Wire, CarriesEveryFieldOfEveryFrame) {

@@ -77,10 +77,8 @@ TEST(CommitPointsOfPayments, AreThoseOfTheirLane) {
 TEST(CommitPointsOfPayments, AreThoseOfTheirPath) {
   std::map<std::string, Passages> passages;
   for (const Scenario& scenario : scenarios()) passages[scenario.name] = passages_of(scenario);
-  // A commit on the general path passes each of these two once. The short path copies no record.
-  const Passages& short_path = passages.at("pay_short");
-  EXPECT_EQ(short_path.of(FaultPoint::commit_after_first_release),
-            short_path.of(FaultPoint::record_before_publish) + 2);
+  // Both make the same payment, and only the short path gives it an extension.
+  EXPECT_EQ(passages.at("pay_widest").of(FaultPoint::payment_after_extension_slot), 0u);
   EXPECT_EQ(passages.at("pay_extended").of(FaultPoint::payment_after_extension_slot), 2u);
 }
 

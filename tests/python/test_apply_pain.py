@@ -202,15 +202,23 @@ class HashedIdsAfterAResize(HashedIds):
 class PaidByRelease02(Corrections):
     """Release 0.2 paid under the same ids, without a key. CASBOOK_RELEASE_02 may name its command."""
 
+    older = os.environ.get("CASBOOK_RELEASE_02")
+
+    def as_older(self, call, *arguments):
+        path = self.host.env["PATH"]
+        if self.older:
+            self.host.env["PATH"] = f"{os.path.dirname(self.older)}:{path}"
+        result = call(*arguments)
+        self.host.env["PATH"] = path
+        return result
+
+    def start_book(self):
+        self.as_older(super().start_book)  # release 0.2 cannot open a book of a later format
+
     def apply_first(self, content):
-        if older := os.environ.get("CASBOOK_RELEASE_02"):
-            self.host.env["PATH"], path = os.path.dirname(older) + ":" + self.host.env["PATH"], self.host.env["PATH"]
-            applied = self.apply(content)
-            self.host.env["PATH"] = path
-        else:
-            applied = self.apply(content, "--column", "user_data=")
+        applied = self.as_older(self.apply, content, *([] if self.older else ["--column", "user_data="]))
         self.resizes = getattr(self, "resizes", 0) + 1
-        self.host.run(f"resize till --accounts {64 + self.resizes}")
+        self.as_older(self.host.run, f"resize till --accounts {64 + self.resizes}")
         return applied
 
     def test_the_same_file_is_recognised_and_completed(self):

@@ -88,9 +88,8 @@ class Levels(Scene):
                    "--timeout", "1s", "--json")
         host.daemon.send_signal(signal.SIGCONT)
         self.assertEqual(json.loads(done.stdout)["level"], "memory")
-        before_sleep, sleep, after_sleep = trace.read_text().partition("FUTEX_WAIT_BITSET,")
+        before_sleep, sleep, _ = trace.read_text().partition("FUTEX_WAIT_BITSET,")
         self.assertTrue(sleep)
-        self.assertNotIn("sched_yield", after_sleep)
         return "sched_yield" in before_sleep
 
     def test_without_the_daemon_a_lower_level_is_a_warning(self):

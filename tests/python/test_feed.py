@@ -137,7 +137,7 @@ class ToPostgres(Scene):
     def test_what_the_journal_has_lost_is_a_gap_and_a_snapshot(self) -> None:
         host = self.served_host()
         book = Book.attach("till", host.shm)
-        for id in "stays", "ends in the gap", "ends later":
+        for id in "stays" * 25, "ends in the gap", "ends later":  # a long ID takes cells that are not holds
             book.hold(Payment(id).debit("bank", 5), 3600, timeout=60)
         host.run(self.feed + " --once")
         book.void("ends in the gap", timeout=60)

@@ -187,7 +187,7 @@ Result<void> Feed::write_holds() {
   Result<void> written;
   uint64_t count = 0;
   table.visit_all([&](const book::HoldCell& cell) {
-    if (cell.state() != book::kRefundsState) rows_.add_hold(table.describe(cell, 0));
+    if (cell.is_hold()) rows_.add_hold(table.describe(cell, 0));
     if (++count % kBatchCountMax == 0) written = write_rows();
     return static_cast<bool>(written);
   });

@@ -1,10 +1,10 @@
 #include "daemon/serving/checkpoints.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "arena/event.h"
 #include "base/clock.h"
-#include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
 #include "history/archive.h"
 #include "journal/segment_records.h"
@@ -39,41 +39,13 @@ Checkpoints::Checkpoints(const commit::Store& store, journal::Storage& storage, 
       last_ns_(base::monotonic_ns()) {}
 
 Checkpoints::~Checkpoints() {
-  {
-    const std::lock_guard lock(mutex_);
-    must_stop_ = true;
-  }
-  join();
+  job_.stop();
   clear_trouble("checkpoint_failed");
   clear_trouble("archive_failed");
-  clear_trouble("thread_refused", "checkpoint");
-}
-
-bool Checkpoints::is_running() const {
-  const std::lock_guard lock(mutex_);
-  return running_;
-}
-
-void Checkpoints::join() {
-  if (thread_.joinable()) thread_.join();
-}
-
-// Returns false if the system refused the thread: the caller's next look tries again.
-bool Checkpoints::begin(std::function<void()> work) {
-  join();
-  const auto body = [this, work = std::move(work)] {
-    work();
-    const std::lock_guard over(mutex_);
-    running_ = false;
-  };
-  const std::lock_guard lock(mutex_);
-  auto thread = try_start_thread({"checkpoint", Haste::background, body});
-  if (thread) thread_ = std::move(*thread);
-  return running_ = thread_.joinable();
 }
 
 bool Checkpoints::begin_to_tell_kept() {
-  return !is_running() && begin([this] { tell_kept(); });
+  return !job_.is_running() && job_.begin([this] { tell_kept(); });
 }
 
 void Checkpoints::set_log_base(uint64_t index) {
@@ -99,8 +71,8 @@ bool Checkpoints::is_due(uint64_t bytes_written) const {
 }
 
 void Checkpoints::begin_if_due(uint64_t bytes_written) {
-  if (is_running() || !is_due(bytes_written)) return;
-  const bool is_begun = begin([this] {
+  if (job_.is_running() || !is_due(bytes_written)) return;
+  const bool is_begun = job_.begin([this] {
     const uint64_t asked = asked_so_far();
     auto written = write();
     finish(asked, written);
@@ -116,7 +88,7 @@ uint64_t Checkpoints::asked_so_far() const {
 }
 
 Result<void> Checkpoints::take() {
-  join();
+  job_.join();
   const uint64_t asked = asked_so_far();
   auto written = write();
   finish(asked, written);
@@ -132,11 +104,6 @@ std::optional<Result<void>> Checkpoints::take_result() {
 bool Checkpoints::has_failed() const {
   return store_.mapping().journal().state.load_relaxed() ==
          static_cast<uint64_t>(arena::JournalState::failed);
-}
-
-bool Checkpoints::must_stop() const {
-  const std::lock_guard lock(mutex_);
-  return must_stop_;
 }
 
 // The index of the last entry that was read, 0: none was.

@@ -6,8 +6,8 @@
 #include <mutex>
 #include <optional>
 #include <span>
-#include <thread>
 
+#include "daemon/runtime/background_job.h"
 #include "daemon/runtime/config.h"
 #include "daemon/serving/memory_check.h"
 #include "journal/checkpoint.h"
@@ -65,13 +65,10 @@ class Checkpoints {
   void archive_up_to(Position last);
   Result<uint64_t> copy_records(uint64_t from, uint64_t to,
                                 const std::function<void(std::span<const uint64_t>)>& sink) const;
-  bool must_stop() const;
+  bool must_stop() const { return job_.must_stop(); }
   bool has_failed() const;
   void finish(uint64_t asked, const Result<void>& result);
   uint64_t asked_so_far() const;
-  bool begin(std::function<void()> work);
-  void join();
-  bool is_running() const;
 
   const commit::Store& store_;
   journal::Storage& storage_;
@@ -90,9 +87,8 @@ class Checkpoints {
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;
-  bool running_ = false, must_stop_ = false;
   uint64_t log_base_ = UINT64_MAX, superfluous_ = 0;
-  std::thread thread_;
+  BackgroundJob job_{"checkpoint"};
 };
 
 }  // namespace casbook::daemon

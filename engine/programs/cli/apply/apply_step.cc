@@ -8,22 +8,22 @@
 #include "base/quote.h"
 #include "shared/output.h"
 
+#include "base/assert.h"
+#include "base/varint.h"
+
 namespace casbook::cli {
 
 namespace {
 
-// Seven bits to a byte.
 void put_count(std::string& bytes, uint64_t count) {
-  for (; count >= 0x80; count >>= 7) bytes += static_cast<char>(count | 0x80);
-  bytes += static_cast<char>(count);
+  char text[base::kVarintBytesMax];
+  bytes.append(text, base::put_varint(count, text));
 }
 
 uint64_t take_count(std::string_view& bytes) {
   uint64_t count = 0;
-  for (uint64_t shift = 0, byte = 0x80; byte >= 0x80; shift += 7, bytes.remove_prefix(1)) {
-    byte = static_cast<unsigned char>(bytes[0]);
-    count |= (byte & 0x7f) << shift;
-  }
+  const bool is_whole = base::take_varint(bytes, count);
+  CASBOOK_ASSERT(is_whole);
   return count;
 }
 

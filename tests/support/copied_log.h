@@ -19,9 +19,9 @@ class CopiedLog {
   CopiedLog(journal::Storage& storage, uint64_t journal_id, const journal::BookShape& shape = {})
       : storage_(storage), journal_id_(journal_id), shape_(shape) {}
 
-  Result<void> open() {
+  Result<void> open(uint64_t segment_bytes = kCopySegmentBytes) {
     auto log = raft::Log::open(storage_, journal_id_, shape_, kCopyConfiguration,
-                               {.appender = {.segment_bytes = kCopySegmentBytes, .buffers = 3}});
+                               {.appender = {.segment_bytes = segment_bytes, .buffers = 3}});
     if (!log) return log.error();
     log_ = std::move(*log);
     return {};

@@ -12,6 +12,9 @@ namespace {
 
 constexpr uint64_t kWindowBytes = 4ull << 20;
 static_assert(kWindowBytes >= 2 * kEntryBytesMax);
+constexpr uint64_t kProbeBytes = 16 << 10;
+// A segment has so few entries of this size that stepping over them beats probing for them.
+constexpr uint64_t kLargeEntryBytes = 256 << 10;
 
 Error error_in(const Storage& storage, uint64_t number, Code code, const std::string& what) {
   return {.code = code, .detail = storage.describe() + "/" + segment_name(number) + ": " + what};
@@ -132,7 +135,9 @@ Result<std::span<const std::byte>> EntryReader::window(uint64_t offset, uint64_t
       buffer_.reset(static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kWindowBytes)));
     if (!buffer_) return Code::no_memory;
     buffer_offset_ = offset;
-    buffer_bytes_ = std::min(kWindowBytes, file_bytes - offset);
+    const uint64_t wanted_bytes = std::max(round_up_to_block(bytes), read_ahead_bytes_);
+    buffer_bytes_ = std::min({wanted_bytes, kWindowBytes, file_bytes - offset});
+    read_ahead_bytes_ = std::min(2 * read_ahead_bytes_, kWindowBytes);
     if (auto read = file_->read(offset, {buffer_.get(), buffer_bytes_}); !read) {
       buffer_bytes_ = 0;
       return read.error();
@@ -204,10 +209,66 @@ std::optional<Entry> EntryReader::entry_in(std::span<const std::byte> bytes, con
   why = find_fault(header, bytes);
   if (why) return {};
   entry.body = bytes.subspan(sizeof header, header.bytes - sizeof header);
-  end_.offset += round_up_to_block(header.bytes);
+  move_behind(header, end_.offset);
+  return entry;
+}
+
+void EntryReader::move_behind(const EntryHeader& header, uint64_t offset) {
+  end_.offset = offset + round_up_to_block(header.bytes);
   end_.index = header.index, end_.chain = header.checksum, end_.term = header.term;
   end_.next_lsn = header.first_lsn + header.count;
-  return entry;
+}
+
+// Opens the last segment that begins at or before the record, unless that one is open already.
+Result<void> EntryReader::open_segment_of(uint64_t lsn) {
+  size_t count = segments_.size();
+  while (count > at_ && segments_[count - 1].header.next_lsn > lsn) --count;
+  if (count == at_) return {};
+  at_ = count - 1;
+  begin_.reset();
+  end_ = {};
+  const auto opened = open_next();
+  return opened ? Result<void>() : opened.error();
+}
+
+// Moves behind the first entry that begins in [offset, limit), if it ends before the record.
+Result<bool> EntryReader::try_skip_entry_from(uint64_t offset, uint64_t limit, uint64_t lsn) {
+  read_ahead_bytes_ = kProbeBytes;
+  for (limit = std::min(limit, offset + kEntryBytesMax); offset < limit; offset += kBlockBytes) {
+    const auto bytes = window(offset, sizeof(EntryHeader));
+    if (!bytes) return bytes.error();
+    if (bytes->size() < sizeof(EntryHeader)) return false;
+    EntryHeader header;
+    std::memcpy(&header, bytes->data(), sizeof header);
+    if (!is_entry(header, seed_)) continue;
+    if (header.index <= end_.index || header.index >= cut_index_[at_ - 1] ||
+        header.first_lsn + header.count > lsn)
+      return false;
+    move_behind(header, offset);
+    return true;
+  }
+  return false;
+}
+
+Result<void> EntryReader::skip_to(uint64_t lsn) {
+  if (file_ && lsn <= end_.next_lsn) return {};
+  if (auto opened = open_segment_of(lsn); !opened || !file_) return opened;
+  uint64_t stride = kLargeEntryBytes;
+  // No entry that begins at `limit` or later can be skipped. Each round skips one at least.
+  for (uint64_t limit = segments_[at_ - 1].header.bytes; end_.offset < limit;) {
+    const uint64_t offset = end_.offset;
+    const auto stepped = try_skip_entry_from(offset, offset + kBlockBytes, lsn);
+    if (!stepped) return stepped.error();
+    if (!*stepped) break;
+    if (end_.offset - offset >= kLargeEntryBytes || end_.offset >= limit) continue;
+    const uint64_t half = (limit - end_.offset) / 2 / kBlockBytes * kBlockBytes;
+    const uint64_t probe = end_.offset + std::min(half, stride);
+    const auto jumped = try_skip_entry_from(probe, limit, lsn);
+    if (!jumped) return jumped.error();
+    if (!*jumped) limit = probe;
+    stride = std::min(4 * stride, kSegmentBytesMax);
+  }
+  return {};
 }
 
 // Null: the bytes begin with the entry that follows. Empty: with zeros, as where nothing was

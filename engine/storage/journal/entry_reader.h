@@ -44,6 +44,9 @@ class EntryReader {
   // The next entry; nothing at the end, and then end() says where that is. damaged: with segment,
   // offset and what is wrong there.
   Result<std::optional<Entry>> next();
+  // Moves forward towards the entry that holds this record, by a search over entry headers. The
+  // entries that it passes are not checked. Precondition: the record is committed.
+  Result<void> skip_to(uint64_t lsn);
   // Where the journal ends, once next() returned nothing.
   const JournalEnd& end() const { return end_; }
   // Whether something unreadable stood at the end, and was taken for a torn tail.
@@ -51,6 +54,9 @@ class EntryReader {
 
  private:
   Result<bool> open_next();
+  Result<void> open_segment_of(uint64_t lsn);
+  Result<bool> try_skip_entry_from(uint64_t offset, uint64_t limit, uint64_t lsn);
+  void move_behind(const EntryHeader& header, uint64_t offset);
   Result<void> end_of_segment(const char* why);
   std::optional<Entry> entry_in(std::span<const std::byte> bytes, const char*& why);
   Result<std::span<const std::byte>> window(uint64_t offset, uint64_t bytes);
@@ -73,6 +79,7 @@ class EntryReader {
   };
   std::unique_ptr<std::byte, FreeMemory> buffer_;  // aligned, for direct reads
   uint64_t buffer_offset_ = 0, buffer_bytes_ = 0;
+  uint64_t read_ahead_bytes_ = UINT32_MAX;  // small after a skip, and doubled by each read
 };
 
 }  // namespace casbook::journal

@@ -9,6 +9,7 @@
 
 #include "arena/header.h"
 #include "arena/life_lock.h"
+#include "arena/local_socket.h"
 #include "arena/mapping_access.h"
 #include "arena/trouble_file.h"
 #include "base/clock.h"
@@ -146,8 +147,8 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
   // What a killed daemon leaves beside the book.
   if (remove_stale_trouble_file(directory, name)) {
     std::error_code ignored;
-    const std::string control = *path + ".control";
-    if (std::filesystem::is_socket(control, ignored)) unlink(control.c_str());
+    for (const std::string& socket : {*path + ".control", history_socket_path(*path)})
+      if (std::filesystem::is_socket(socket, ignored)) unlink(socket.c_str());
   }
   if (Result<void> looked = look_at(*path); !looked) return looked;
   if (unlink(path->c_str()) == 0) return {};

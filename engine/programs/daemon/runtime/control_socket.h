@@ -56,7 +56,6 @@ class ControlSocket {
 
  private:
   ControlSocket(std::string path, ControlCommands commands);
-  Result<arena::OsFile> listen() const;
   void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const;
 
   const std::string path_;

@@ -26,8 +26,8 @@ constexpr CommandText kHealthText{
     "Exit status:\n"
     "  0  The book accepts payments, or this host follows a leader. Warnings are\n"
     "     printed, but do not change the status.\n"
-    "  1  The book does not accept payments, its journal is not being written, or its\n"
-    "     daemon reports an error.\n"
+    "  1  The book does not accept payments, one of its tables is full, its journal\n"
+    "     is not being written, or its daemon reports an error.\n"
     "  3  The book cannot be opened.\n"
     "\n"
     "Example:\n"
@@ -52,11 +52,26 @@ void judge_service(const BookStatus& status, Health& health) {
                               ")");
 }
 
+constexpr double kNearlyFull = 0.9;
+
+struct TableRoom {
+  const char* content;
+  const char* resize_option;
+  uint64_t used;
+  uint64_t capacity;
+};
+
+void judge_table(const TableRoom& table, Health& health) {
+  if (table.capacity == 0 ||
+      static_cast<double>(table.used) < kNearlyFull * static_cast<double>(table.capacity))
+    return;
+  const bool is_full = table.used >= table.capacity;
+  (is_full ? health.problems : health.warnings)
+      .push_back(std::string("the table of ") + table.content + (is_full ? " is" : " is nearly") +
+                 " full. Enlarge it with casbook resize " + table.resize_option);
+}
+
 void judge_room(const BookStatus& status, Health& health) {
-  constexpr double kNearlyFull = 0.9;
-  const auto is_nearly_full = [&](uint64_t used, uint64_t room) {
-    return room != 0 && static_cast<double>(used) >= kNearlyFull * static_cast<double>(room);
-  };
   if (status.payments_fill >= 1)
     health.problems.emplace_back(
         "the window of payment IDs is full, so new payments can be refused. Enlarge it with "
@@ -64,12 +79,10 @@ void judge_room(const BookStatus& status, Health& health) {
   else if (status.payments_fill >= kNearlyFull)
     health.warnings.emplace_back(
         "the window of payment IDs is nearly full. Enlarge it with casbook resize");
-  if (is_nearly_full(status.accounts, status.accounts_max))
-    health.warnings.emplace_back(
-        "the table of accounts is nearly full. Enlarge it with casbook resize --accounts");
-  if (is_nearly_full(status.holds_used, status.holds_max))
-    health.warnings.emplace_back(
-        "the table of holds and refunds is nearly full. Enlarge it with casbook resize --holds");
+  judge_table({"accounts", "--accounts", status.accounts, status.accounts_max}, health);
+  judge_table({"ledgers", "--ledgers", status.ledgers, status.ledgers_max}, health);
+  judge_table({"holds and refunds", "--holds", status.holds_used, status.holds_max}, health);
+  judge_table({"leases", "--leases", status.leases_held, status.leases_max}, health);
   for (const FollowerStatus& follower : status.followers) {
     if (follower.policy != FullPolicy::refuse_payments) continue;
     if (follower.lag * 2 >= status.records_max)

@@ -15,6 +15,7 @@
 #include <casbook/audit.h>
 #include <casbook/cluster.h>
 #include <casbook/export.h>
+#include <casbook/history.h>
 #include <casbook/hold.h>
 #include <casbook/journal.h>
 #include <casbook/lease.h>
@@ -176,11 +177,23 @@ class CASBOOK_EXPORT Book {
   Result<std::vector<Balance>> balances(std::span<const Account> accounts, Position at = {}) const;
   // All accounts at one position, while writers run. Errors: overrun.
   Result<BookSnapshot> snapshot(Position at = {}) const;
-  // The payments of an account that the ring holds, oldest first.
+  // The payments of an account from a position on, oldest first. It waits up to 5 s for the daemon
+  // to supply those that have left the ring. Errors: overrun if they cannot be had. Its `position`
+  // is then a `from` at which the ring begins.
   Result<std::vector<HistoryLine>> history(Account account, Position from = {},
                                            uint32_t count_max = 1000) const;
   // What became of a payment id. payment_missing: not in the window.
   Result<PaymentInfo> lookup(const PaymentId& id) const;
+  // These two ask this host's daemon, which reads the journal and the archive. Errors: not_served,
+  // wait_timeout, past_missing if this host lacks a record that is needed.
+  //
+  // Returns one page of the account's durable payments. Errors also: undone for a foreign cursor.
+  Result<StatementPage> statement(Account account, const StatementOptions& options = {}) const;
+  // Returns the payment at a position. Without one it returns the last use of the ID, however old,
+  // but prefers an executed payment to a later refusal. Errors also: payment_missing.
+  Result<PaymentInfo> find_payment(
+      const PaymentId& id, Position at = {},
+      std::chrono::milliseconds timeout = std::chrono::seconds(5)) const;
   // A hold that is open, or ended within the window. Errors: hold_missing.
   Result<HoldInfo> hold(const PaymentId& id) const;
   // The open holds of an account, or of all, oldest first; each as of its own moment.

@@ -92,6 +92,11 @@ typedef struct {
   uint64_t incarnation;                  // 0: it was not durable yet
   char whole_id[136], whole_related[136];  // over 40 bytes, `id` and `related` have only a digest
 } casbook_payment_info;
+typedef struct {  // 0: no bound, the first page, 100 payments, 5000 ms
+  uint32_t size, newest_first, limit, timeout_ms;
+  int64_t from_ms, to_ms;
+  uint64_t cursor;
+} casbook_statement_query;
 typedef struct {
   uint32_t size, state;  // 1 open, 2 captured, 3 voided, 4 expired
   casbook_account account;
@@ -130,6 +135,11 @@ int casbook_history(casbook_book*, casbook_account, uint64_t from, uint32_t limi
                     void (*each)(const casbook_payment_info*, void* context), void* context);
 int casbook_history_array(casbook_book*, casbook_account, uint64_t from, uint32_t limit,
                           casbook_payment_info*, uint32_t capacity, uint64_t* total);
+int casbook_find_payment(casbook_book*, const char* id, uint64_t position, uint32_t timeout_ms,
+                         casbook_payment_info*);  // 0: the last one; 0: 5000
+int casbook_statement(casbook_book*, casbook_account, const casbook_statement_query*,
+                      casbook_payment_info*, uint32_t capacity,  // at least the limit plus 31
+                      uint32_t* count, uint64_t* next);
 int casbook_setting(casbook_book*, const char* key, char* value, uint32_t bytes);  // 232 suffice
 int casbook_audit(casbook_book*);  // CASBOOK_DAMAGED: the message lists the problems
 int casbook_position(casbook_book*, uint64_t* position);

@@ -15,6 +15,7 @@
 #include <casbook/audit.h>
 #include <casbook/book.h>
 #include <casbook/cluster.h>
+#include <casbook/history.h>
 #include <casbook/hold.h>
 #include <casbook/journal.h>
 #include <casbook/lease.h>

@@ -34,7 +34,8 @@ struct Refund {
   PaymentId of;
   // For a refund without postings, of a payment between two accounts. None: all that is left.
   std::optional<Amount> amount{};
-  // That payment as Book::lookup() or the log showed it, for when the ring no longer has it.
+  // That payment as Book::lookup() or the log showed it, to choose one payment of several
+  // with that ID, or for when neither the ring nor the daemon has it.
   std::optional<PaymentInfo> original{};
 };
 

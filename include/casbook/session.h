@@ -100,6 +100,8 @@ class CASBOOK_EXPORT Session {
   // Gives a payment or a capture back: all refunds together move no account by more than it did.
   // `payment` has the refund's id, and the postings or none: see Refund. Also, not recorded:
   // payment_missing and overrun (give Refund::original), refund_exceeded, book_full.
+  // A payment that has left the ring is fetched as by Book::find_payment(), unless the timeout is
+  // 0.
   Result<Receipt> refund(const Refund& refund, const Payment& payment, Until until = {});
   // Makes all of a hold available again; no error where it was voided before, or has expired.
   // Errors: hold_missing; hold_ended: it was captured.

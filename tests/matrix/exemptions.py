@@ -6,7 +6,6 @@ cell was not checked and is not listed here.
 Some cells are checked in a narrower form, because casbook documents these limits:
   * After a move, a payment cannot be refunded in its new group. Its retries are still checked.
   * History and settings stay in their group, and are checked there.
-  * The Python package finds the payment of a refund only in the record ring, or by a saved lookup.
   * apply and the Python package cannot name a token, so they retry a guarded payment without it.
   * No scenario restores one group of a sharded deployment: tests/gateway/group_admission.py does.
 """

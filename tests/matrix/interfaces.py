@@ -61,7 +61,6 @@ class Interface:
     name: str
     sends_guards = False  # if not, it retries a guarded payment without the guard
     sends_lookups = False  # if not, it retries a refund by the payment's id
-    searches_journal = True  # for the payment that a refund names
     pays_across_groups = False
 
     def __init__(self, deployment: Deployment) -> None:
@@ -212,7 +211,6 @@ class Package(Interface):
 
     name = "package"
     sends_lookups = True
-    searches_journal = False
 
     def attach(self, host: Server) -> casbook.Book:
         return casbook.Book.attach(host.book, host.shm)
@@ -258,8 +256,25 @@ class Package(Interface):
         return Hold(hold.account, hold.amount, hold.state, hold.captured)
 
     def record(self, id: str, payer: str) -> Record:
-        info = self.lookup(id, payer)
+        with self.book_of(payer) as book:
+            info = book.find_payment(id, timeout=PATIENCE)
         return Record(info.refusal or EXECUTED, info.position, tuple(signed(*each) for each in info.postings) or None)
+
+    def page_through(self, host: Server, account: str) -> list[str]:
+        """Returns the IDs of the account's payments after the last gap, oldest first."""
+        ids: list[str] = []
+        cursor = None
+        with self.attach(host) as book:
+            try:
+                while True:
+                    payments, cursor = book.statement(account, newest_first=True, cursor=cursor, limit=50, timeout=PATIENCE)
+                    ids += [payment.id for payment in payments]
+                    if cursor is None:
+                        break
+            except casbook.Refused as refusal:
+                if refusal.code != "past_missing":
+                    raise
+        return ids[::-1]
 
     def setting(self, key: str) -> str | None:
         with self.attach(self.deployment.leaders()[1]) as book:

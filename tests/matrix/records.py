@@ -44,6 +44,10 @@ class History(State):
     def _check_statement(self, group: int, account: str, entries: list[Entry]) -> None:
         host = self.trial.deployment.leaders()[group]
         opening, *lines, _ = host.ask(f"statement {host.book} {account}")
+        if not self.trial.deployment.is_sharded:
+            package = self.trial.interfaces["package"]
+            self.trial.expect(package, f"the pages of {account}", lambda: package.page_through(host, account),
+                              [line["payment"] for line in lines if "payment" in line])
         lines = [line for line in lines if "payment" in line or minor_units(line["amount"])]
         if self.trial.deployment.is_sharded:
             # Moves and payments across groups add holds of their own, and transfer each balance.
@@ -62,7 +66,7 @@ class History(State):
 
     def _check_record(self, interface: Any, entry: Entry) -> None:
         is_local = not entry.has_moved and len(set(entry.groups.values())) == 1
-        needs_postings = is_local and interface.searches_journal and self.trial.model.has_record(entry)
+        needs_postings = is_local and self.trial.model.has_record(entry)
 
         def read() -> Record:
             record = interface.record(entry.request.id, entry.postings[0].account)

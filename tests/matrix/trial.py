@@ -170,13 +170,13 @@ class Trial:
         original = self.model.find(request.related) if request.kind == "refund" and not request.lookup else None
         is_across = len({self.deployment.group_of(each.account) for each in request.postings}) > 1
 
-        def finds_original(interface: Interface) -> bool:
+        def finds_original() -> bool:
             if original is None or original.step == self.step:  # the record ring has it
                 return True
-            return interface.searches_journal and self.model.has_record(original)
+            return self.model.has_record(original)
 
         return [interface for interface in self.interfaces.values()
-                if interface.can_express(request) and finds_original(interface)
+                if interface.can_express(request) and finds_original()
                 and (interface.sends_guards or not request.guard)
                 and (interface.sends_lookups or not request.lookup)
                 and (interface.pays_across_groups or not is_across)]

@@ -273,6 +273,40 @@ CASBOOK_EXPORT int casbook_history_array(casbook_book* book, casbook_account acc
   });
 }
 
+CASBOOK_EXPORT int casbook_find_payment(casbook_book* book, const char* id, uint64_t position,
+                                        uint32_t timeout_ms, casbook_payment_info* info) {
+  return answer([&] {
+    const Out out(info, "info");
+    const auto timeout = timeout_ms ? std::chrono::milliseconds(timeout_ms) : Until{}.timeout;
+    out.put(info_for_c(*book_of(book).find_payment({id_of(id, "id")}, {position}, timeout)));
+  });
+}
+
+// NOLINTNEXTLINE(readability-function-size): the C interface fixes its parameters
+CASBOOK_EXPORT int casbook_statement(casbook_book* book, casbook_account account,
+                                     const casbook_statement_query* query,
+                                     casbook_payment_info* payments, uint32_t capacity,
+                                     uint32_t* count, uint64_t* next) {
+  return answer([&] {
+    constexpr uint32_t kRestOfListMax = 31;
+    const casbook_statement_query asked = take(query, "query");
+    StatementOptions options{.newest_first = asked.newest_first != 0, .cursor = {asked.cursor}};
+    if (asked.from_ms) options.from_ms = asked.from_ms;
+    if (asked.to_ms) options.to_ms = asked.to_ms;
+    if (asked.limit) options.count_max = asked.limit;
+    if (asked.timeout_ms) options.timeout = std::chrono::milliseconds(asked.timeout_ms);
+    expect(capacity >= uint64_t{options.count_max} + kRestOfListMax, "capacity",
+           "at least the limit plus 31");
+    given(count, "count");
+    given(next, "next");
+    const Out out(given(payments, "payments"), "payments");
+    const StatementPage page = *book_of(book).statement(account_of(account), options);
+    *count = static_cast<uint32_t>(std::min<size_t>(page.lines.size(), capacity));
+    for (uint32_t i = 0; i < *count; ++i) out.put(info_for_c(page.lines[i].payment), i);
+    *next = page.next.value;
+  });
+}
+
 }  // extern "C"
 
 }  // namespace casbook::bindings

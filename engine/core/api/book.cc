@@ -182,14 +182,6 @@ Result<BookSnapshot> Book::snapshot(Position at) const {
   return read_in(core, book::read_book(core.store, core.tables, core.accounts, at));
 }
 
-Result<std::vector<HistoryLine>> Book::history(Account account, Position from,
-                                               uint32_t count_max) const {
-  const auto view = impl_->view();
-  const api::Core& core = *view;
-  if (core.is_forked()) return Code::forked;
-  return read_in(core, book::read_history(core.store, core.tables, account, from, count_max));
-}
-
 Result<PaymentInfo> Book::lookup(const PaymentId& id) const {
   const auto view = impl_->view();
   const api::Core& core = *view;

@@ -1,4 +1,5 @@
 // Holds, refunds and linked payments, as Session and Book promise them.
+#include "api/history.h"
 #include "api/session_commit.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunds.h"
@@ -44,7 +45,21 @@ Result<Receipt> Session::capture(const PaymentId& hold, const Payment& payment, 
 }
 
 Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Until until) {
-  return impl_->pay_compound({PaymentKind::refund, {&payment, 1}, refund.of, {}, &refund}, until);
+  const auto attempt = [&](const Refund& asked) {
+    return impl_->pay_compound({PaymentKind::refund, {&payment, 1}, asked.of, {}, &asked}, until);
+  };
+  auto answer = attempt(refund);
+  if (answer || refund.original || until.timeout.count() <= 0) return answer;
+  const auto core = impl_->place->core;
+  if (!api::needs_history(*core, refund.of, answer.error()) || !log::is_journaled(core->store))
+    return answer;
+  const auto found = api::find_payment(*core, refund.of, {}, until.timeout);
+  if (found && found->record_held) return attempt({refund.of, refund.amount, *found});
+  if (found || found.error().code == Code::payment_missing) return answer;
+  Error refusal = answer.error();
+  refusal.detail += refusal.detail.empty() ? "" : ". ";
+  refusal.detail += "The history could not be searched: " + found.error().message();
+  return refusal;
 }
 
 Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until) {

@@ -11,7 +11,7 @@ casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
 set(probed_sources levels.cc
   apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc apply/apply_worker.cc
-  apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc
+  apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc apply/paid_before.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/init_command.cc commands/journal_commands.cc commands/serve_command.cc)
 list(TRANSFORM probed_sources PREPEND cli/)

@@ -1,9 +1,9 @@
 #include "cli/payment_finder.h"
 
+#include "api/payment_uses.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/asked_past.h"
-#include "history/payment_uses.h"
 
 namespace casbook::cli {
 
@@ -22,7 +22,8 @@ Result<void> PaymentFinder::open_past() {
 
 Result<LogRecord> PaymentFinder::fetch(Position position) {
   if (auto reader = book_.read_log(position, Level::memory))
-    if (const auto record = reader->next(); record && *record) return **record;
+    if (const auto record = reader->next(); record && *record && (*record)->position == position)
+      return **record;
   if (auto opened = open_past(); !opened) return opened.error();
   auto record = past_->fetch(position);
   if (!record) return explain_past(*past_, record.error());
@@ -34,7 +35,7 @@ Result<FoundPayment> PaymentFinder::find_in_window(const PaymentId& id) {
   if (!known) return known.error();
   const auto record = fetch(known->position);
   if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
-  const auto use = past::find_use(*record, id);
+  const auto use = api::find_use(*record, id);
   return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
 }
 
@@ -48,8 +49,8 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
     return missing;
   }
   const auto found = past_->find_last(
-      [&](const LogRecord& record) { return past::find_use(record, id).has_value(); });
-  if (found && *found) return FoundPayment{*past::find_use(**found, id), (*found)->guards};
+      id, [&](const LogRecord& record) { return api::find_use(record, id).has_value(); });
+  if (found && *found) return FoundPayment{*api::find_use(**found, id), (*found)->guards};
   if (!found && found.error().code != Code::past_missing) return found.error();
   if (const std::string gaps = describe_gaps(*past_); !gaps.empty())
     missing.detail += " may be in a gap of the history: " + gaps;
@@ -58,14 +59,22 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
 
 Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
   auto last = find_last_use(id);
-  if (!last || !past::may_be_late_duplicate(last->payment) || !open_past()) return last;
+  if (!last || !api::may_be_late_duplicate(last->payment) || !open_past()) return last;
   const auto paid =
-      past_->find_last([&](const LogRecord& record) { return past::has_paid(record, id); });
+      past_->find_last(id, [&](const LogRecord& record) { return api::has_paid(record, id); });
   if (!paid && paid.error().code != Code::past_missing) return paid.error();
   if (!paid || !*paid) return last;
-  return FoundPayment{.payment = *past::find_use(**paid, id),
+  return FoundPayment{.payment = *api::find_use(**paid, id),
                       .guards = (*paid)->guards,
                       .refused_later = last->payment};
+}
+
+Result<FoundPayment> PaymentFinder::find_at(const PaymentId& id, Position position) {
+  if (position == Position{}) return find(id);
+  const auto record = fetch(position);
+  const auto use = api::expect_use(record, id, position);
+  if (!use) return use.error();
+  return FoundPayment{*use, record->guards};
 }
 
 std::optional<std::string> PaymentFinder::find_lease_name(const Lease& guard) {

@@ -22,9 +22,11 @@ class PaymentFinder {
       : book_(book), name_(std::move(name)), directory_(std::move(directory)) {}
 
   // Returns the last use of the id. If that is a refusal, an earlier payment under the id is
-  // preferred. A refusal, or an id that has left the window, costs a search from the newest record.
+  // preferred. A refusal, or an id that has left the window, costs a search of the history.
   // Errors: payment_missing, with what could not be searched; damaged.
   Result<FoundPayment> find(const PaymentId& id);
+  // Returns the use at that position, or does the same as find() if the position is {}.
+  Result<FoundPayment> find_at(const PaymentId& id, Position position);
   // Returns the use that a retry of the id is answered with. Errors: payment_missing.
   Result<FoundPayment> find_in_window(const PaymentId& id);
   // Returns the name that the lease was granted under; nothing where no record says it.

@@ -5,7 +5,6 @@
 #include "base/error.h"
 #include "base/ordinal.h"
 #include "cli/order.h"
-#include "history/payment_uses.h"
 
 namespace casbook::cli {
 
@@ -53,17 +52,18 @@ Error Sender::explain(Error error, const Payment& payment) {
   return error;
 }
 
-bool needs_original(const Book& book, const PaymentId& id, const Error& refusal) {
-  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun) return true;
-  if (refusal.code != Code::bad_argument) return false;
-  const auto known = book.lookup(id);
-  return known && past::may_be_late_duplicate(*known);
-}
-
 Result<Receipt> Sender::refund(const Request& request) {
-  return with_original(
-      finder_, book_, {.of = request.related, .amount = request.amount},
-      [&](const Refund& refund) { return session_.refund(refund, request.payment, until_); });
+  Refund asked{.of = request.related, .amount = request.amount};
+  if (request.related_at != Position{}) {
+    const auto found = finder_.find_at(request.related, request.related_at);
+    // A retry gets its first answer also when the original's record is gone.
+    if (!found && !book_.lookup(request.payment.id())) return found.error();
+    if (found) asked.original = found->payment;
+    return session_.refund(asked, request.payment, until_);
+  }
+  return with_original(finder_, book_, asked, [&](const Refund& refund) {
+    return session_.refund(refund, request.payment, until_);
+  });
 }
 
 Result<Receipt> Sender::void_hold(const PaymentId& id) {

@@ -3,6 +3,7 @@
 
 #include <casbook/session.h>
 
+#include "api/ring_history.h"
 #include "base/error.h"
 #include "cli/payment_finder.h"
 
@@ -22,6 +23,7 @@ struct Request {
   std::chrono::milliseconds ttl{};  // of a hold
   std::optional<Amount> amount{};   // of a refund without postings
   std::vector<AbsentAccount> absent{};
+  Position related_at{};  // chooses among several payments with the ID `related`
 
   // Adds a posting. `found` is the result of looking up `id`.
   void post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger, Side side,
@@ -32,16 +34,13 @@ struct Request {
 // can then recognise the retry of a payment whose payer has moved.
 Request with_remote_accounts(const Book& book, Request request);
 
-// Returns whether a refund of `id` may have got this refusal only for want of its original.
-bool needs_original(const Book& book, const PaymentId& id, const Error& refusal);
-
 // Calls `attempt` with the refund. If the book alone cannot tell which payment is meant, calls it
 // again with the original from the journal.
 template <class Attempt>
 auto with_original(PaymentFinder& finder, const Book& book, Refund refund, Attempt attempt)
     -> decltype(attempt(refund)) {
   auto answer = attempt(refund);
-  if (answer || !needs_original(book, refund.of, answer.error())) return answer;
+  if (answer || !api::needs_history(book, refund.of, answer.error())) return answer;
   const auto found = finder.find(refund.of);
   if (!found) return found.error();
   if (!found->payment.executed && answer.error().code == Code::bad_argument) return answer;

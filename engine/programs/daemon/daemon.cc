@@ -7,6 +7,7 @@
 #include "daemon/runtime/start_delays.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/book_rights.h"
+#include "daemon/serving/history_service.h"
 #include "daemon/serving/journal_place.h"
 #include "shared/event_log.h"
 
@@ -48,7 +49,8 @@ Result<void> serve(const Config& at_start) {
   if (!storage) return storage.error();
   const auto lock = LockFile::hold((*storage)->describe());
   if (!lock) return lock.error();
-  const auto reporter = Reporter::start(config);
+  HistoryService history(config);
+  const auto reporter = Reporter::start(config, [&history] { history.refresh(); });
   if (!reporter) return reporter.error();
   std::optional<LiveKeys> keys;
   Grown grown;

@@ -56,7 +56,8 @@ class ArchiveFiller {
     ArchiveWriter writer(to_, stretch.layout, book_ ? find_incarnations_in(*book_) : as_in_file);
     Result<void> added;
     uint64_t next = range.first;
-    auto read = from_.read(stretch, range, [&](std::span<const uint64_t> record) {
+    Selection wanted(range);
+    auto read = from_.read(stretch, wanted, [&](std::span<const uint64_t> record) {
       const bool is_stopped = ++next % kRecordsBetweenLooks == 0 && must_stop_ && must_stop_();
       added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
       return static_cast<bool>(added);

@@ -22,7 +22,8 @@ namespace {
 constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
 constexpr uint32_t kArchiveFormat = 2;                // bump when a byte changes its meaning
 constexpr const char* kUnfinishedName = "records.new";
-constexpr uint64_t kFrameBytesMax = 1 << 20;     // of records: unpacked to find one
+constexpr uint64_t kFrameBytesMax = 1 << 20;     // of records, as release 0.2 filled it
+constexpr uint64_t kFrameBytes = 128 << 10;      // of records: unpacked to find one
 constexpr uint64_t kArchiveBytesMax = 64 << 20;  // of records: unpacked to find a time
 constexpr int kCompressionLevel = 1;
 
@@ -89,22 +90,21 @@ class FrameReader {
               const ArchiveHeader& header)
       : storage_(storage), file_(file), header_(header), lsn_(header.first.lsn()) {}
 
-  Result<void> read(Range range, const WordSink& sink) {
-    range.last = std::min(range.last, header_.last.lsn());
+  Result<void> read(Selection& wanted, const WordSink& sink) {
+    if (auto read = read_frame_table(); !read) return read;
     // Bounded by the file.
-    for (; lsn_ <= range.last; offset_ += frame_bytes()) {
+    while (wanted.has_next_in(header_.records())) {
+      skip_to(wanted.next());
       if (auto begun = read_frame_header(); !begun) return begun;
-      if (frame_.last_lsn < range.first) {
-        lsn_ = frame_.last_lsn + 1;
-        continue;
+      if (wanted.next() <= frame_.last_lsn) {
+        if (auto unpacked = unpack(); !unpacked) return unpacked;
+        const auto body = std::as_bytes(std::span(words_)).first(frame_.record_bytes);
+        const BodyEnd end = read_body(body, {lsn_, frame_.last_lsn}, wanted, sink);
+        if (end == BodyEnd::malformed) return damage("a record");
+        if (end == BodyEnd::stopped) return {};
       }
-      if (auto unpacked = unpack(); !unpacked) return unpacked;
-      journal::BodyReader body(std::as_bytes(std::span(words_)).first(frame_.record_bytes));
-      for (journal::BodyRecord record; !body.is_at_end(); ++lsn_) {
-        if (!body.next(record) || record.position.lsn() != lsn_)
-          return damage("the record at LSN " + std::to_string(lsn_));
-        if (range.has(lsn_) && !sink(body.expand(record, scratch_))) return {};
-      }
+      lsn_ = frame_.last_lsn + 1;
+      offset_ += frame_bytes();
     }
     return {};
   }
@@ -117,10 +117,28 @@ class FrameReader {
     return damage_in(storage_, file_.name(),
                      "at offset " + std::to_string(offset_) + ": " + what + " is damaged");
   }
+  Result<void> read_frame_table() {
+    const auto bytes = std::as_writable_bytes(std::span(&table_, 1));
+    if (auto read = file_.read(sizeof header_, bytes); !read) return read;
+    const bool is_absent = table_.count == 0 && table_.checksum == 0;
+    if (is_absent || (table_.checksum == sum_header(table_, header_.checksum) &&
+                      table_.count <= FrameTable::kFramesMax))
+      return {};
+    return damage_in(storage_, file_.name(), "the table of frames is damaged");
+  }
+  void skip_to(uint64_t lsn) {
+    for (; next_place_ < table_.count; ++next_place_) {
+      const FrameTable::Place& place = table_.places[next_place_];
+      if (header_.first.lsn() + place.records_before > lsn) return;
+      lsn_ = header_.first.lsn() + place.records_before;
+      offset_ = place.block * kBlockBytes;
+    }
+  }
   Result<void> read_frame_header() {
     if (auto read = file_.read(offset_, make_room(blocks_, sizeof frame_)); !read) return read;
     std::memcpy(&frame_, blocks_.data(), sizeof frame_);
-    if (frame_.checksum != sum_header(frame_, lsn_) || frame_.record_bytes > kFrameBytesMax ||
+    if (frame_.checksum != sum_header(frame_, lsn_) || frame_.last_lsn < lsn_ ||
+        frame_.last_lsn > header_.last.lsn() || frame_.record_bytes > kFrameBytesMax ||
         frame_.packed_bytes > ZSTD_compressBound(kFrameBytesMax))
       return damage("the header of a frame");
     return {};
@@ -144,17 +162,11 @@ class FrameReader {
   FrameHeader frame_{};
   std::vector<DiskBlock> blocks_;
   std::vector<uint64_t> words_;
-  log::EncodedRecord scratch_;
+  FrameTable table_{};
+  uint64_t next_place_ = 0;
 };
 
 }  // namespace
-
-void Dates::add(uint64_t lsn, int64_t time_ms) {
-  if (time_ms == 0) return;
-  min_ms = std::min(min_ms, time_ms), max_ms = std::max(max_ms, time_ms);
-  if (count++ == 0) first_lsn = lsn;
-  last_lsn = lsn;
-}
 
 std::string ArchiveHeader::name() const {
   char text[64];
@@ -180,9 +192,15 @@ Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage)
 
 Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
                                Range range, const WordSink& sink) {
+  Selection wanted(intersect(range, header.records()));
+  return read_archive_file(storage, header, wanted, sink);
+}
+
+Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
+                               Selection& wanted, const WordSink& sink) {
   const auto file = storage.open(header.name(), journal::Storage::Access::read);
   if (!file) return file.error();
-  return FrameReader(storage, **file, header).read(range, sink);
+  return FrameReader(storage, **file, header).read(wanted, sink);
 }
 
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
@@ -204,6 +222,7 @@ Result<void> ArchiveWriter::begin_file(Position first) {
              .first = first,
              .file_bytes = kBlockBytes,
              .layout = layout_};
+  frames_ = {};
   return {};
 }
 
@@ -218,7 +237,9 @@ Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
   header_.last = position_in(record);
   header_.record_bytes += record.size_bytes();
   header_.dates.add(header_.last.lsn(), date_in(record));
-  return header_.record_bytes < kArchiveBytesMax ? Result<void>() : finish();
+  const bool is_full =
+      header_.record_bytes >= kArchiveBytesMax || frames_.count + 1 == FrameTable::kFramesMax;
+  return is_full ? finish() : Result<void>();
 }
 
 // Returns false if the frame is full, or has records of another term.
@@ -228,8 +249,8 @@ bool ArchiveWriter::add_to_frame(std::span<const uint64_t> record) {
     pending_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
   }
   if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
-    return pending_->add(payment, position_in(record).lsn());
-  return pending_->add(record);
+    return pending_->add(payment, position_in(record).lsn(), kFrameBytes);
+  return pending_->add(record, kFrameBytes);
 }
 
 Result<void> ArchiveWriter::write_frame() {
@@ -249,6 +270,10 @@ Result<void> ArchiveWriter::write_frame() {
   frame.checksum = sum_header(frame, pending_->first().lsn());
   std::memcpy(bytes.data(), &frame, sizeof frame);
   if (auto written = file_->write(header_.file_bytes, bytes); !written) return written;
+  CASBOOK_ASSERT(frames_.count < FrameTable::kFramesMax);
+  frames_.places[frames_.count++] = {
+      .records_before = static_cast<uint32_t>(pending_->first().lsn() - header_.first.lsn()),
+      .block = static_cast<uint32_t>(header_.file_bytes / kBlockBytes)};
   header_.file_bytes += bytes.size();
   pending_.reset();
   return {};
@@ -262,12 +287,15 @@ Result<void> ArchiveWriter::finish() {
   header_.incarnation_checksum = sum_incarnation(header_);
   DiskBlock block{};
   std::memcpy(block.bytes, &header_, sizeof header_);
+  frames_.checksum = sum_header(frames_, header_.checksum);
+  std::memcpy(block.bytes + sizeof header_, &frames_, sizeof frames_);
   if (auto written = file_->write(0, block.bytes); !written) return written;
   if (auto synced = file_->sync(); !synced) return synced;
   const auto header = read_archive_header(storage_, kUnfinishedName);
   if (!header) return header.error();
   FrameReader reader(storage_, *file_, *header);
-  if (auto read = reader.read({0, UINT64_MAX}, [](auto) { return true; }); !read) return read;
+  Selection all(header->records());
+  if (auto read = reader.read(all, [](auto) { return true; }); !read) return read;
   if (auto renamed = storage_.rename(kUnfinishedName, header_.name()); !renamed) return renamed;
   file_.reset();
   return storage_.sync_directory();

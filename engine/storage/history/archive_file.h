@@ -7,19 +7,13 @@
 
 #include <casbook/types.h>
 
+#include "history/dates.h"
+#include "history/selection.h"
 #include "journal/record_body.h"
 #include "journal/shape.h"
 #include "journal/storage.h"
 
 namespace casbook::past {
-
-// The dates of a run of records. Marks have none.
-struct Dates {
-  int64_t min_ms = INT64_MAX, max_ms = 0;
-  uint64_t count = 0, first_lsn = 0, last_lsn = 0;  // of the records that have one
-
-  void add(uint64_t lsn, int64_t time_ms);
-};
 
 struct ArchiveHeader {
   uint64_t magic;
@@ -35,27 +29,36 @@ struct ArchiveHeader {
 
   // Returns "records-FIRST-LAST", both positions in 20 digits.
   std::string name() const;
+  Range records() const { return {first.lsn(), last.lsn()}; }
 };
 static_assert(offsetof(ArchiveHeader, first) == 16 && offsetof(ArchiveHeader, dates) == 48);
 static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 592);
 static_assert(std::has_unique_object_representations_v<ArchiveHeader>);
 
-// LSNs, both included.
-struct Range {
-  uint64_t first = 0, last = 0;
-  bool has(uint64_t lsn) const { return first <= lsn && lsn <= last; }
-};
+// Follows the header, and lets a reader find a frame without reading the earlier ones. It is all
+// zeros in the files of release 0.2.
+struct FrameTable {
+  static constexpr uint64_t kFramesMax = 436;
+  struct Place {
+    uint32_t records_before;
+    uint32_t block;
+  };
 
-// Takes the words of one record, and returns whether to go on.
-using WordSink = std::function<bool(std::span<const uint64_t>)>;
-inline Position position_in(std::span<const uint64_t> record) { return {record[2]}; }
-inline int64_t date_in(std::span<const uint64_t> record) { return static_cast<int64_t>(record[3]); }
+  uint64_t count;
+  Place places[kFramesMax];
+  uint64_t checksum;
+};
+static_assert(sizeof(ArchiveHeader) + sizeof(FrameTable) == journal::kBlockBytes);
+static_assert(std::has_unique_object_representations_v<FrameTable>);
 
 // Returns the checked headers, oldest first. Errors, naming the file: damaged, format_newer.
 Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage);
 // Passes on the records of `range` that the file has, each checked. Errors: damaged.
 Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
                                Range range, const WordSink& sink);
+// Passes on wanted records for as long as the file has the next one.
+Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
+                               Selection& wanted, const WordSink& sink);
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
 
 // Writes a run of records to as many files as it takes. One at a time in a storage.
@@ -89,6 +92,7 @@ class ArchiveWriter {
   const IncarnationOf incarnation_of_;
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};
+  FrameTable frames_{};
   std::vector<uint64_t> room_;                  // for the body of a frame
   std::optional<journal::BodyWriter> pending_;  // in `room_`
 };

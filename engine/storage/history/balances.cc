@@ -11,7 +11,8 @@ namespace {
 
 class BalanceSearch {
  public:
-  BalanceSearch(Timeline& timeline, uint64_t lsn) : timeline_(timeline), lsn_(lsn) {
+  BalanceSearch(Timeline& timeline, const Index& index, uint64_t lsn)
+      : timeline_(timeline), index_(index), lsn_(lsn) {
     for (const Range& run : timeline.runs())
       if (run.has(lsn) || run.has(lsn + 1)) run_ = run;
   }
@@ -30,6 +31,7 @@ class BalanceSearch {
   struct Wanted {
     Amount* value;
     bool is_known;
+    IndexKey index_key;
   };
   static uint64_t key_of(commit::Unit unit, uint32_t word) { return unit << 5 | word; }
 
@@ -49,13 +51,24 @@ class BalanceSearch {
       if (written_lsn <= lsn_)
         value = static_cast<Amount>(today.value);
       else
-        wanted_[key_of(unit, word)] = {&value, run_.has(opened.lsn())};
+        wanted_[key_of(unit, word)] = {&value, run_.has(opened.lsn()),
+                                       key_of_balance(account.index, word)};
     }
   }
 
   Result<void> look_ahead() {
     const Range ahead{lsn_ + 1, std::min(run_.last, newest_lsn_)};
-    return timeline_.read(ahead, [&](const log::Record& record) {
+    for (const IndexPart& part : index_.split(ahead)) {
+      std::vector<IndexKey> keys;
+      for (const auto& [where, word] : wanted_) keys.push_back(word.index_key);
+      if (keys.empty()) break;
+      if (auto read = take_old_values(select_first(keys, part)); !read) return read;
+    }
+    return {};
+  }
+
+  Result<void> take_old_values(Selection records) {
+    return timeline_.read(std::move(records), [&](const log::Record& record) {
       for (const log::Change& change : std::span(record.changes, record.change_count)) {
         if (!change.writes()) continue;
         if (const auto word = wanted_.extract(key_of(change.unit(), change.word())))
@@ -82,6 +95,7 @@ class BalanceSearch {
   }
 
   Timeline& timeline_;
+  const Index& index_;
   const uint64_t lsn_;
   Range run_{1, 0};
   uint64_t newest_lsn_ = 0;
@@ -91,9 +105,9 @@ class BalanceSearch {
 
 }  // namespace
 
-Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> accounts,
-                                   uint64_t lsn) {
-  return BalanceSearch(timeline, lsn).run(accounts);
+Result<BookSnapshot> find_balances(Timeline& timeline, const Index& index,
+                                   std::span<const Account> accounts, uint64_t lsn) {
+  return BalanceSearch(timeline, index, lsn).run(accounts);
 }
 
 }  // namespace casbook::past

@@ -6,12 +6,12 @@
 //  3. the new value in the last record that wrote it, or 0 from the opening on, likewise.
 #pragma once
 
-#include "history/timeline.h"
+#include "history/index/index.h"
 
 namespace casbook::past {
 
 // Leaves out the accounts that were opened later. Errors: past_missing, those of reading.
-Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> accounts,
-                                   uint64_t lsn);
+Result<BookSnapshot> find_balances(Timeline& timeline, const Index& index,
+                                   std::span<const Account> accounts, uint64_t lsn);
 
 }  // namespace casbook::past

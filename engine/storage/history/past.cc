@@ -4,77 +4,17 @@
 
 #include "api/book_impl.h"
 #include "api/log_impl.h"
+#include "api/payment_uses.h"
 #include "base/error.h"
 #include "history/balances.h"
+#include "history/time_cuts.h"
 
 namespace casbook::past {
 
 namespace {
 
-// Returns the runs up to the end, parted where files begin and end.
-std::vector<Range> list_pieces(const Timeline& timeline) {
-  const std::vector<uint64_t> starts = timeline.list_starts();
-  std::vector<Range> pieces;
-  for (size_t i = 0; i < starts.size() && starts[i] <= timeline.end().lsn(); ++i) {
-    const uint64_t last = i + 1 < starts.size() ? starts[i + 1] - 1 : UINT64_MAX;
-    if (std::ranges::any_of(timeline.runs(), [&](const Range& run) { return run.has(starts[i]); }))
-      pieces.push_back({starts[i], std::min(last, timeline.end().lsn())});
-  }
-  return pieces;
-}
-
 Result<void> expect_no_gap(const Timeline& timeline, Range range) {
-  const auto has_all = [&](const Range& run) {
-    return run.has(range.first) && run.has(range.last);
-  };
-  if (range.first > range.last || std::ranges::any_of(timeline.runs(), has_all)) return {};
-  return Code::past_missing;
-}
-
-// The cut is where the records before the time lead those from it on by most.
-class CutSearch {
- public:
-  explicit CutSearch(int64_t time_ms) : time_ms_(time_ms) {}
-
-  bool is_on_one_side(const Dates& dates) const {
-    return dates.max_ms < time_ms_ || dates.min_ms >= time_ms_;
-  }
-  void add(const Dates& dates) {
-    if (dates.count == 0) return;
-    if (next_lsn_ == 0) next_lsn_ = dates.first_lsn;
-    const auto count = static_cast<int64_t>(dates.count);
-    lead_ += dates.max_ms < time_ms_ ? count : -count;
-    if (lead_ >= 0) lead_ = 0, lsn_ = dates.last_lsn, next_lsn_ = 0;
-  }
-  // Any record of a gap next to the cut may be on either side of it.
-  Result<uint64_t> finish(const Timeline& timeline) const {
-    const Range undated{lsn_ + 1, next_lsn_ ? next_lsn_ - 1 : timeline.end().lsn()};
-    if (auto whole = expect_no_gap(timeline, undated); !whole) return whole.error();
-    return lsn_;
-  }
-
- private:
-  int64_t time_ms_, lead_ = 0;       // against that at the cut
-  uint64_t lsn_ = 0, next_lsn_ = 0;  // the dated records at both sides of the cut
-};
-
-Result<void> search_cuts(Timeline& timeline, std::span<CutSearch> searches) {
-  for (const Range& piece : list_pieces(timeline)) {
-    const auto file = timeline.find_file(piece.first);
-    const auto is_skipped = [&](const CutSearch& cut) { return cut.is_on_one_side(file->dates); };
-    if (file && file->last.lsn() == piece.last && std::ranges::all_of(searches, is_skipped)) {
-      for (CutSearch& search : searches) search.add(file->dates);
-      continue;
-    }
-    auto read = timeline.read(piece, [&](const log::Record& record) {
-      Dates dates;
-      dates.add(record.position.lsn(), record.time_ms);
-      for (CutSearch& search : searches) search.add(dates);
-      return true;
-    });
-    if (!read) return read;
-  }
-  return {};
+  return timeline.has(range) ? Result<void>() : Code::past_missing;
 }
 
 }  // namespace
@@ -90,6 +30,11 @@ Result<Past> Past::open(const std::string& book, const std::string& directory) {
   auto timeline = std::make_unique<Timeline>(*core);
   if (auto opened = timeline->open(); !opened) return opened.error();
   return Past(BookAccess::wrap(*core), std::move(timeline));
+}
+
+Index& Past::open_index() {
+  if (!index_) index_ = std::make_unique<Index>(*timeline_);
+  return *index_;
 }
 
 Position Past::end() const { return timeline_->end(); }
@@ -126,14 +71,14 @@ std::vector<Gap> Past::list_gaps() {
 
 Result<uint64_t> Past::find_cut(int64_t time_ms) {
   CutSearch search(time_ms);
-  if (auto read = search_cuts(*timeline_, {&search, 1}); !read) return read.error();
+  if (auto read = search_cuts(*timeline_, open_index(), {&search, 1}); !read) return read.error();
   return search.finish(*timeline_);
 }
 
 Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms) {
   if (!from_ms && !to_ms) return unbroken();
   CutSearch searches[] = {CutSearch(from_ms.value_or(0)), CutSearch(to_ms.value_or(0))};
-  if (auto read = search_cuts(*timeline_, searches); !read) return read.error();
+  if (auto read = search_cuts(*timeline_, open_index(), searches); !read) return read.error();
   const auto until = to_ms ? searches[1].finish(*timeline_) : end().lsn();
   if (!until) return until.error();
   Result<uint64_t> after = from_ms ? searches[0].finish(*timeline_) : *until;
@@ -159,15 +104,33 @@ Result<LogRecord> Past::fetch(Position position) {
 }
 
 Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint64_t lsn) {
-  return find_balances(*timeline_, accounts, lsn);
+  return find_balances(*timeline_, open_index(), accounts, lsn);
 }
 
-Result<void> Past::read_records(Period period, const std::function<bool(const LogRecord&)>& sink) {
+Result<void> Past::read_records(Period period, const RecordSink& sink) {
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   return timeline_->read(range, [&](const log::Record& record) {
     return sink(api::translate(timeline_->core(), record));
   });
+}
+
+Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
+                               const RecordSink& sink) {
+  const Range range{period.after + 1, period.until};
+  if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
+  return open_index().read(keys, range, [&](const log::Record& record) {
+    return sink(api::translate(timeline_->core(), record));
+  });
+}
+
+Result<void> Past::read_records_of(const PaymentId& id, Period period, const RecordSink& sink) {
+  const IndexKey key = key_of_payment(id);
+  return read_listed({&key, 1}, period, sink);
+}
+
+Result<void> Past::read_records_of(Account account, Period period, const RecordSink& sink) {
+  return read_listed(list_keys_of_account(account.index), period, sink);
 }
 
 Result<void> Past::read_movements(const AccountBalance& opening, Period period,
@@ -176,7 +139,11 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
   const commit::Unit unit = core.tables.account(opening.account.index);
   AccountBalance balance = opening;
   Position broken_at;
-  auto read = timeline_->read({period.after + 1, period.until}, [&](const log::Record& record) {
+  const Range range{period.after + 1, period.until};
+  if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
+  const IndexKey keys[] = {key_of_balance(opening.account.index, book::kAvailable),
+                           key_of_balance(opening.account.index, book::kHeld)};
+  auto read = open_index().read(keys, range, [&](const log::Record& record) {
     const AccountBalance before = balance;
     bool is_moved = false;
     for (const log::Change& change : std::span(record.changes, record.change_count)) {
@@ -195,17 +162,43 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
 }
 
 Result<std::optional<LogRecord>> Past::find_last(
-    const std::function<bool(const LogRecord&)>& is_wanted) {
+    const PaymentId& id, const std::function<bool(const LogRecord&)>& is_wanted,
+    const std::function<bool()>& must_stop) {
   std::optional<LogRecord> found;
-  for (auto pieces = list_pieces(*timeline_); !found && !pieces.empty(); pieces.pop_back()) {
-    const Range& piece = pieces.back();
-    const auto read = read_records({piece.first - 1, piece.last}, [&](const LogRecord& record) {
-      if (is_wanted(record)) found = record;
-      return true;
-    });
+  bool is_stopped = false;
+  for (auto pieces = open_index().list_pieces(); !found && !pieces.empty(); pieces.pop_back()) {
+    const Range& piece = pieces.back().records;
+    const auto read =
+        read_records_of(id, {piece.first - 1, piece.last}, [&](const LogRecord& record) {
+          if (is_wanted(record)) found = record;
+          is_stopped = must_stop && must_stop();
+          return !is_stopped;
+        });
     if (!read) return read.error();
+    if (is_stopped)
+      return base::error_of(Code::wait_timeout, "the search of the journal for payment " +
+                                                    base::quoted(id.value.text()) +
+                                                    " did not finish. Retry with a longer timeout");
   }
   return found;
+}
+
+Result<PaymentInfo> Past::find_payment(const PaymentId& id,
+                                       const std::function<bool()>& must_stop) {
+  const std::string name = "payment " + base::quoted(id.value.text());
+  const auto search = [&](bool must_have_paid) -> Result<PaymentInfo> {
+    const auto is_wanted = [&](const LogRecord& record) {
+      return must_have_paid ? api::has_paid(record, id) : api::find_use(record, id).has_value();
+    };
+    const auto record = find_last(id, is_wanted, must_stop);
+    if (!record && record.error().code != Code::past_missing) return record.error();
+    if (!record || !*record) return base::error_of(Code::payment_missing, name);
+    return *api::find_use(**record, id);
+  };
+  auto last = search(false);
+  if (!last || !api::may_be_late_duplicate(*last)) return last;
+  auto paid = search(true);
+  return !paid && paid.error().code == Code::payment_missing ? last : paid;
 }
 
 }  // namespace casbook::past

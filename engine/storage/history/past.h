@@ -11,6 +11,7 @@
 
 namespace casbook::past {
 
+class Index;
 class Timeline;
 
 // The records behind the LSN `after`, up to and with `until`.
@@ -38,6 +39,9 @@ class Past {
   ~Past();
 
   const Book& book() const { return book_; }
+  Timeline& timeline() { return *timeline_; }
+  // Opens the index at the first call.
+  Index& open_index();
   Position end() const;
   bool has_undurable_tail() const;
   std::vector<Gap> list_gaps();
@@ -58,19 +62,32 @@ class Past {
   // Returns what the accounts held behind that record, without those that were opened later.
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
   // Sinks return whether to go on.
-  Result<void> read_records(Period period, const std::function<bool(const LogRecord&)>& sink);
+  using RecordSink = std::function<bool(const LogRecord&)>;
+  Result<void> read_records(Period period, const RecordSink& sink);
+  // These two use the index. They pass on every record that names the ID or has a posting to the
+  // account, and possibly others.
+  Result<void> read_records_of(const PaymentId& id, Period period, const RecordSink& sink);
+  Result<void> read_records_of(Account account, Period period, const RecordSink& sink);
   // `opening`: from read_balances(). damaged: a record does not go on from the balance before it.
   Result<void> read_movements(const AccountBalance& opening, Period period,
                               const std::function<bool(const Movement&)>& sink);
-  // Returns the newest record that `is_wanted`; nothing: none of those that this host has.
-  Result<std::optional<LogRecord>> find_last(
-      const std::function<bool(const LogRecord&)>& is_wanted);
+  // Returns the newest record that `is_wanted`, among those that name the ID and possibly others.
+  // Returns nothing if this host has no such record. Errors also: wait_timeout if it must stop.
+  Result<std::optional<LogRecord>> find_last(const PaymentId& id,
+                                             const std::function<bool(const LogRecord&)>& is_wanted,
+                                             const std::function<bool()>& must_stop = {});
+  // Returns the last use of the ID, or an earlier payment if that use may be its refused duplicate.
+  // Errors also: payment_missing; wait_timeout if it must stop.
+  Result<PaymentInfo> find_payment(const PaymentId& id, const std::function<bool()>& must_stop);
 
  private:
   Past(Book book, std::unique_ptr<Timeline> timeline);
 
+  Result<void> read_listed(std::span<const uint64_t> keys, Period period, const RecordSink& sink);
+
   Book book_;
   std::unique_ptr<Timeline> timeline_;
+  std::unique_ptr<Index> index_;
 };
 
 }  // namespace casbook::past

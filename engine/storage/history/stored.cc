@@ -7,8 +7,8 @@
 #include "base/error.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/entry_reader.h"
 #include "journal/resize_order.h"
-#include "journal/segment_records.h"
 #include "log/incarnations.h"
 #include "log/terms.h"
 
@@ -146,7 +146,9 @@ Result<void> Stored::list_journal(Position last) {
                               " belongs to another book, or has records that a restore discarded. "
                               "Move it out of the archive");
   for (const ArchiveHeader& file : files_) {
-    stretches_.push_back({{file.first.lsn(), file.last.lsn()}, file.layout, &file});
+    stretches_.push_back({file.records(), file.layout, &file});
+    const uint64_t reach = file_reaches_.empty() ? 0 : file_reaches_.back();
+    file_reaches_.push_back(std::max(reach, file.last.lsn()));
     landmarks.push_back({file.last, file.layout});
   }
   if (segments->empty()) return {};
@@ -185,8 +187,12 @@ Result<void> Stored::expect_history_of(const commit::Store& book, Position last)
 }
 
 const Stretch* Stored::find(uint64_t lsn) const {
-  const Stretch* next = nullptr;
-  for (const Stretch& stretch : stretches_) {
+  // Files are in the order of their first records, and may overlap.
+  const auto file =
+      static_cast<size_t>(std::ranges::lower_bound(file_reaches_, lsn) - file_reaches_.begin());
+  const Stretch* next = file < files_.size() ? &stretches_[file] : nullptr;
+  if (next && next->range.has(lsn)) return next;
+  for (const Stretch& stretch : std::span(stretches_).subspan(files_.size())) {
     if (stretch.range.has(lsn)) return &stretch;
     if (stretch.range.first > lsn && (!next || stretch.range.first < next->range.first))
       next = &stretch;
@@ -194,25 +200,26 @@ const Stretch* Stored::find(uint64_t lsn) const {
   return next;
 }
 
-Result<void> Stored::read(const Stretch& stretch, Range range, const WordSink& sink) const {
-  if (stretch.file) return read_archive_file(*archive_, *stretch.file, range, sink);
-  range.last = std::min(range.last, stretch.range.last);
-  auto segments = journal::list_segments(*journal_, journal_id_, range.first);
+Result<void> Stored::read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const {
+  if (stretch.file) return read_archive_file(*archive_, *stretch.file, wanted, sink);
+  if (wanted.is_done()) return {};
+  auto segments = journal::list_segments(*journal_, journal_id_, wanted.next());
   if (!segments) return segments.error();
   journal::EntryReader reader(*journal_, std::move(*segments));
-  // Never reads the entry behind the range, which may be half written.
-  for (bool goes_on = true; goes_on && reader.end().next_lsn <= range.last;) {
+  // Never uses the entry behind the last wanted record, which may be half written.
+  while (wanted.has_next_in(stretch.range)) {
+    if (auto skipped = reader.skip_to(wanted.next()); !skipped) return skipped;
     const auto entry = reader.next();
     if (!entry) return entry.error();
     if (!*entry) break;
-    if ((*entry)->header.count == 0 || reader.end().next_lsn <= range.first) continue;
-    const bool is_whole = journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {
-      if (goes_on && range.has(position_in(words).lsn())) goes_on = sink(words);
-    });
-    if (!is_whole)
+    const journal::EntryHeader& header = (*entry)->header;
+    if (header.count == 0) continue;
+    const Range lsns{header.first_lsn, header.first_lsn + header.count - 1};
+    const BodyEnd end = read_body((*entry)->body, lsns, wanted, sink);
+    if (end == BodyEnd::stopped) break;
+    if (end == BodyEnd::malformed)
       return base::error_of(Code::damaged, journal_->describe() + ": the records of entry " +
-                                               std::to_string((*entry)->header.index) +
-                                               " are malformed");
+                                               std::to_string(header.index) + " are malformed");
   }
   return {};
 }

@@ -30,8 +30,9 @@ class Stored {
 
   // Returns the stretch that has `lsn`, the archive's first; else the next one; else null.
   const Stretch* find(uint64_t lsn) const;
-  // Passes on those records of `range` that `stretch` has. The journal may end before its stretch.
-  Result<void> read(const Stretch& stretch, Range range, const WordSink& sink) const;
+  // Passes on wanted records for as long as `stretch` has the next one. The journal may end before
+  // its stretch.
+  Result<void> read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const;
 
   const std::vector<Stretch>& stretches() const { return stretches_; }
   const journal::Storage* archive() const { return archive_.get(); }
@@ -43,7 +44,8 @@ class Stored {
   std::unique_ptr<journal::Storage> journal_, archive_;
   uint64_t journal_id_ = 0;
   std::vector<ArchiveHeader> files_;
-  std::vector<Stretch> stretches_;
+  std::vector<Stretch> stretches_;      // first those of `files_`
+  std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
 };
 
 // Returns the runs of LSNs that the ranges make together, in order.

@@ -41,11 +41,12 @@ void move_changes(log::Record& record, const arena::FixedHeader& from,
 
 }  // namespace
 
-Result<void> Timeline::open() {
+Result<void> Timeline::open(Tail tail) {
   const commit::Store& store = core_->store;
   end_ = log::last_position(store);
   if (log::is_journaled(store)) {
-    if (api::is_daemon_alive(*core_))
+    directory_ = api::read_journal_status(*core_, {}).directory;
+    if (tail == Tail::awaited && api::is_daemon_alive(*core_))
       (void)!api::wait_held(*core_, end_, Level::durable, kDurableWait);  // else it ends earlier
     const Position durable = log::durable_position(store);
     has_undurable_tail_ = durable.lsn() < end_.lsn();
@@ -56,18 +57,23 @@ Result<void> Timeline::open() {
 
 Result<void> Timeline::list() {
   const commit::Store& store = core_->store;
-  const std::string directory =
-      log::is_journaled(store) ? api::read_journal_status(*core_, {}).directory : "";
-  auto stored = Stored::open(directory, end_);
+  auto stored = Stored::open(directory_, end_);
   if (!stored) return stored.error();
   stored_ = std::move(*stored);
   if (stored_->journal_id() != 0 && stored_->journal_id() != log::journal_of(store).id)
-    return base::error_of(Code::foreign_journal, directory);
+    return base::error_of(Code::foreign_journal, directory_);
   if (auto own = stored_->expect_history_of(store, end_); !own) return own;
   std::vector<Range> ranges{{std::max(log::log_floor(store), commit::kFirstLsn), UINT64_MAX}};
   for (const Stretch& stretch : stored_->stretches()) ranges.push_back(stretch.range);
   runs_ = join_ranges(std::move(ranges));
   return {};
+}
+
+bool Timeline::has(Range range) const {
+  const auto has_all = [&](const Range& run) {
+    return run.has(range.first) && run.has(range.last);
+  };
+  return range.is_empty() || std::ranges::any_of(runs_, has_all);
 }
 
 std::optional<ArchiveHeader> Timeline::find_file(uint64_t lsn) const {
@@ -86,37 +92,39 @@ std::vector<uint64_t> Timeline::list_starts() const {
   return starts;
 }
 
-// Takes what it has passed on out of `range`; all of it when the sink has had enough.
-Result<void> Timeline::read_stored(Range& range, const RecordSink& sink) const {
+// Takes what it has passed on out of `wanted`; all of it when the sink has had enough.
+Result<void> Timeline::read_stored(Selection& wanted, const RecordSink& sink) const {
   const std::shared_ptr<const Stored> stored = stored_;
-  const Stretch* const stretch = stored->find(range.first);
-  if (!stretch || !stretch->range.has(range.first)) return {};
+  const Stretch* const stretch = stored->find(wanted.next());
+  if (!stretch || !wanted.has_next_in(stretch->range)) return {};
   const arena::FixedHeader& today = core_->mapping->header();
   const bool is_moved =
       journal::digest_cell_layout(stretch->layout) != journal::digest_cell_layout(today);
   const auto record = std::make_unique<log::Record>();
-  return stored->read(*stretch, range, [&](std::span<const uint64_t> words) {
+  return stored->read(*stretch, wanted, [&](std::span<const uint64_t> words) {
     // A follower's disk may still have the tail of a deposed leader.
     if (position_in(words).term() < end_.term() &&
         log::standing_of(core_->store, position_in(words)) == log::Standing::undone)
       return false;
     log::unpack(words, *record);
     if (is_moved) move_changes(*record, stretch->layout, today);
-    range.first = sink(*record) ? range.first + 1 : range.last + 1;
-    return range.first <= range.last;
+    if (sink(*record)) return true;
+    wanted.drop_rest();
+    return false;
   });
 }
 
-Result<void> Timeline::read(Range range, const RecordSink& sink) {
+Result<void> Timeline::read(Selection wanted, const RecordSink& sink) {
   const auto record = std::make_unique<log::Record>();
-  for (uint32_t tries = 0; range.first <= range.last;) {
-    const uint64_t next = range.first;
+  for (uint32_t tries = 0; !wanted.is_done();) {
+    const uint64_t next = wanted.next();
     if (log::fetch(core_->store, next, *record) == log::Fetch::got) {
-      range.first = sink(*record) ? next + 1 : range.last + 1;
+      if (!sink(*record)) return {};
+      wanted.advance();
       continue;
     }
-    auto read = read_stored(range, sink);
-    tries = range.first == next ? tries + 1 : 0;
+    auto read = read_stored(wanted, sink);
+    tries = wanted.has_next_in({next, next}) ? tries + 1 : 0;
     if (tries == 0) continue;
     if (tries == kReadTriesMax && !read) return read;
     if (tries == kReadTriesMax)

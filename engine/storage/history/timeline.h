@@ -12,14 +12,20 @@ class Timeline {
  public:
   explicit Timeline(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
 
+  // Whether open() waits a moment for the newest records to become durable.
+  enum class Tail { awaited, omitted };
   // Finds the end, and lists what is there. Errors: those of Stored::open().
-  Result<void> open();
+  Result<void> open(Tail tail = Tail::awaited);
+  // Returns the journal's directory, or "" for a book without a journal.
+  const std::string& directory() const { return directory_; }
   const api::Core& core() const { return *core_; }
   // Returns the last record that no recovery undoes, as of open().
   Position end() const { return end_; }
   bool has_undurable_tail() const { return has_undurable_tail_; }
   // Returns the runs without a gap, in order. The last one reaches the present and has no end.
   const std::vector<Range>& runs() const { return runs_; }
+  // Returns whether the range has no gap.
+  bool has(Range range) const;
   // Returns the file that begins with `lsn`, for a caller that can do with its header.
   std::optional<ArchiveHeader> find_file(uint64_t lsn) const;
   // Returns the LSNs at which files and runs begin, in order.
@@ -28,14 +34,16 @@ class Timeline {
   // Passes on each record of `range` until `sink` returns false. Its changes name the cells that
   // the book has today. Errors: past_missing, damaged, those of the disk.
   using RecordSink = std::function<bool(const log::Record&)>;
-  Result<void> read(Range range, const RecordSink& sink);
+  Result<void> read(Range range, const RecordSink& sink) { return read(Selection(range), sink); }
+  Result<void> read(Selection wanted, const RecordSink& sink);
 
  private:
   Result<void> list();
-  Result<void> read_stored(Range& range, const RecordSink& sink) const;
+  Result<void> read_stored(Selection& wanted, const RecordSink& sink) const;
 
   const std::shared_ptr<api::Core> core_;
   std::shared_ptr<const Stored> stored_;  // a sink may read too, and so list anew
+  std::string directory_;
   std::vector<Range> runs_;
   Position end_;
   bool has_undurable_tail_ = false;

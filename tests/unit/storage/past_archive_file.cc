@@ -43,11 +43,52 @@ Result<uint64_t> count_records(const FaultyStorage& disk, past::Range range = {1
 
 TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
   FaultyStorage disk(1);
-  must(write(disk, 12'000));  // three frames
+  must(write(disk, 12'000));  // many frames
   const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
   EXPECT_LT(file.file_bytes, file.record_bytes / 3);
   EXPECT_EQ(must(count_records(disk)), 12'000u);
   EXPECT_EQ(must(count_records(disk, {6001, 11'500})), 5500u);
+}
+
+TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfFrames) {
+  FaultyStorage disk(1);
+  must(write(disk, 12'000));
+  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  const auto read_scattered = [&] {
+    past::Selection wanted;
+    for (const past::Range range : {past::Range{2, 3}, {7000, 7000}, {11'999, 12'001}})
+      wanted.add(range);
+    std::vector<uint64_t> lsns;
+    must(past::read_archive_file(disk, file, wanted, [&](std::span<const uint64_t> words) {
+      lsns.push_back(words.back());
+      return true;
+    }));
+    EXPECT_EQ(wanted.next(), 12'001u);
+    return lsns;
+  };
+  const std::vector<uint64_t> expected{2, 3, 7000, 11'999, 12'000};
+  EXPECT_EQ(read_scattered(), expected);
+  std::vector<std::byte> bytes = disk.content(file.name());
+  std::fill(bytes.begin() + sizeof file, bytes.begin() + journal::kBlockBytes, std::byte{});
+  disk.put(file.name(), bytes);
+  EXPECT_EQ(read_scattered(), expected) << "as release 0.2 wrote it";
+}
+
+TEST(ArchiveFile, EndsWhenItsTableOfFramesIsFull) {
+  FaultyStorage disk(1);
+  const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
+  past::ArchiveWriter writer(disk, shape.header);
+  log::Record record;
+  log::EncodedRecord encoded;
+  for (uint64_t term = 1; term <= 500; ++term) {  // Each term takes a frame.
+    record.position = Position::of(term, term);
+    log::encode(log::image_of(record), encoded);
+    must(writer.add(encoded.span()));
+  }
+  must(writer.finish());
+  const auto files = must(past::list_archive(disk));
+  ASSERT_EQ(files.size(), 2u);
+  EXPECT_EQ(files[0].records(), (past::Range{1, past::FrameTable::kFramesMax}));
 }
 
 TEST(ArchiveFile, IsWholeOrMissingWheneverThePowerGoes) {
@@ -69,7 +110,6 @@ TEST(ArchiveFile, RefusesFlippedBytesAndACutEnd) {
   const std::string name = must(disk.list()).at(0);
   std::vector<std::byte> bytes = disk.content(name);
   for (size_t at = 0; at < bytes.size(); at += 7) {
-    if (at >= sizeof(past::ArchiveHeader) && at < journal::kBlockBytes) continue;  // never read
     bytes[at] ^= std::byte{4};
     disk.put(name, bytes);
     EXPECT_FALSE(count_records(disk)) << at;

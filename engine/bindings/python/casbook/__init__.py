@@ -10,10 +10,10 @@ from .book import Book
 from .errors import BadArgument, Error, Failure, LeaseLost, OutcomeUnknown, Refused, Retry, retrying
 from .lease import Lease, LeaseState
 from .payment import Payment
-from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route
+from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
 
 __all__ = [
     "Account", "BadArgument", "Balance", "Book", "Error", "Failure", "Hold", "Lease", "LeaseLost",
     "LeaseState", "Level", "OutcomeUnknown", "Payment", "PaymentInfo", "Posting", "Receipt",
-    "Refused", "Retry", "Route", "retrying",
+    "Refused", "Retry", "Route", "StatementPage", "retrying",
 ]

@@ -88,6 +88,11 @@ class HoldInfo(Sized):
                        (c_uint64, "placed ended"))
 
 
+class StatementQuery(Sized):
+    _fields_ = _fields((c_uint32, "size newest_first limit timeout_ms"), (c_int64, "from_ms to_ms"),
+                       (c_uint64, "cursor"))
+
+
 class Claim(Sized):
     _fields_ = _fields((c_uint32, "size permits"), (c_int64, "ttl_ms wait_ms"), (c_char_p, "value"))
 
@@ -171,6 +176,9 @@ lookup = _call("lookup", c_void_p, c_char_p, POINTER(PaymentInfo))
 lookup_hold = _call("lookup_hold", c_void_p, c_char_p, POINTER(HoldInfo))
 history_array = _call("history_array", c_void_p, Account, c_uint64, c_uint32, POINTER(PaymentInfo),
                       c_uint32, POINTER(c_uint64))
+find_payment = _call("find_payment", c_void_p, c_char_p, c_uint64, c_uint32, POINTER(PaymentInfo))
+statement = _call("statement", c_void_p, Account, POINTER(StatementQuery), POINTER(PaymentInfo), c_uint32,
+                  POINTER(c_uint32), POINTER(c_uint64))
 remote_account = _call("remote_account", c_char_p, POINTER(Account))
 route = _call("route", c_void_p, c_char_p, POINTER(c_uint32), POINTER(c_uint32), POINTER(c_uint32))
 setting = _call("setting", c_void_p, c_char_p, c_char_p, c_uint32)

@@ -11,7 +11,7 @@ from . import _c
 from .errors import BadArgument, Error, Refused
 from .lease import Lease, WaitingRoom
 from .payment import Payment
-from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route
+from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
 
 Directory = str | os.PathLike[str] | None
 
@@ -22,6 +22,12 @@ _LEVELS, _UINT128 = range(len(Level)), range(2**128)
 _SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 _HISTORY_CAPACITY = 1000  # of the first attempt
 _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
+_PAGE_LIMITS = range(1, 1001)
+_LINKED_MAX = 32  # a page does not split linked payments
+
+
+def _timeout_ms(seconds: float) -> int:
+    return _c.milliseconds(seconds, "timeout", range(1, 2**32))
 
 
 class Book:
@@ -163,8 +169,8 @@ class Book:
         """Refunds the payment `of`, under the payment ID of `payment`.
 
         For a partial refund, give `payment` postings or pass `amount`. With neither, everything that
-        is left is refunded. `of` can be an ID while the record ring has the original payment. After
-        that, it must be a saved result of lookup().
+        is left is refunded. `of` is an ID, or a result of lookup() or find_payment(). An ID of any
+        age works if a daemon serves the book and its history has the payment.
         """
         part = None if amount is None else ctypes.c_int64(_c.whole(amount, "amount", _c.POSITIVE))
         id, original = (of.id, self._encode_info(of)) if isinstance(of, PaymentInfo) else (of, None)
@@ -222,7 +228,11 @@ class Book:
                     info.captured, info.placed, info.ended or None)
 
     def history(self, account: str, *, start: int = 0, limit: int = 1000) -> list[PaymentInfo]:
-        """Returns the account's payments in the record ring, oldest first, from position `start`."""
+        """Returns the account's payments from position `start`, oldest first.
+
+        It asks the daemon for those that have left the record ring, and raises `overrun` if they
+        cannot be had. The error's `position` is then a `start` at which the ring begins.
+        """
         query = self._find(account), _c.whole(start, "start", _c.UINT64), _c.whole(limit, "limit", _c.UINT32)
         capacity, total = min(limit, _HISTORY_CAPACITY), ctypes.c_uint64()
         while True:
@@ -231,6 +241,31 @@ class Book:
             if total.value <= len(found):
                 return [self._decode(info) for info in found[:total.value]]
             capacity = 2 * total.value  # more payments may arrive meanwhile
+
+    def statement(self, account: str, *, from_ms: int = 0, to_ms: int = 0, newest_first: bool = False,
+                  cursor: int | None = None, limit: int = 100, timeout: float = 5) -> StatementPage:
+        """Returns one page of the account's durable payments, from the daemon's history.
+
+        The period includes `from_ms` and excludes `to_ms`. Both are milliseconds since 1970, and 0
+        means no bound. Pass the page's `next` as `cursor` until it is None.
+        """
+        query = _c.StatementQuery(bool(newest_first), _c.whole(limit, "limit", _PAGE_LIMITS), _timeout_ms(timeout),
+                                  _c.whole(from_ms, "from_ms", _c.INT64), _c.whole(to_ms, "to_ms", _c.INT64),
+                                  _c.whole(cursor or 0, "cursor", _c.UINT64))
+        found = (_c.PaymentInfo * (limit + _LINKED_MAX))(_c.PaymentInfo())  # the first one has the size
+        count, following = ctypes.c_uint32(), ctypes.c_uint64()
+        _c.statement(self._handle, self._find(account), query, found, len(found), count, following)
+        return StatementPage([self._decode(info) for info in found[:count.value]], following.value or None)
+
+    def find_payment(self, id: str, *, position: int | None = None, timeout: float = 5) -> PaymentInfo:
+        """Returns a payment of any age, from the daemon's history if the record ring has lost it.
+
+        If the ID was used more than once, it returns the use at `position`, or else the last one.
+        An executed payment is preferred to a later refusal.
+        """
+        at = _c.whole(position or 0, "position", _c.UINT64)
+        _c.find_payment(self._handle, _c.text(id, "id"), at, _timeout_ms(timeout), info := _c.PaymentInfo())
+        return self._decode(info)
 
     def route(self, account_id: str) -> Route:
         """Returns the group of a sharded deployment that owns the account, or would own it."""

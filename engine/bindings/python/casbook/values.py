@@ -96,6 +96,11 @@ class PaymentInfo(_PaymentFields):
     incarnation: int = 0
 
 
+class StatementPage(NamedTuple):
+    payments: list[PaymentInfo]
+    next: int | None  # the cursor of the next page, or None after the last page
+
+
 class Hold(NamedTuple):
     account: str
     state: str  # open, captured, voided, expired

@@ -50,8 +50,11 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
   const auto answer = ids.find(refund.of);
   // A copy that came after the window and was refused says nothing about the payment itself.
-  const bool is_late_duplicate = answer && answer->code != 0 && answer->code != kCrossing &&
-                                 answer->position > given.position.value;
+  // Neither does one that was paid, but only a payment that has left the window can have such a
+  // copy.
+  const bool is_refused = answer && answer->code != 0 && answer->code != kCrossing;
+  const bool is_late_duplicate = answer && answer->position > given.position.value &&
+                                 (is_refused || given.position.value <= ids.age().peek_horizon());
   if (!answer || is_late_duplicate) return expect_in_history(store, given);
   if (answer->position == given.position.value && answer->code == 0 &&
       (answer->content == content.hash() || answer->content == placed))

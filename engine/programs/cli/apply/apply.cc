@@ -11,6 +11,7 @@
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_summary.h"
 #include "cli/apply/earlier_rejects.h"
+#include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
 #include "cli/apply/whole_file.h"
@@ -49,7 +50,9 @@ constexpr const char* kApplyRules =
     "Transfers under a new MsgId are new payments.\n"
     "\n"
     "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
-    "hours by default). After that, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
+    "hours by default). After that, the file is refused if the history on this host shows one of\n"
+    "its rows as paid, with the same ID, accounts and amounts: see --paid-before. Without that\n"
+    "history, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
     "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
     "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
     "A worker process that is killed is replaced.\n"
@@ -99,6 +102,7 @@ struct ApplyArguments {
   ExpectedFile expected;
   LevelOptions level;  // its timeout also limits each wait for a leader
   bool is_new_message = false;
+  std::string paid_before = "refuse";
 };
 
 bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
@@ -131,6 +135,15 @@ Result<arena::OsFile> match_pain_rows(const ApplyArguments& arguments, const Com
                            : match_transfers(plan, *book, *ids, arguments.is_new_message);
   if (!matched) return matched.error();
   return lock;
+}
+
+Result<void> check_history(const ApplyArguments& arguments, const Common& common, Plan& plan) {
+  const auto book = Book::observe(arguments.book, common.directory);
+  if (!book) return book.error();
+  const PaidBefore policy = arguments.paid_before == "pay"    ? PaidBefore::pay
+                            : arguments.paid_before == "skip" ? PaidBefore::skip
+                                                              : PaidBefore::refuse;
+  return check_paid_before(plan, *book, policy);
 }
 
 // The book is attached only while it is asked.
@@ -372,6 +385,8 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   if (!plan) return refuse(common, plan.error());
   const auto lock = match_pain_rows(arguments, common, *plan);
   if (!lock) return refuse(common, lock.error());
+  if (auto checked = check_history(arguments, common, *plan); !checked)
+    return refuse(common, checked.error());
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   return (arguments.plan.only_checks ? check_plan : send_plan)(arguments, *plan, rejects, common);
 }
@@ -443,6 +458,11 @@ void add_apply_command(Menu& menu) {
   add_level_flags(command, arguments->level);
   command.add_flag("--new-message", arguments->is_new_message,
                    "Confirm that release 0.2 paid no earlier version of this pain.001");
+  command
+      .add_option("--paid-before", arguments->paid_before,
+                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
+      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
+      ->default_str("refuse");
   command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
                    "Accept IDs that look as if a spreadsheet had damaged them");
 }

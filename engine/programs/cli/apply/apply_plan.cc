@@ -225,4 +225,19 @@ Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&
   return {};
 }
 
+Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {
+  Spool changed;
+  std::string bytes;
+  std::ranges::fill(plan.shares, 0);
+  auto read = read_steps(plan, [&](Step& step) {
+    change(step);
+    if (step.worker != Step::kRejected) plan.shares[step.worker] += step.rows.size();
+    step.encode(bytes);
+    return changed.add(bytes);
+  });
+  if (!read) return read;
+  plan.steps = std::move(changed);
+  return plan.steps.flush();
+}
+
 }  // namespace casbook::cli

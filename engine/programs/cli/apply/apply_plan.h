@@ -59,5 +59,7 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, cons
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.
 Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);
+// Replaces each step by what `change` makes of it. Errors: io_error.
+Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change);
 
 }  // namespace casbook::cli

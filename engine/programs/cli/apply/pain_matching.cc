@@ -47,21 +47,6 @@ std::optional<Payment> payment_of_row(const Plan& plan, const Book& book, const 
       .credit(find(*order->credit), order->amount);
 }
 
-Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {
-  Spool changed;
-  std::string bytes;
-  std::ranges::fill(plan.shares, 0);
-  auto read = read_steps(plan, [&](Step& step) {
-    change(step);
-    if (step.worker != Step::kRejected) plan.shares[step.worker] += step.rows.size();
-    step.encode(bytes);
-    return changed.add(bytes);
-  });
-  if (!read) return read;
-  plan.steps = std::move(changed);
-  return plan.steps.flush();
-}
-
 class TransferMatcher {
  public:
   TransferMatcher(Plan& plan, const Book& book, const KnownIds& ids)

@@ -10,6 +10,7 @@
 #include "daemon/cluster/divergence.h"
 #include "daemon/runtime/lock_file.h"
 #include "history/archive.h"
+#include "history/index/index.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/resize_order.h"
@@ -154,6 +155,10 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
                          {"records", archive->records},
                          {"bytes", archive->bytes},
                          {"unpacked_bytes", archive->record_bytes}};
+    const auto index = past::verify_index(arguments.directory);
+    if (!index) return refuse(common, index.error());
+    object["index"] = {
+        {"files", index->files}, {"records", index->records}, {"bytes", index->bytes}};
     object["gaps"] = Json::array();
     for (const past::Range& gap : archive->gaps)
       object["gaps"].push_back({{"first_lsn", gap.first}, {"last_lsn", gap.last}});

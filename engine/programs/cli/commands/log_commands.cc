@@ -1,6 +1,7 @@
 // log, history: what happened, in order.
 #include <algorithm>
 
+#include "api/ring_history.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
@@ -150,10 +151,10 @@ Json history_json(const HistoryLine& line, Account account, Names& names) {
 Result<std::vector<HistoryLine>> read_history(const Book& book, Account account,
                                               const HistoryArguments& arguments) {
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
-  auto lines = book.history(account, arguments.from, limit);
+  auto lines = api::read_recent_history(book, account, arguments.from, limit);
   for (uint32_t i = 1; i < kHistoryTriesMax; ++i) {
     if (lines || lines.error().code != Code::overrun) break;
-    lines = book.history(account, arguments.from, limit);
+    lines = api::read_recent_history(book, account, arguments.from, limit);
   }
   return lines;
 }

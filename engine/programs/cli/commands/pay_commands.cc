@@ -60,6 +60,10 @@ constexpr CommandText kLinkText{
     "Example:\n"
     "  casbook payment link demo --pay s1,alice,shop,100 --pay s2,shop,fees,3,CZK,Commission"};
 
+Result<FoundPayment> find_refunded(Draft& draft) {
+  return draft.finder.find_at(draft.request.related, draft.request.related_at);
+}
+
 // A retry has to reach the book also when the records of refund and original are gone.
 Result<uint32_t> find_refund_scale(Draft& draft) {
   const std::vector<LedgerInfo> ledgers = draft.book.ledgers();
@@ -68,8 +72,7 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
     return ledgers[0].scale;
   const PaymentId& own = draft.request.payment.id();
   const bool is_retry = static_cast<bool>(draft.book.lookup(own));
-  const auto found =
-      is_retry ? draft.finder.find_in_window(own) : draft.finder.find(draft.request.related);
+  const auto found = is_retry ? draft.finder.find_in_window(own) : find_refunded(draft);
   if (!found) return found.error();
   if (found->payment.record_held)
     return Names(draft.book).of(found->payment.postings[0].account).scale;
@@ -84,8 +87,7 @@ Result<void> complete_refund(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
   if (!arguments.debits.empty() || arguments.amount.empty()) return draft.post_all();
   if (!arguments.ledger.empty())
-    if (const auto found = draft.finder.find(draft.request.related);
-        found && found->payment.record_held)
+    if (const auto found = find_refunded(draft); found && found->payment.record_held)
       if (const std::string paid_in =
               Names(draft.book).of(found->payment.postings[0].account).ledger;
           paid_in != arguments.ledger)
@@ -188,6 +190,8 @@ void add_refund(Menu& menu) {
       ->required();
   add_amount(command, "--amount", arguments->amount,
              "Amount to refund, if the payment was between two accounts");
+  add_position(command, "--position", arguments->related_at,
+               "Position of the payment, if its ID was paid more than once");
   command
       .add_option("--ledger", arguments->ledger,
                   "Ledger of the amounts (needed only if the record is unavailable)")

@@ -234,6 +234,7 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
   if (!order) return refuse(common, order.error());
   PaymentFinder finder(book, arguments.book, common.directory);
   Draft draft{arguments, book, finder, request_of(*order)};
+  draft.request.related_at = arguments.related_at;
   if (auto completed = complete(draft); !completed)
     return refuse(common, asked_to_write(book, completed.error()));
   Payment& payment = draft.request.payment;

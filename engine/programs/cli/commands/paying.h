@@ -12,6 +12,7 @@ struct PayArguments {
   std::string book, id, related, amount, ledger, code, time, reference, ttl, lease;
   std::vector<std::string> debits, credits;
   Position token;
+  Position related_at;
   LevelOptions level;
 };
 

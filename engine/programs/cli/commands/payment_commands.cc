@@ -19,11 +19,11 @@ constexpr CommandText kShowPaymentText{
     "show", "Show the outcome of a payment",
     "Prints the accounts, amounts, reference, leases and refunded amounts of the\n"
     "payment. If its record is no longer in memory, the command reads the journal and\n"
-    "its archive. That can mean reading the whole history, which --recent avoids.\n"
+    "its archive, unless you pass --recent.\n"
     "\n"
     "If the ID was used again after the window, the command shows the last use, but\n"
     "prefers an executed payment to a later refusal. To list every executed use, run\n"
-    "casbook payment search --id.\n"
+    "casbook payment search --id. Then choose one with --position.\n"
     "\n"
     "Examples:\n"
     "  casbook payment show demo 4711\n"
@@ -55,6 +55,7 @@ struct SearchArguments {
   std::optional<uint64_t> code;
   AskedPeriod period;
   Position before;
+  Position at;
   bool as_csv = false, is_recent = false;
 };
 
@@ -71,7 +72,8 @@ ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   if (!book) return refuse(common, book.error());
   PaymentFinder finder(*book, arguments.book, common.directory);
   const PaymentId id = payment_id(arguments.id);
-  const auto found = arguments.is_recent ? finder.find_in_window(id) : finder.find(id);
+  const auto found =
+      arguments.is_recent ? finder.find_in_window(id) : finder.find_at(id, arguments.at);
   if (!found) return refuse_about(common, found.error(), "payment ID", arguments.id);
   Names names(*book);
   Json object = payment_json(found->payment, names);
@@ -119,6 +121,12 @@ struct PaymentFilter {
            (!account || std::ranges::any_of(postings_of(payment), is_of_account)) &&
            (reference.empty() || fold_case(payment.reference()).find(reference) != reference.npos);
   }
+  Result<void> read_candidates(past::Past& past, past::Period period,
+                               const past::Past::RecordSink& sink) const {
+    if (id) return past.read_records_of(*id, period, sink);
+    if (account) return past.read_records_of(*account, period, sink);
+    return past.read_records(period, sink);
+  }
 };
 
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
@@ -148,7 +156,7 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
     if (!common.json) object["postings"] = postings_text(payment, names);
     return table.add(object);
   };
-  const auto read = past->read_records(*period, [&](const LogRecord& record) {
+  const auto read = filter.read_candidates(*past, *period, [&](const LogRecord& record) {
     return std::ranges::all_of(payments_of(record), put);
   });
   table.finish();
@@ -172,8 +180,11 @@ void add_payment_commands(Menu& menu) {
       menu.group("payment", "Look up, search and export payments, or make linked payments");
   CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
   add_payment_id(show, "ID", arguments->id, "ID of the payment")->required();
-  show.add_flag("--recent", arguments->is_recent,
-                "Look only among the IDs in the window, without searching history");
+  CLI::Option* recent =
+      show.add_flag("--recent", arguments->is_recent,
+                    "Look only among the IDs in the window, without searching history");
+  add_position(show, "--position", arguments->at, "Show the use of the ID at this position")
+      ->excludes(recent);
   CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);
   search
       .add_option("--reference", arguments->reference,

@@ -82,9 +82,11 @@ Reporter::Reporter(const Config& config)
       server_([this](std::string_view path) { return make_page(path); }),
       stop_(eventfd(0, EFD_CLOEXEC)) {}
 
-Result<std::unique_ptr<Reporter>> Reporter::start(const Config& config) {
+Result<std::unique_ptr<Reporter>> Reporter::start(const Config& config,
+                                                  std::function<void()> each_second) {
   std::unique_ptr<Reporter> reporter(new Reporter(config));
   if (!reporter->stop_.is_open()) return arena::os_error(errno, "open", "eventfd");
+  reporter->each_second_ = std::move(each_second);
   reporter->listen();
   reporter->port_ = reporter->server_.port();
   auto threads = start_threads({{"reporter", Haste::work, [raw = reporter.get()] { raw->run(); }}});
@@ -103,6 +105,7 @@ void Reporter::run() {
   while (server_.serve_until(base::monotonic_ns() + kReportEveryNs, stop_)) {
     listen();
     watch_journal();
+    each_second_();
     PublishedTroubles::refresh();
   }
 }

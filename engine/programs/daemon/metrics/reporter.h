@@ -16,7 +16,9 @@ class Reporter {
  public:
   // An address that cannot be listened at is a trouble, and tried again each second. Errors: those
   // of start_threads().
-  static Result<std::unique_ptr<Reporter>> start(const Config& config);
+  // It also calls `each_second`, in its own thread.
+  static Result<std::unique_ptr<Reporter>> start(
+      const Config& config, std::function<void()> each_second = [] {});
   ~Reporter();
   Reporter(const Reporter&) = delete;
   Reporter& operator=(const Reporter&) = delete;
@@ -39,6 +41,7 @@ class Reporter {
   uint16_t port_ = 0;
   Position durable_seen_{};
   uint32_t stalled_looks_ = 0;
+  std::function<void()> each_second_;
   const arena::OsFile stop_;
   std::thread thread_;
 };

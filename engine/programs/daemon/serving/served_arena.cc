@@ -54,6 +54,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
   equip(*checkpoints_);
   checkpoints_->tell_kept();
+  indexing_ = std::make_unique<Indexing>(core(), storage.describe());
 }
 
 void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
@@ -62,6 +63,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
+    if (indexing_) indexing_->begin_if_due();
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());
   window_watch_.look(store(), base::monotonic_ns());
@@ -82,9 +84,12 @@ uint64_t ServedArena::superfluous_index() const {
 }
 
 void ServedArena::end_checkpoints() {
-  std::unique_ptr<Checkpoints> ended;  // without the mutex: it waits for its thread
+  // They are destroyed without the mutex, because they wait for their threads.
+  std::unique_ptr<Checkpoints> ended;
+  std::unique_ptr<Indexing> ended_indexing;
   const std::lock_guard lock(mutex_);
   ended = std::move(checkpoints_);
+  ended_indexing = std::move(indexing_);
 }
 
 void ServedArena::shut() const {

@@ -12,6 +12,7 @@
 #include "daemon/runtime/lock_file.h"
 #include "daemon/serving/checkpoints.h"
 #include "daemon/serving/clock_watch.h"
+#include "daemon/serving/indexing.h"
 #include "daemon/serving/window_watch.h"
 #include "log/follower.h"
 
@@ -34,7 +35,8 @@ class ServedArena {
   // Names this daemon in the file. `equip` sets the rules of checkpoints before a segment may go.
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
-  // Begins a checkpoint that is due, keeps the book's age, watches clock and window.
+  // Begins a checkpoint or an update of the index when it is due, keeps the book's age, and watches
+  // the clock and the window.
   void look_after(uint64_t bytes_written, bool may_commit);
   // Removes the segments that no checkpoint needs, up to entry `log_base`, when an argument differs
   // from the last call's. Never blocks.
@@ -42,7 +44,7 @@ class ServedArena {
                      uint64_t held_from_lsn = UINT64_MAX);
   // Returns the last entry that no checkpoint needs; 0: none.
   uint64_t superfluous_index() const;
-  // Gives up the checkpoint that is being taken, and takes no other.
+  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing too.
   void end_checkpoints();
 
   // Seals the open term, also one that a lifted quarantine opens meanwhile.
@@ -82,6 +84,7 @@ class ServedArena {
   std::optional<log::Follower> follower_;
   mutable std::mutex mutex_;  // of what follows
   std::unique_ptr<Checkpoints> checkpoints_;
+  std::unique_ptr<Indexing> indexing_;
   std::array<uint64_t, 3> segments_kept_for_{};
 };
 

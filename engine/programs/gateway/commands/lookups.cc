@@ -1,9 +1,9 @@
 #include "gateway/commands/lookups.h"
 
+#include "api/payment_uses.h"
 #include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "history/past.h"
-#include "history/payment_uses.h"
 
 namespace casbook::gateway {
 
@@ -19,32 +19,18 @@ struct JournalSearch {
   Result<PaymentInfo> operator()() const {
     auto past = past::Past::open(book, directory);
     if (!past) return in_window;
-    auto last = find_last_use(*past);
-    if (!last || !prefers_paid || !past::may_be_late_duplicate(*last)) return last;
-    return search(*past, last, [&](const LogRecord& one) { return past::has_paid(one, id); });
+    if (in_window && !(prefers_paid && api::may_be_late_duplicate(*in_window)))
+      return complete(*past, *in_window);
+    auto found = past->find_payment(id, [this] { return base::monotonic_ns() > until_ns; });
+    if (found && (!in_window || found->executed)) return found;
+    if (!found && found.error().code != Code::payment_missing) return found;
+    return in_window ? complete(*past, *in_window) : in_window;
   }
 
-  Result<PaymentInfo> find_last_use(past::Past& past) const {
-    if (!in_window)
-      return search(past, in_window,
-                    [&](const LogRecord& one) { return past::find_use(one, id).has_value(); });
-    const auto record = past.fetch(in_window->position);
-    const auto use = record ? past::find_use(*record, id) : std::nullopt;
+  Result<PaymentInfo> complete(past::Past& past, const PaymentInfo& known) const {
+    const auto use = api::expect_use(past.fetch(known.position), id, known.position);
     // The record of a payment that is still crossing is that of its hold.
-    return use && use->executed == in_window->executed ? *use : in_window;
-  }
-
-  template <class IsWanted>
-  Result<PaymentInfo> search(past::Past& past, const Result<PaymentInfo>& otherwise,
-                             IsWanted is_wanted) const {
-    const auto record = past.find_last(
-        [&](const LogRecord& one) { return is_wanted(one) || base::monotonic_ns() > until_ns; });
-    if (!record && record.error().code != Code::past_missing) return record.error();
-    if (!record || !*record) return otherwise;
-    if (is_wanted(**record)) return *past::find_use(**record, id);
-    return base::error_of(Code::wait_timeout, "the search of the journal for payment " +
-                                                  base::quoted(id.value.text()) +
-                                                  " did not finish. Retry with a longer TIMEOUT");
+    return use && use->executed == known.executed ? *use : known;
   }
 };
 
@@ -83,7 +69,7 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
                    : call.file->book().lookup(id);
   const bool is_older =
       known ? (!known->record_held && known->position.value != 0) ||
-                  (reach == Reach::journal && past::may_be_late_duplicate(*known))
+                  (reach == Reach::journal && api::may_be_late_duplicate(*known))
             : reach == Reach::journal && known.error().code == Code::payment_missing;
   if (!is_older || call.file->best_level() == Level::memory) return name_if_missing(known, id);
   Service& service = call.service;
@@ -95,6 +81,19 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
                                           until_ns, reach == Reach::journal});
   if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
   return name_if_missing(std::move(found), id);
+}
+
+Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position) {
+  Service& service = call.service;
+  const auto fetch = [book = service.config.book, directory = service.config.directory, id,
+                      position]() -> Result<PaymentInfo> {
+    auto past = past::Past::open(book, directory);
+    if (!past) return past.error();
+    return api::expect_use(past->fetch(position), id, position);
+  };
+  auto found = call.offload(service.journal_jobs, std::to_string(service.file_number), fetch);
+  if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
+  return found;
 }
 
 }  // namespace casbook::gateway

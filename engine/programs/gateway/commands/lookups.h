@@ -23,5 +23,8 @@ enum class Reach { window, journal };
 // `record_held` is false where they lack it. Reach::journal prefers an executed payment to a later
 // refusal. Errors: payment_missing.
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
+// Returns the use of the id at that position, which is read while the request is postponed.
+// Errors: payment_missing; past_missing; bad_argument for a position outside the log.
+Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position);
 
 }  // namespace casbook::gateway

@@ -39,6 +39,11 @@ template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
                                         return parse_timeout(values[0], into.call.wait_policy);
                                       }};
+// For what has a member `position`.
+template <class Into>
+constexpr Option<Into> kPositionOption{
+    "position", 1,
+    [](Into& into, Words values) { return parse_position("POSITION", values[0], into.position); }};
 // For what has a member `account`.
 template <class Into>
 constexpr Option<Into> kAccountOption{"account", 1, [](Into& into, Words values) {

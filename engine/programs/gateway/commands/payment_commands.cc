@@ -38,6 +38,7 @@ struct Instruction {
   static_vector<Leg, kPaymentPostingsMax> legs;
   static_vector<Fence, kPaymentGuardsMax> fences;
   PaymentId related;
+  std::optional<Position> position;  // of the payment to refund
   std::chrono::milliseconds ttl{};
   std::optional<std::string_view> amount;
   std::optional<AccountId> account;  // by which it is routed where it has no debit
@@ -301,8 +302,11 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
     if (!amount) return amount.error();
     refund.amount = *amount;
   }
-  const auto original = find_payment(call, refund.of, Reach::journal);
-  if (!original && original.error().code != Code::payment_missing) return original.error();
+  const auto original = sent.position ? find_payment_at(call, refund.of, *sent.position)
+                                      : find_payment(call, refund.of, Reach::journal);
+  if (!original && original.error().code != Code::payment_missing &&
+      original.error().code != Code::past_missing)
+    return original.error();
   if (original && original->record_held) {
     const auto allowed = check_original(sent, *original);
     if (!allowed && allowed.error().code == Code::bad_argument)
@@ -312,7 +316,8 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   }
   // Without the original there is only the first answer to give again.
   if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
-  return session.refund(refund, sent.payment);
+  // The loop must not wait for the daemon to search again.
+  return session.refund(refund, sent.payment, {.timeout = {}});
 }
 
 Result<Receipt> send_void(Session& session, const Instruction& sent) {
@@ -352,7 +357,8 @@ Result<void> run_capture(Call& call) {
 
 Result<void> run_refund(Call& call) {
   static constexpr auto kOptions =
-      pay_options_and(kOfOption, PayOption{"amount", 1, take_amount}, kAccountOption<Instruction>);
+      pay_options_and(kOfOption, PayOption{"amount", 1, take_amount}, kAccountOption<Instruction>,
+                      kPositionOption<Instruction>);
   return run_instruction(call, PaymentKind::refund, kOptions, send_refund);
 }
 

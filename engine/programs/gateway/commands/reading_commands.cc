@@ -1,4 +1,5 @@
 // CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
+#include "api/ring_history.h"
 #include "book/postings.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
@@ -18,6 +19,10 @@ struct Query {
   uint32_t count = 100;
   uint32_t group = 0;  // of those positions
   std::optional<AccountId> account{};
+  std::optional<Position> position{};
+  std::optional<int64_t> from_ms{};
+  std::optional<int64_t> to_ms{};
+  bool is_newest_first = false;
 };
 
 Result<void> take_after(Query& into, Words values) {
@@ -36,13 +41,40 @@ Result<void> take_group(Query& into, Words values) {
   return parse_within("GROUP", values[0], 1, kGroupsMax, into.group);
 }
 
+Result<void> take_time(std::string_view field, std::string_view word,
+                       std::optional<int64_t>& into) {
+  return parse_within(field, word, 0, INT64_MAX, into.emplace());
+}
+
+Result<void> take_from(Query& into, Words values) {
+  return take_time("FROM", values[0], into.from_ms);
+}
+
+Result<void> take_to(Query& into, Words values) { return take_time("TO", values[0], into.to_ms); }
+
+Result<void> take_cursor(Query& into, Words values) {
+  return parse_position("CURSOR", values[0], into.since);
+}
+
+Result<void> take_newest(Query& into, Words) {
+  into.is_newest_first = true;
+  return {};
+}
+
 constexpr Option<Query> kHistoryOptions[] = {kTimeoutOption<Query>,    kLevelOption<Query>,
                                              {"group", 1, take_group}, {"after", 1, take_after},
                                              {"since", 1, take_since}, {"count", 1, take_count}};
 constexpr std::span<const Option<Query>> kReadOptions{kHistoryOptions, 4};
 constexpr std::span<const Option<Query>> kWaitOptions{kHistoryOptions, 3};
-constexpr Option<Query> kPaymentOptions[] = {kReadOptions[0], kReadOptions[1], kReadOptions[2],
-                                             kReadOptions[3], kAccountOption<Query>};
+constexpr Option<Query> kStatementOptions[] = {
+    kReadOptions[0],           kReadOptions[1],
+    kReadOptions[2],           kReadOptions[3],
+    {"count", 1, take_count},  {"from", 1, take_from},
+    {"to", 1, take_to},        {"cursor", 1, take_cursor},
+    {"newest", 0, take_newest}};
+constexpr Option<Query> kPaymentOptions[] = {kReadOptions[0],       kReadOptions[1],
+                                             kReadOptions[2],       kReadOptions[3],
+                                             kAccountOption<Query>, kPositionOption<Query>};
 
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
   Call& call = query.call;
@@ -54,7 +86,8 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
     return call.enter_to_read(query.after);
   if (query.since.value_or(Position{}).value != 0)
     return base::bad_argument(
-        "SINCE: expected a position of the group that owns the account, together with GROUP " +
+        "SINCE, CURSOR: expected a position of the group that owns the account, together with "
+        "GROUP " +
         std::to_string(slots_of(call.service)->head().group));
   // That position says nothing here; the leader has all that was answered.
   return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
@@ -103,12 +136,22 @@ void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
   reply.text("reference").text(payment.reference());
 }
 
+void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scale) {
+  reply.array(lines.size());
+  for (const HistoryLine& line : lines) {
+    write_payment(reply, line.payment, 3);
+    reply.text("change").text(format_amount(line.change, scale));
+    reply.text("held_change").text(format_amount(line.held_change, scale));
+    reply.text("available").text(format_amount(line.available_after, scale));
+  }
+}
+
 // May read the whole ring, so it runs as a job.
 Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
                                                    Position since, uint32_t count) {
-  if (since.value == 0) return book.history(account, {}, count);
-  auto lines = book.history(account, {since.value + 1}, count);
-  // Book::history() skips what has left the ring: a page must not hide a gap.
+  if (since.value == 0) return api::read_recent_history(book, account, {}, count);
+  auto lines = api::read_recent_history(book, account, {since.value + 1}, count);
+  // It skips what has left the ring: a page must not hide a gap.
   if (const auto reader = book.read_log(since, Level::memory); !reader) return reader.error();
   return lines;
 }
@@ -123,13 +166,28 @@ Result<void> run_history(Call& call) {
                                     return read_history_page(*book, of, since, count);
                                   });
   if (!lines) return lines.error();
-  Reply& reply = call.reply.array(lines->size());
-  for (const HistoryLine& line : *lines) {
-    write_payment(reply, line.payment, 3);
-    reply.text("change").text(format_amount(line.change, account->scale));
-    reply.text("held_change").text(format_amount(line.held_change, account->scale));
-    reply.text("available").text(format_amount(line.available_after, account->scale));
-  }
+  write_lines(call.reply, *lines, account->scale);
+  return {};
+}
+
+Result<void> run_statement(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kStatementOptions);
+  if (!account) return account.error();
+  const StatementOptions options{.from_ms = query.from_ms,
+                                 .to_ms = query.to_ms,
+                                 .newest_first = query.is_newest_first,
+                                 .cursor = query.since.value_or(Position{}),
+                                 .count_max = query.count,
+                                 .timeout = call.wait_policy.timeout};
+  const auto page =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book(), of = account->account, options] {
+                     return book->statement(of, options);
+                   });
+  if (!page) return page.error();
+  call.reply.map(2).text("next").position(page->next).text("payments");
+  write_lines(call.reply, page->lines, account->scale);
   return {};
 }
 
@@ -139,7 +197,8 @@ Result<void> run_payment(Call& call) {
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
-  const auto payment = find_payment(call, id, Reach::window);
+  const auto payment = query.position ? find_payment_at(call, id, *query.position)
+                                      : find_payment(call, id, Reach::window);
   if (!payment) return payment.error();
   write_payment(call.reply, *payment, 1);
   if (payment->record_held) call.reply.text("postings").array(payment->posting_count);
@@ -192,6 +251,7 @@ Result<void> run_level(Call& call) {
 constexpr Command kReadingCommands[] = {
     {"casbook.balance", -2, run_balance, 0, kOneKey},
     {"casbook.history", -2, run_history, 0, kOneKey},
+    {"casbook.statement", -2, run_statement, 0, kOneKey},
     {"casbook.payment", -2, run_payment, 0, kOneKey},
     {"casbook.wait", -2, run_wait, 0, kOneKey},
     {"casbook.level", -2, run_level},

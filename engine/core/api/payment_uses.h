@@ -7,7 +7,10 @@
 
 #include <casbook/log.h>
 
-namespace casbook::past {
+#include "base/error.h"
+#include "base/quote.h"
+
+namespace casbook::api {
 
 // Returns the record's payment, hold or refusal with that id. The end of a hold has the hold's id,
 // but is not a use of it.
@@ -18,6 +21,17 @@ inline std::optional<PaymentInfo> find_use(const LogRecord& record, const Paymen
     if (payment.record_held && payment.id == id && payment.kind <= PaymentKind::hold)
       return payment;
   return std::nullopt;
+}
+
+// Returns the use of the id in a record that was fetched by its position. Errors: payment_missing,
+// also for a position that a recovery undid; the other errors of fetching.
+inline Result<PaymentInfo> expect_use(const Result<LogRecord>& record, const PaymentId& id,
+                                      Position position) {
+  if (!record && record.error().code != Code::undone) return record.error();
+  if (const auto use = record ? find_use(*record, id) : std::nullopt) return *use;
+  return base::error_of(Code::payment_missing, "there is no payment " +
+                                                   base::quoted(id.value.text()) + " at position " +
+                                                   std::to_string(position.value));
 }
 
 // Returns whether the record moved money under that id. A hold does not count, because a payment
@@ -33,4 +47,4 @@ inline bool may_be_late_duplicate(const PaymentInfo& use) {
   return !use.executed && use.refusal != Code::outcome_unknown && use.id.value.own_time_ms() < 0;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::api

@@ -1,0 +1,209 @@
+#include "api/history.h"
+
+#include <algorithm>
+
+#include "api/book_impl.h"
+#include "api/history_client.h"
+#include "api/log_impl.h"
+#include "api/payment_uses.h"
+#include "api/refusal.h"
+#include "api/ring_history.h"
+#include "book/accounts/reading.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+
+namespace casbook {
+
+namespace api {
+
+namespace {
+
+bool is_refundable_as_it_is(const Result<PaymentInfo>& known) {
+  return known && known->record_held && !may_be_late_duplicate(*known);
+}
+
+Result<LogRecord> fetch_payment_record(const Core& core, const PaymentId& id, Position at,
+                                       std::chrono::milliseconds timeout) {
+  const auto record = std::make_unique<log::Record>();
+  if (at != Position{} && log::fetch(core.store, at.lsn(), *record) == log::Fetch::got)
+    return record->position == at ? Result(translate(core, *record)) : Code::undone;
+  HistoryRequest request{.kind = HistoryKind::payment, .position = at};
+  id.value.text().copy(request.id, sizeof request.id - 1);
+  const auto reply = ask_history(core, request, timeout);
+  if (!reply) return reply.error();
+  LogRecord found;
+  const auto read =
+      read_reply(*reply, [&](const log::Record& one) { found = translate(core, one); });
+  if (!read) return read.error();
+  return found;
+}
+
+void complete_lines(const Core& core, std::vector<HistoryLine>& lines) {
+  for (HistoryLine& line : lines) {
+    book::add_ledgers(core.store, core.tables, line.payment);
+    line.payment.incarnation = log::incarnation_if_settled(core.store, line.payment.position);
+  }
+}
+
+struct AskedPage {
+  StatementPage page;
+  Position end;  // the last record that the daemon considered
+};
+
+Result<AskedPage> ask_page(const Core& core, Account account, const StatementOptions& options) {
+  const auto reply = ask_history(
+      core,
+      {.kind = options.newest_first ? HistoryKind::newest_first : HistoryKind::oldest_first,
+       .position = options.cursor,
+       .account = account.index,
+       .from_ms = options.from_ms.value_or(HistoryRequest::kNoTime),
+       .to_ms = options.to_ms.value_or(HistoryRequest::kNoTime),
+       .count_max = options.count_max},
+      options.timeout);
+  if (!reply) return reply.error();
+  AskedPage asked{{.next = reply->next}, reply->end};
+  std::vector<HistoryLine>& lines = asked.page.lines;
+  const auto read = read_reply(*reply, [&](const log::Record& record) {
+    const auto known = static_cast<ptrdiff_t>(lines.size());
+    book::append_history(core.tables, record, account, lines);
+    if (options.newest_first) std::reverse(lines.begin() + known, lines.end());
+  });
+  if (!read) return read.error();
+  return asked;
+}
+
+Result<void> check_statement(const StatementOptions& options) {
+  constexpr int64_t kTimeMsMax = int64_t{1} << 48;
+  if (options.count_max == 0 || options.count_max > kStatementLinesMax)
+    return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
+  for (const auto& time_ms : {options.from_ms, options.to_ms})
+    if (time_ms && (*time_ms < 0 || *time_ms > kTimeMsMax))
+      return base::bad_argument("from_ms, to_ms: expected milliseconds since 1970");
+  if (options.from_ms && options.to_ms && *options.to_ms <= *options.from_ms)
+    return base::bad_argument("to_ms: expected a later time than from_ms");
+  return {};
+}
+
+// Returns whether the account may have a payment from `lsn` on whose record has left the ring.
+bool reaches_beyond_ring(const Core& core, Account account, uint64_t lsn) {
+  const auto version_of = [&](commit::Unit unit, uint32_t word) {
+    return Position{commit::peek_word(core.store, unit, word).version}.lsn();
+  };
+  const uint64_t opened = version_of(core.tables.profile(account.index), book::kOpenedMs);
+  const uint64_t changed = version_of(core.tables.account(account.index), book::kAvailable);
+  const uint64_t first = std::max(lsn, opened + 1);
+  return first <= changed && first < log::log_floor(core.store);
+}
+
+Error explain_overrun(const Core& core, const Error& cause) {
+  const Position last = log::last_position(core.store);
+  const Position oldest = Position::of(last.term(), log::log_floor(core.store));
+  return {.code = Code::overrun,
+          .position = oldest.value,
+          .detail =
+              "earlier payments of the account have left the record ring, which begins at "
+              "position " +
+              std::to_string(oldest.value) + ". " + cause.message()};
+}
+
+// Each round reads the rest from the ring, or moves `from` forward by a page from the daemon.
+Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account account,
+                                                    Position from, uint32_t count_max) {
+  if (account.index >= core.tables.account_count()) return Code::account_missing;
+  const int64_t until_ns =
+      base::monotonic_ns() + StatementOptions{}.timeout.count() * base::kNsPerMs;
+  std::vector<HistoryLine> lines;
+  uint64_t next_lsn = std::max<uint64_t>(from.lsn(), 1);
+  while (lines.size() < count_max) {
+    const auto left = static_cast<uint32_t>(count_max - lines.size());
+    if (!reaches_beyond_ring(core, account, next_lsn)) {
+      const auto rest = book::read_history(core.store, core.tables, account, {next_lsn}, left);
+      // The ring may have moved on before the first record was read.
+      if (!rest && rest.error().code != Code::overrun) return rest;
+      if (rest && !reaches_beyond_ring(core, account, next_lsn)) {
+        lines.insert(lines.end(), rest->begin(), rest->end());
+        break;
+      }
+    }
+    const std::chrono::milliseconds timeout((until_ns - base::monotonic_ns()) / base::kNsPerMs);
+    const auto asked = ask_page(core, account,
+                                {.cursor = {next_lsn - 1},
+                                 .count_max = std::min(left, kStatementLinesMax),
+                                 .timeout = timeout});
+    if (!asked) return explain_overrun(core, asked.error());
+    lines.insert(lines.end(), asked->page.lines.begin(), asked->page.lines.end());
+    const Position last = asked->page.next != Position{} ? asked->page.next : asked->end;
+    next_lsn = std::max(next_lsn, last.lsn() + 1);
+  }
+  complete_lines(core, lines);
+  return lines;
+}
+
+}  // namespace
+
+bool needs_history(const Core& core, const PaymentId& id, const Error& refusal) {
+  if (refusal.code == Code::forked) return false;
+  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun) return true;
+  if (refusal.code != Code::bad_argument) return false;
+  const auto known = book::look_up(core.store, core.tables, core.ids, id);
+  return known && may_be_late_duplicate(*known);
+}
+
+bool needs_history(const Book& book, const PaymentId& id, const Error& refusal) {
+  return needs_history(*BookAccess::core_of(book), id, refusal);
+}
+
+Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position at,
+                                 std::chrono::milliseconds timeout) {
+  auto known = book::look_up(core.store, core.tables, core.ids, id);
+  if (!known && known.error().code != Code::payment_missing) return known;
+  const bool is_known = known && (at == Position{} || at == known->position);
+  if (is_known && is_refundable_as_it_is(known)) return known;
+  if (is_known && !may_be_late_duplicate(*known)) at = known->position;
+  const auto record = fetch_payment_record(core, id, at, timeout);
+  auto found = expect_use(record, id, record ? record->position : at);
+  if (found) book::add_ledgers(core.store, core.tables, *found);
+  if (!is_known) return found;
+  // The window has the last word where the history has nothing better. The record of a payment that
+  // is still crossing to another group is that of its hold.
+  if (found)
+    return found->position == known->position && found->executed != known->executed ? known : found;
+  const Code code = found.error().code;
+  return code == Code::payment_missing || code == Code::past_missing ? known : found;
+}
+
+Result<std::vector<HistoryLine>> read_recent_history(const Book& book, Account account,
+                                                     Position from, uint32_t count_max) {
+  const auto core = BookAccess::core_of(book);
+  if (core->is_forked()) return Code::forked;
+  return read_in(*core, book::read_history(core->store, core->tables, account, from, count_max));
+}
+
+}  // namespace api
+
+Result<std::vector<HistoryLine>> Book::history(Account account, Position from,
+                                               uint32_t count_max) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  return api::read_in(*core, api::read_whole_history(*core, account, from, count_max));
+}
+
+Result<StatementPage> Book::statement(Account account, const StatementOptions& options) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  if (auto sound = api::check_statement(options); !sound) return sound.error();
+  if (auto known = api::read_in(*core, core->accounts.info(account)); !known) return known.error();
+  auto asked = api::read_in(*core, api::ask_page(*core, account, options));
+  if (!asked) return asked.error();
+  api::complete_lines(*core, asked->page.lines);
+  return std::move(asked->page);
+}
+
+Result<PaymentInfo> Book::find_payment(const PaymentId& id, Position at,
+                                       std::chrono::milliseconds timeout) const {
+  const auto core = impl_->view();
+  if (core->is_forked()) return Code::forked;
+  return api::read_in(*core, api::find_payment(*core, id, at, timeout));
+}
+
+}  // namespace casbook

@@ -1,0 +1,88 @@
+#include "api/history_client.h"
+
+#include <algorithm>
+#include <thread>
+
+#include <sys/socket.h>
+
+#include "arena/local_socket.h"
+#include "base/error.h"
+
+namespace casbook::api {
+
+namespace {
+
+constexpr std::chrono::milliseconds kHistoryRetryPause{10};
+
+// Any user can create a socket in /dev/shm, and a refund trusts the reply. So the peer must be
+// able to write the book anyway.
+Result<void> expect_trusted_peer(const arena::OsFile& socket, const std::string& book_path) {
+  ucred peer{};
+  socklen_t bytes = sizeof peer;
+  struct stat book;
+  if (getsockopt(socket.fd(), SOL_SOCKET, SO_PEERCRED, &peer, &bytes) != 0 ||
+      stat(book_path.c_str(), &book) != 0)
+    return arena::os_error(errno, "identify the daemon of", book_path);
+  if (peer.uid == 0 || peer.uid == book.st_uid || (book.st_mode & S_IWOTH) ||
+      (peer.gid == book.st_gid && (book.st_mode & S_IWGRP)))
+    return {};
+  return base::error_of(Code::foreign_file, arena::history_socket_path(book_path) +
+                                                " is served by user " + std::to_string(peer.uid) +
+                                                ", who may not write the book");
+}
+
+// Errors: backpressure if the daemon did not reply.
+Result<HistoryReply> exchange(const std::string& book_path, const HistoryRequest& request,
+                              int64_t until_ns) {
+  const auto socket = arena::connect_to(arena::history_socket_path(book_path));
+  if (!socket) return socket.error();
+  if (auto trusted = expect_trusted_peer(*socket, book_path); !trusted) return trusted.error();
+  HistoryReplyHead head;
+  if (!arena::send_all(*socket, std::as_bytes(std::span(&request, 1)), until_ns) ||
+      !arena::receive_all(*socket, std::as_writable_bytes(std::span(&head, 1)), until_ns))
+    return Code::backpressure;
+  if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX)
+    return base::error_of(Code::damaged, "the daemon's reply about the history is malformed");
+  HistoryReply reply{std::vector<uint64_t>((head.body_bytes + 7) / 8), head.next, head.end};
+  const auto body = std::as_writable_bytes(std::span(reply.records)).first(head.body_bytes);
+  if (!arena::receive_all(*socket, body, until_ns)) return Code::backpressure;
+  if (head.code == 0) return reply;
+  return base::error_of(static_cast<Code>(head.code),
+                        std::string(reinterpret_cast<const char*>(body.data()), body.size()));
+}
+
+}  // namespace
+
+Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
+                                 std::chrono::milliseconds timeout) {
+  if (!log::is_journaled(core.store))
+    return base::error_of(Code::not_served, "a book without a daemon has only its record ring");
+  timeout = std::clamp(timeout, {}, kHistoryTimeoutMax);
+  request.book = BookMark::of(core);
+  request.timeout_ms = static_cast<uint64_t>(timeout.count());
+  const int64_t until_ns = base::monotonic_ns() + timeout.count() * base::kNsPerMs;
+  for (;; std::this_thread::sleep_for(kHistoryRetryPause)) {
+    auto reply = exchange(core.mapping->path(), request, until_ns);
+    const Code code = reply ? Code{} : reply.error().code;
+    // A daemon that has just started gives its socket the book's permissions within a second.
+    if (code != Code::backpressure && code != Code::no_permission) return reply;
+    if (base::monotonic_ns() < until_ns) continue;
+    if (code == Code::no_permission) return reply;
+    return base::error_of(Code::wait_timeout, "the daemon did not search the history in time");
+  }
+}
+
+Result<void> read_reply(const HistoryReply& reply,
+                        const std::function<void(const log::Record&)>& visit) {
+  const auto record = std::make_unique<log::Record>();
+  for (std::span<const uint64_t> rest = reply.records; !rest.empty();) {
+    const uint32_t words = rest.size() < log::kRecordHeadWords ? 0 : log::encoded_words(rest[1]);
+    if (words == 0 || words > rest.size() || !log::decode(rest.data(), words, *record))
+      return base::error_of(Code::damaged, "a record in the daemon's reply is malformed");
+    visit(*record);
+    rest = rest.subspan(words);
+  }
+  return {};
+}
+
+}  // namespace casbook::api

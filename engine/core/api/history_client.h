@@ -1,0 +1,20 @@
+// The library's end of history_protocol.h.
+#pragma once
+
+#include <functional>
+
+#include "api/history_protocol.h"
+#include "log/record.h"
+
+namespace casbook::api {
+
+// Sends the request, again if the daemon is busy, and waits for the reply.
+// Errors: not_served, wait_timeout, no_permission, book_moved, and those of the daemon's search.
+Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
+                                 std::chrono::milliseconds timeout);
+
+// Errors: damaged if the reply does not consist of whole records.
+Result<void> read_reply(const HistoryReply& reply,
+                        const std::function<void(const log::Record&)>& visit);
+
+}  // namespace casbook::api

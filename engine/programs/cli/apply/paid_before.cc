@@ -1,0 +1,149 @@
+#include "cli/apply/paid_before.h"
+
+#include <algorithm>
+
+#include "api/book_impl.h"
+#include "base/quote.h"
+#include "book/accounts/payment_record.h"
+#include "history/index/index.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// Returns what a row and an earlier payment have in common if they move the same money. The book
+// completes the postings of captures and refunds, so those are compared by what they refer to.
+std::string describe_movement(const PaymentId& id, PaymentKind kind, const PaymentId& related,
+                              std::span<const Posting> postings) {
+  std::vector<std::string> parts;
+  for (const Posting& posting : postings)
+    parts.push_back(std::to_string(posting.account.index) +
+                    (posting.side == Side::debit ? "-" : "+") + std::to_string(posting.amount));
+  std::ranges::sort(parts);
+  if (kind == PaymentKind::capture || kind == PaymentKind::refund)
+    parts = {related.value.canonical().text()};
+  std::string text = id.value.canonical().text() + "\n" + payment_kind_name(kind);
+  for (const std::string& part : parts) text += "\n" + part;
+  return text;
+}
+
+class PaidBeforeCheck {
+ public:
+  PaidBeforeCheck(Plan& plan, const Book& book, past::Timeline& timeline)
+      : plan_(plan), book_(book), core_(timeline.core()), index_(timeline) {}
+
+  Result<void> run(PaidBefore policy) {
+    if (auto read = read_steps(plan_, [this](const Step& step) { return collect(step); }); !read)
+      return read;
+    if (auto searched = search(); !searched || !has_found_) return searched;
+    if (auto marked = rewrite_steps(plan_, [this](Step& step) { reject_if_paid(step); }); !marked)
+      return marked;
+    if (!failure_ || policy == PaidBefore::skip || paid_rows_ == 0) return failure_;
+    return base::bad_argument(
+        first_paid_ + ". The history shows " + std::to_string(paid_rows_) + " of the " +
+        std::to_string(plan_.rows) +
+        " rows as paid, and the book would pay them a second time. This run paid nothing. Pass "
+        "--paid-before skip to pay only the other rows, or --paid-before pay to pay all of them");
+  }
+
+ private:
+  // Returns the requests of a step that the book might execute although it has done so before.
+  std::span<const Request> list_forgotten(const Step& step, const FindAccount& find) {
+    if (step.worker == Step::kRejected ||
+        !make_requests(step, plan_.form.header, plan_.ledgers, find, requests_))
+      return {};
+    std::erase_if(requests_, [this](const Request& request) {
+      const PaymentId& id = request.payment.id();
+      if (request.kind > PaymentKind::hold || id.value.own_time_ms() >= 0) return true;
+      // An ID that has left the window may be evicted at any moment.
+      const auto answer = core_.ids.find(id);
+      return answer && answer->position > horizon_;
+    });
+    return requests_;
+  }
+
+  Result<void> collect(const Step& step) {
+    for (const Request& request : list_forgotten(step, [](const AccountId&) { return Account{}; }))
+      keys_.push_back(past::key_of_payment(request.payment.id()));
+    return keys_.size() < kKeysInSearch ? Result<void>() : search();
+  }
+
+  Result<void> search() {
+    std::ranges::sort(keys_);
+    const auto read = index_.read_any(keys_, [this](const log::Record& record) {
+      for (const PaymentInfo& paid : book::read_payments(core_.tables, record)) {
+        if (!paid.executed || !failure_) continue;
+        has_found_ = true;
+        failure_ =
+            paid_.put(describe_movement(paid.id, paid.kind, paid.related, book::postings_of(paid)),
+                      {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
+      }
+      return static_cast<bool>(failure_);
+    });
+    keys_.clear();
+    if (read) return failure_;
+    return base::error_of(read.error().code,
+                          read.error().detail +
+                              ". The history could not be searched for rows that were paid before. "
+                              "Pass --paid-before pay to apply the file without that check");
+  }
+
+  void reject_if_paid(Step& step) {
+    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
+    for (const Request& request : list_forgotten(step, find)) {
+      const Payment& payment = request.payment;
+      const auto postings = std::span(payment.postings()).first(payment.posting_count());
+      const auto paid =
+          paid_.find(describe_movement(payment.id(), request.kind, request.related, postings));
+      if (!paid) failure_ = paid.error();
+      if (!paid || !*paid) continue;
+      const auto [position, time_ms, unused] = **paid;
+      return reject(step, "payment " + base::quoted(payment.id().value.text()) + " was paid at " +
+                              format_time(static_cast<int64_t>(time_ms)) + " (position " +
+                              std::to_string(position) + "), and its ID has left the window");
+    }
+  }
+
+  void reject(Step& step, const std::string& why) {
+    if (paid_rows_ == 0) first_paid_ = "line " + std::to_string(step.rows[0].line) + ": " + why;
+    paid_rows_ += step.rows.size();
+    step.worker = Step::kRejected;
+    for (PlannedRow& row : step.rows) {
+      row.reject = Code::payment_too_old;
+      row.detail = why;
+    }
+  }
+
+  static constexpr size_t kKeysInSearch = size_t{1} << 20;
+
+  Plan& plan_;
+  const Book& book_;
+  const api::Core& core_;
+  const uint64_t horizon_ = core_.ids.age().peek_horizon();
+  past::Index index_;
+  std::vector<Request> requests_;
+  std::vector<past::IndexKey> keys_;
+  SpoolMap paid_;  // from describe_movement() to position and time
+  bool has_found_ = false;
+  Result<void> failure_;
+  uint64_t paid_rows_ = 0;
+  std::string first_paid_;
+};
+
+}  // namespace
+
+Result<void> check_paid_before(Plan& plan, const Book& book, PaidBefore policy) {
+  if (policy == PaidBefore::pay) return {};
+  past::Timeline timeline(BookAccess::core_of(book));
+  const auto opened = timeline.open(past::Timeline::Tail::omitted);
+  if (opened) return PaidBeforeCheck(plan, book, timeline).run(policy);
+  if (timeline.core().ids.age().peek_horizon() != 0)
+    plan.warnings.push_back(
+        "rows that were paid before the window are not recognised, because the "
+        "history cannot be read: " +
+        opened.error().message());
+  return {};
+}
+
+}  // namespace casbook::cli

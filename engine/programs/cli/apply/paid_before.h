@@ -1,0 +1,15 @@
+// Rows that were paid so long ago that the book would pay them again. Only the history knows them.
+#pragma once
+
+#include "cli/apply/apply_plan.h"
+
+namespace casbook::cli {
+
+enum class PaidBefore { refuse, skip, pay };
+
+// Looks for executed payments that have the ID and the postings of a step, and whose IDs have left
+// the window. With `skip`, such steps become rejects. If the history cannot be opened, the plan
+// gets a warning. Errors: bad_argument with `refuse`; damaged; those of the disk.
+Result<void> check_paid_before(Plan& plan, const Book& book, PaidBefore policy);
+
+}  // namespace casbook::cli

@@ -1,0 +1,115 @@
+#include "daemon/serving/history_service.h"
+
+#include <fcntl.h>
+
+#include "arena/local_socket.h"
+#include "base/assert.h"
+#include "daemon/runtime/troubles.h"
+#include "history/requests.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int kHistoryConnectionsMax = 8;
+constexpr int kHistoryBacklog = 128;
+constexpr int kHistoryNice = 10;
+// For receiving a request, and for sending a reply.
+constexpr int64_t kHistoryPatienceNs = 2'000'000'000;
+
+std::string find_book_path(const Config& config) {
+  const auto path = arena::book_path(config.create.directory, config.book);
+  CASBOOK_ASSERT(path);  // The configuration has been checked.
+  return *path;
+}
+
+}  // namespace
+
+HistoryService::HistoryService(const Config& config)
+    : book_(config.book),
+      directory_(config.create.directory),
+      book_path_(find_book_path(config)),
+      path_(arena::history_socket_path(book_path_)) {
+  refresh();
+}
+
+HistoryService::~HistoryService() {
+  if (has_name()) unlink(path_.c_str());
+  acceptor_.reset();
+}
+
+bool HistoryService::has_name() const {
+  struct stat named;
+  return acceptor_ && lstat(path_.c_str(), &named) == 0 && arena::identity_of(named) == identity_;
+}
+
+Result<void> HistoryService::listen() {
+  acceptor_.reset();
+  // Another daemon may serve a book of this name, and this one is then about to fail.
+  if (arena::connect_to(path_))
+    return Error{.code = Code::already_served, .detail = "another process listens on " + path_};
+  auto listener = arena::listen_at(path_, kHistoryBacklog);
+  if (!listener) return listener.error();
+  struct stat named;
+  if (lstat(path_.c_str(), &named) != 0) return arena::os_error(errno, "stat", path_);
+  identity_ = arena::identity_of(named);
+  auto acceptor = Acceptor::begin(
+      std::move(*listener), {.connections_max = kHistoryConnectionsMax, .nice = kHistoryNice},
+      [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
+        serve(socket, must_stop);
+      });
+  if (!acceptor) return acceptor.error();
+  acceptor_ = std::move(*acceptor);
+  return {};
+}
+
+// Connecting needs the permission to write, so each reader of the book gets that.
+void HistoryService::copy_permissions() const {
+  struct stat book;
+  struct stat socket;
+  if (lstat(book_path_.c_str(), &book) != 0 || lstat(path_.c_str(), &socket) != 0) return;
+  const mode_t readers = book.st_mode & (S_IRGRP | S_IROTH);
+  const mode_t mode = S_IRUSR | S_IWUSR | readers | readers >> 1;
+  if (socket.st_gid != book.st_gid && lchown(path_.c_str(), socket.st_uid, book.st_gid) != 0)
+    return;
+  if ((socket.st_mode & ACCESSPERMS) != mode)
+    (void)fchmodat(AT_FDCWD, path_.c_str(), mode, AT_SYMLINK_NOFOLLOW);
+  if (socket.st_uid != book.st_uid) (void)!lchown(path_.c_str(), book.st_uid, book.st_gid);
+}
+
+void HistoryService::refresh() {
+  const auto listening = has_name() ? Result<void>() : listen();
+  if (!listening)
+    return raise_trouble({.name = "history_unavailable",
+                          .severity = Severity::warn,
+                          .text = listening.error().message() +
+                                  ". Programs cannot read or refund payments that have left the "
+                                  "record ring. The daemon retries every second"});
+  clear_trouble("history_unavailable");
+  copy_permissions();
+}
+
+void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const {
+  api::HistoryRequest request;
+  const int64_t begun_ns = base::monotonic_ns();
+  const auto request_bytes = std::as_writable_bytes(std::span(&request, 1));
+  if (!arena::receive_all(socket, request_bytes, begun_ns + kHistoryPatienceNs)) return;
+  const auto timeout_ms = std::min<uint64_t>(request.timeout_ms, api::kHistoryTimeoutMax.count());
+  const int64_t until_ns = begun_ns + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
+  const auto reply = past::answer_request(
+      book_, directory_, request, [&] { return must_stop() || base::monotonic_ns() > until_ns; });
+  const std::span<const std::byte> body = reply ? std::as_bytes(std::span(reply->records))
+                                                : std::as_bytes(std::span(reply.error().detail));
+  api::HistoryReplyHead head{.body_bytes = body.size()};
+  if (reply) {
+    head.next = reply->next;
+    head.end = reply->end;
+  } else {
+    head.code = static_cast<uint64_t>(reply.error().code);
+  }
+  const int64_t sent_ns = base::monotonic_ns() + kHistoryPatienceNs;
+  if (arena::send_all(socket, std::as_bytes(std::span(&head, 1)), sent_ns))
+    (void)arena::send_all(socket, body, sent_ns);
+}
+
+}  // namespace casbook::daemon

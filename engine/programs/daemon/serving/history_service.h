@@ -1,0 +1,37 @@
+// Answers the library's requests about the history (api/history_protocol.h), for every user who may
+// read the book's file. Requests run at a low priority, a few at a time.
+#pragma once
+
+#include "daemon/runtime/acceptor.h"
+#include "daemon/runtime/config.h"
+
+namespace casbook::daemon {
+
+class HistoryService {
+ public:
+  // Precondition: the caller holds the lock of the journal.
+  explicit HistoryService(const Config& config);
+  // Waits for the requests that are running.
+  ~HistoryService();
+  HistoryService(const HistoryService&) = delete;
+  HistoryService& operator=(const HistoryService&) = delete;
+
+  // Listens again if the socket has lost its name, and gives it the permissions of the book.
+  // Raises the trouble `history_unavailable` if it cannot. One thread at a time.
+  void refresh();
+
+ private:
+  bool has_name() const;
+  Result<void> listen();
+  void copy_permissions() const;
+  void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const;
+
+  const std::string book_;
+  const std::string directory_;
+  const std::string book_path_;
+  const std::string path_;
+  arena::FileIdentity identity_;
+  std::unique_ptr<Acceptor> acceptor_;
+};
+
+}  // namespace casbook::daemon

@@ -1,0 +1,72 @@
+#include "daemon/serving/indexing.h"
+
+#include "base/clock.h"
+#include "daemon/runtime/troubles.h"
+#include "history/archive.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int64_t kIndexRestNs = 1'000'000'000;
+constexpr int64_t kIndexRetryNs = 60'000'000'000;
+// Listing a long history takes time, which must remain a small share of a core.
+constexpr int64_t kRestPerListingTime = 20;
+
+}  // namespace
+
+Indexing::Indexing(std::shared_ptr<api::Core> core, std::string journal_directory)
+    : core_(std::move(core)), directory_(std::move(journal_directory)) {
+  options_.must_stop = [this] { return job_.must_stop(); };
+}
+
+Indexing::~Indexing() {
+  job_.stop();
+  clear_trouble("index_failed");
+}
+
+void Indexing::begin_if_due() {
+  if (job_.is_running()) return;
+  const uint64_t durable_lsn = log::durable_position(core_->store).lsn();
+  if (durable_lsn < options_.new_records_min) return;
+  // Relaxed: a stale value only delays the update.
+  const uint64_t checkpoint_ms = core_->mapping->journal().checkpoint_ms.load_relaxed();
+  const bool has_work = has_failed_ || durable_lsn >= handled_lsn_ + options_.new_records_min;
+  const bool has_rested = base::monotonic_ns() >= rest_until_ns_;
+  if (checkpoint_ms == checkpoint_ms_ && !(has_work && has_rested)) return;
+  job_.begin([this, durable_lsn, checkpoint_ms] {
+    handled_lsn_ = durable_lsn;
+    checkpoint_ms_ = checkpoint_ms;
+    update();
+  });
+}
+
+void Indexing::update() {
+  Result<void> done;
+  int64_t listing_ns = 0;
+  if (past::is_archive_active(directory_)) {
+    const int64_t begun_ns = base::monotonic_ns();
+    past::Timeline timeline(core_);
+    done = timeline.open(past::Timeline::Tail::omitted);
+    listing_ns = base::monotonic_ns() - begun_ns;
+    const auto left = done ? past::update_index(timeline, options_) : done.error();
+    if (left)
+      handled_lsn_ = timeline.end().lsn() - *left;
+    else
+      done = left.error();
+  }
+  has_failed_ = !done && done.error().code != Code::wait_cancelled;
+  rest_until_ns_ = base::monotonic_ns() + (has_failed_ ? kIndexRetryNs : kIndexRestNs) +
+                   kRestPerListingTime * listing_ns;
+  if (!has_failed_) {
+    clear_trouble("index_failed");
+    return;
+  }
+  raise_trouble({.name = "index_failed",
+                 .severity = Severity::warn,
+                 .text = done.error().message() +
+                         ". Searches of the history are slower until the index is complete. The "
+                         "daemon retries every minute and after each checkpoint"});
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,30 @@
+// One page of the records in which an account was paid or has paid, in either direction.
+#pragma once
+
+#include "history/index/index.h"
+
+namespace casbook::past {
+
+struct PageRequest {
+  Account account;
+  Range records;
+  bool is_newest_first = false;
+  // The page ends with the record that reaches this number of payments.
+  uint64_t lines_max = 0;
+  std::function<bool()> must_stop;
+};
+
+struct AccountPage {
+  std::vector<uint64_t> records;  // encoded, back to back
+  Position next{};                // the last of them, if more may follow
+};
+
+// A page ends at a gap in the history, so that the request for the next page reports the gap.
+// Errors: past_missing; wait_timeout if it must stop; those of Timeline::read().
+Result<AccountPage> read_account_page(Timeline& timeline, const Index& index,
+                                      const PageRequest& request);
+
+// Appends the encoded record.
+void append_encoded(const log::Record& record, std::vector<uint64_t>& words);
+
+}  // namespace casbook::past

@@ -1,0 +1,25 @@
+// Keeps the index of a book's history up to date. Everything here blocks.
+#pragma once
+
+#include "history/timeline.h"
+
+namespace casbook::past {
+
+struct IndexerOptions {
+  // Fewer new records than this are left for readers to scan.
+  uint64_t new_records_min = 16'384;
+  // A new run is sorted in memory. At most 2^20.
+  uint64_t new_records_max = uint64_t{1} << 20;
+  // A search by time scans one chunk.
+  uint64_t chunk_records = 4096;
+  std::function<bool()> must_stop = [] { return false; };
+};
+
+// Removes useless runs, indexes the durable records that no run covers, and merges runs. Records
+// that cannot be read are skipped, and the first such error is returned at the end. Otherwise it
+// returns the number of new records that it has left for a later run.
+// Preconditions: `timeline` is open, its journal has an archive, and no other indexer runs.
+// Errors: wait_cancelled, damaged, past_missing, those of the disk.
+Result<uint64_t> update_index(Timeline& timeline, const IndexerOptions& options = {});
+
+}  // namespace casbook::past

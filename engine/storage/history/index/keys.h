@@ -1,0 +1,27 @@
+// The keys under which the index lists a record. They are part of the format of index runs.
+#pragma once
+
+#include <vector>
+
+#include <casbook/payment.h>
+
+#include "book/layout.h"
+#include "log/record.h"
+
+namespace casbook::past {
+
+using IndexKey = uint64_t;
+constexpr uint32_t kIndexKeyBits = 41;
+
+// Lists the payments, holds and refusals with this ID, and the captures and refunds that refer to
+// it. The key is a hash, so it may list records of other IDs too.
+IndexKey key_of_payment(const PaymentId& id);
+// Lists exactly the records that write this word. Precondition: it is kAvailable or kHeld.
+IndexKey key_of_balance(uint64_t account_index, uint32_t word);
+// Returns keys that together list every record that changes the account or has a posting to it.
+std::vector<IndexKey> list_keys_of_account(uint64_t account_index);
+
+// Appends the keys of a record. A key may be appended more than once.
+void add_keys(const book::Tables& tables, const log::Record& record, std::vector<IndexKey>& keys);
+
+}  // namespace casbook::past

@@ -1,0 +1,38 @@
+// Writes one index run. There is one writer at a time in a storage.
+//
+// The run is written as `run.new`, synced and renamed. A crash leaves it whole or missing, and the
+// next writer removes the unfinished file.
+#pragma once
+
+#include "history/index/run_format.h"
+
+namespace casbook::past {
+
+class RunWriter {
+ public:
+  // Precondition: `header` has the records, the dates and the fingerprint.
+  RunWriter(journal::Storage& storage, const RunHeader& header);
+  // Removes a run that is not finished.
+  ~RunWriter();
+  RunWriter(const RunWriter&) = delete;
+  RunWriter& operator=(const RunWriter&) = delete;
+
+  // Precondition: entries are added in strictly ascending order, and lie within the run's records.
+  Result<void> add(std::span<const IndexEntry> entries);
+  // Makes the run durable under its name.
+  Result<void> finish(std::span<const Dates> chunks);
+
+ private:
+  Result<void> begin_block();
+  Result<void> flush();
+
+  journal::Storage& storage_;
+  RunHeader header_;
+  std::unique_ptr<journal::File> file_;
+  std::vector<RunBlock> blocks_;  // not written yet
+  uint64_t next_block_ = 1;       // the number of the first of those
+  size_t body_bytes_ = SIZE_MAX;  // used in the current leaf
+  IndexEntry previous_;
+};
+
+}  // namespace casbook::past

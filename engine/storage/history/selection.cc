@@ -1,0 +1,42 @@
+#include "history/selection.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "journal/record_body.h"
+
+namespace casbook::past {
+
+Range intersect(Range a, Range b) { return {std::max(a.first, b.first), std::min(a.last, b.last)}; }
+
+void Selection::add(Range range) {
+  if (range.is_empty()) return;
+  CASBOOK_ASSERT(ranges_.empty() || ranges_.back().last < range.first);
+  ranges_.push_back(range);
+}
+
+void Selection::advance() {
+  CASBOOK_ASSERT(!is_done());
+  Range& range = ranges_[at_];
+  if (range.first == range.last)
+    ++at_;
+  else
+    ++range.first;
+}
+
+BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted,
+                  const WordSink& sink) {
+  journal::BodyReader reader(body);
+  journal::BodyRecord record;
+  log::EncodedRecord scratch;
+  for (uint64_t lsn = lsns.first; wanted.has_next_in(lsns); ++lsn) {
+    if (!reader.next(record) || record.position.lsn() != lsn) return BodyEnd::malformed;
+    if (lsn == lsns.last && !reader.is_at_end()) return BodyEnd::malformed;
+    if (lsn != wanted.next()) continue;
+    if (!sink(reader.expand(record, scratch))) return BodyEnd::stopped;
+    wanted.advance();
+  }
+  return BodyEnd::read;
+}
+
+}  // namespace casbook::past

@@ -1,0 +1,129 @@
+"""After the window an ID can be paid again. The history still tells its payments apart."""
+import itertools
+import signal
+
+from scene import Group, Host, Scene, main, open_accounts, until
+
+import casbook
+from casbook import Book, Payment
+from harness.wire import Wire, fields
+
+HEADER = "payment_id,debit_account,credit_account,amount,ledger\n"
+SALE = "pay till --id sale --debit bank --credit alice --ledger EUR --durable --amount "
+NUMBERS = itertools.count()
+
+
+class ForgetfulHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": 2000, "holds": 100, "window": "1s"}
+
+    def __init__(self, scene, node=0):
+        super().__init__(scene, node)
+        self.configure("journal.archive = true")
+
+
+class RoomyHost(ForgetfulHost):
+    arena_limits = {**ForgetfulHost.arena_limits, "payments": 50000}
+
+
+def pay_until_forgotten(host, *ids):
+    with Book.attach("till", host.shm) as book:
+        def is_forgotten():
+            try:
+                for _ in range(100):
+                    book.pay(Payment(f"n{next(NUMBERS)}").debit("bank", 1).credit("bob", 1), level=casbook.Level.MEMORY)
+            except casbook.Refused as error:
+                assert error.code in ("payment_window_full", "backpressure"), error
+            return all(host.run(f"payment show till {id} --recent", None).returncode == 1 for id in ids)
+
+        until(is_forgotten)
+
+
+def run_when_there_is_room(host, line):
+    until(lambda: host.run(line, None).returncode == 0)
+    return host.ask(line)[0]
+
+
+class RepeatedIds(Scene):
+    def serve(self):
+        open_accounts(host := ForgetfulHost(self).start())
+        return host
+
+    def pay_twice(self, host):
+        first = host.ask(SALE + "10")[0]["position"]
+        pay_until_forgotten(host, "sale")
+        second = run_when_there_is_room(host, SALE + "4")["position"]
+        self.assertNotEqual(first, second)
+        return first, second
+
+    def write_file(self, *rows):
+        path = self.folder / "rows.csv"
+        path.write_text(HEADER + "".join(f"{id},bank,alice,{amount},EUR\n" for id, amount in rows))
+        return path
+
+    def test_each_payment_is_shown_and_refunded_by_its_position(self):
+        host = self.serve()
+        first, second = self.pay_twice(host)
+        run_when_there_is_room(host, f"refund till sale --position {first} --amount 7 --id r1")
+        run_when_there_is_room(host, "refund till sale --id r2")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
+        for position, amounts in (first, ("10.00", "7.00")), (second, ("4.00", "4.00")):
+            posting = host.ask(f"payment show till sale --position {position}")[0]["postings"][1]
+            self.assertEqual((posting["amount"], posting["refunded"]), amounts)
+        until(lambda: host.ask(f"refund till sale --position {first} --amount 4 --id r3", 1)[0]["outcome"]
+              == "refund_exceeded")
+        for wrong in int(first) + 1, int(first) + (1 << 48):
+            for line in "payment show till sale", "refund till sale --id r4":
+                self.assertEqual(host.ask(f"{line} --position {wrong}", 1)[0]["outcome"], "payment_missing")
+
+    def test_the_gateway_takes_a_position_too(self):
+        host = self.serve()
+        first, _ = self.pay_twice(host)
+        wire = Wire(host.start_gateway("--listen", "127.0.0.1:0").address)
+        self.addCleanup(wire.close)
+        self.assertEqual(fields(wire(f"CASBOOK.PAYMENT sale POSITION {first}"))["postings"][1][2], "10.00")
+        until(lambda: isinstance(wire(f"CASBOOK.REFUND r1 EUR OF sale POSITION {first}"), list))
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
+        for request in "CASBOOK.PAYMENT other", "CASBOOK.REFUND r2 EUR OF other":
+            self.assertIn("payment_missing", wire(f"{request} POSITION {first}").lower())
+
+    def test_apply_refuses_rows_that_the_history_shows_as_paid(self):
+        host = self.serve()
+        host.run(f"apply till {self.write_file(('a', 1), ('b', 2))}")
+        pay_until_forgotten(host, "a", "b")
+        host.run("checkpoint till")
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --payments 50000 --window 1h")
+        host.start()
+        path = self.write_file(("new", 4), ("a", 1), ("b", 16))
+        for options in "", "--check":
+            self.assertRegex(host.run(f"apply till {path} {options}", 2).stderr,
+                             'line 3: payment "a" was paid at .* shows 1 of the 3 rows as paid')
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
+        summary = host.ask(f"apply till {path} --paid-before skip", 1)[0]
+        self.assertEqual((summary["executed"], summary["reasons"]), (2, {"payment_too_old": 1}))
+        host.run(f"apply till {path}.rejects.csv", 2)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "23.00")
+        self.assertEqual(host.ask(f"apply till {path} --paid-before pay")[0]["executed"], 1)
+        self.assertEqual(host.ask(f"apply till {path}")[0]["replayed"], 3)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "24.00")
+
+    def test_a_new_leader_finds_them_through_its_own_index(self):
+        group = Group(RoomyHost(self, node) for node in (1, 2, 3))
+        group.configure()
+        for host in group:
+            host.start()
+        open_accounts(group)
+        leader = group.leader()
+        path = self.write_file(("a", 1))
+        group.run(f"apply till {path}")
+        noise = self.folder / "noise.csv"
+        noise.write_text(HEADER + "".join(f"x{n},bank,bob,1,EUR\n" for n in range(17000)))
+        until(lambda: group.leader().run(f"apply till {noise} --paid-before pay", None).returncode == 0)
+        until(lambda: all(list((host.journal / "archive/index").glob("run-*")) for host in group))
+        leader.daemon.end(signal.SIGKILL)
+        until(lambda: group.leader().run(f"apply till {path} --check", None).returncode == 2)
+        self.assertEqual([line.get("payment") for line in group.leader().ask("statement till alice")],
+                         [None, "a", None])
+
+
+main()

@@ -45,4 +45,6 @@ AIMS = [
                                 ("three hosts", "gateway", 2), ("three hosts", "library", 4))),
     Aim("A follower's catch-up to the cluster's writes",
         make_own_ratio("catch-up", "restarted follower", "apply_rate", "write_rate"), 1),
+    *(Aim(f"`{command}` with 100 times the history", Figure("history", "old book", name, ("young book", name)), 2, True)
+      for command, name in (("payment show", "show_ms"), ("refund", "refund_ms"), ("statement", "statement_ms"))),
 ]

@@ -30,6 +30,7 @@ constexpr Part kParts[] = {
     {"best-case", [](const Scale& scale) { measure_best_case(scale, 1); }},
     {"cluster-best-case", [](const Scale& scale) { measure_best_case(scale, 3); }},
     {"catch-up", measure_catch_up},
+    {"history", measure_history},
 };
 
 int run_part(const Part& part, const Scale& scale) {

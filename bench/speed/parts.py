@@ -140,6 +140,7 @@ PARTS: dict[str, Measure] = {
     "mutex": sample_part("mutex"),
     "tigerbeetle": measure_tigerbeetle,
     "catch-up": sample_part("catch-up"),
+    "history": sample_part("history"),
     "bursts": measure_bursts,
     "cluster": with_root(measure_cluster),
 }

@@ -21,6 +21,7 @@ struct Scale {
   // The table has about five entries for each ID of its capacity, and evicts from full buckets
   // only. A book is in its steady state once that many entries have been written.
   uint64_t warm_entries_per_id = 5;
+  uint64_t young_history = 200'000;  // payments
   double burst_seconds = 1.5;
   double steady_seconds = 4;
   double sustained_seconds = 60;
@@ -39,6 +40,7 @@ struct Scale {
             .ids = 1'200'000,
             .ids_for_shapes = 600'000,
             .warm_entries_per_id = 0,
+            .young_history = 100,
             .burst_seconds = 0.01,
             .steady_seconds = 0.02,
             .sustained_seconds = 0.05,

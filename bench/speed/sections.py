@@ -104,6 +104,13 @@ SECTIONS = {
          "Applied a second": show("apply_rate"), "Applied to written": divide("apply_rate", "write_rate"),
          "Lag at the restart": show("first_lag"), "Lag at the end": show("last_lag"), "Seconds": show("seconds"),
          "Caught up": show("caught_up")}),
+    "history": Section(
+        "Questions about the past",
+        "Each time is that of one whole command, on a served book with an archive and a complete index. The payment "
+        "has left the window. The statement has 100 lines, which are spread evenly over the history.",
+        ["young book", "old book"],
+        {"Payments": show("payments"), "`payment show`, ms": show("show_ms"), "`refund`, ms": show("refund_ms"),
+         "`statement`, ms": show("statement_ms"), "Index bytes for each payment": show("index_bytes")}),
     "bursts": Section(
         "Four callers on one host",
         "Each caller keeps 1,024 payments in flight among 100,000 accounts. The rates are the medians of seven "

@@ -187,7 +187,7 @@ class CASBOOK_EXPORT Book {
   // These two ask this host's daemon, which reads the journal and the archive. Errors: not_served,
   // wait_timeout, past_missing if this host lacks a record that is needed.
   //
-  // Returns one page of the account's durable payments. Errors also: undone for a foreign cursor.
+  // Returns one page of the account's durable payments. Errors also: bad_argument.
   Result<StatementPage> statement(Account account, const StatementOptions& options = {}) const;
   // Returns the payment at a position. Without one it returns the last use of the ID, however old,
   // but prefers an executed payment to a later refusal. Errors also: payment_missing.

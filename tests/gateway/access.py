@@ -57,7 +57,6 @@ class Users(BookCase):
                 "CASBOOK.CAPTURE c EUR OF h DEBIT bank 1 CREDIT shop 1": "",
                 "CASBOOK.REFUND r EUR OF sale": "till", "CASBOOK.REFUND s EUR OF in": "",
                 "CASBOOK.BALANCE shop": "reader till", "CASBOOK.HISTORY bank": "reader",
-                "CASBOOK.STATEMENT bank": "reader",
                 "CASBOOK.PAYMENT sale": "reader till", "CASBOOK.PAYMENT in": "reader",
                 "SCRIPT FLUSH": "admin", "CLIENT LIST": "admin", "CLIENT KILL ID 999": "admin",
         }.items():

@@ -1,5 +1,6 @@
 """Programs page through an account's history and refund old payments, whatever happened to the book."""
 import os
+import re
 import signal
 import socket
 import stat
@@ -93,16 +94,19 @@ class History(Scene):
         self.assertEqual(book.statement("alice", cursor=cursor, limit=1).payments[0].id, "sale2")
         self.assertEqual([each.id for each in book.history("alice")], sales(0, 14))
         self.assertEqual(len(book.history("bob", limit=30000)), 26000)
-        self.assert_code("undone", book.statement, "alice", cursor=cursor + (1 << 48))
+        self.assert_code("bad_argument", book.statement, "alice", cursor=cursor + (1 << 48))
         self.assert_code("bad_argument", book.statement, "alice", from_ms=5, to_ms=5)
 
     def test_the_gateway_pages_too(self):
         host = self.serve()
         pay_sales(self.attach(host), 0, 3)
         reboot(host)
-        wire = Wire(host.start_gateway("--listen", "127.0.0.1:0").address)
+        users = self.folder / "users"
+        users.write_text("default nopass read:EUR:al\n")
+        wire = Wire(host.start_gateway("--listen", "127.0.0.1:0", "--users", users).address)
         self.addCleanup(wire.close)
-        first = fields(wire("CASBOOK.STATEMENT alice NEWEST COUNT 2 FROM 1"))
+        self.assertRegex(wire("CASBOOK.STATEMENT bank"), "^NOPERM")
+        first = fields(wire("CASBOOK.STATEMENT alice NEWEST COUNT 2 FROM 1 TO 0"))
         rest = fields(wire(f"CASBOOK.STATEMENT alice NEWEST CURSOR {first['next']}"))
         lines = [fields(line) for line in first["payments"] + rest["payments"]]
         self.assertEqual([(line["id"], line["available"]) for line in lines],
@@ -152,7 +156,10 @@ class History(Scene):
         page = book.statement("alice", newest_first=True)
         self.assertEqual([each.id for each in page.payments], ["sale2", "sale1"])
         self.assert_code("past_missing", book.statement, "alice", newest_first=True, cursor=page.next)
-        self.assert_code("past_missing", book.statement, "alice")
+        message = str(self.assert_code("past_missing", book.statement, "alice"))
+        complete_after = int(re.search(r"complete after the time (\d+)", message)[1])
+        self.assertEqual(book.statement("alice", from_ms=complete_after + 1).next, None)
+        self.assert_code("past_missing", book.find_payment, "unknown")
         start = self.assert_code("overrun", book.history, "alice").position
         self.assertEqual([each.id for each in book.history("alice", start=start)], sales(1, 3))
         self.assert_code("overrun", book.refund, "sale0", Payment("back"))
@@ -168,6 +175,7 @@ class History(Scene):
         host.daemon.pause()
         self.assert_code("wait_timeout", book.statement, "alice", timeout=0.1)
         self.assert_code("overrun", book.refund, "sale0", Payment("back"), level=Level.MEMORY, timeout=0.1)
+        self.assert_code("overrun", book.refund, "unknown", Payment("back"), level=Level.MEMORY, timeout=0.1)
         host.daemon.end(signal.SIGKILL)
         self.assert_code("not_served", book.find_payment, "sale0")
         self.assert_code("overrun", book.history, "alice")

@@ -2,6 +2,7 @@
 import itertools
 import signal
 
+from payment_files import Transfer, batch, message
 from scene import Group, Host, Scene, main, open_accounts, until
 
 import casbook
@@ -63,8 +64,9 @@ class RepeatedIds(Scene):
     def test_each_payment_is_shown_and_refunded_by_its_position(self):
         host = self.serve()
         first, second = self.pay_twice(host)
-        run_when_there_is_room(host, f"refund till sale --position {first} --amount 7 --id r1")
         run_when_there_is_room(host, "refund till sale --id r2")
+        self.assertEqual(host.ask(f"refund till sale --id r2 --position {first}", 1)[0]["outcome"], "payment_conflict")
+        run_when_there_is_room(host, f"refund till sale --position {first} --amount 7 --id r1")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
         for position, amounts in (first, ("10.00", "7.00")), (second, ("4.00", "4.00")):
             posting = host.ask(f"payment show till sale --position {position}")[0]["postings"][1]
@@ -77,12 +79,13 @@ class RepeatedIds(Scene):
 
     def test_the_gateway_takes_a_position_too(self):
         host = self.serve()
-        first, _ = self.pay_twice(host)
+        first, second = self.pay_twice(host)
         wire = Wire(host.start_gateway("--listen", "127.0.0.1:0").address)
         self.addCleanup(wire.close)
         self.assertEqual(fields(wire(f"CASBOOK.PAYMENT sale POSITION {first}"))["postings"][1][2], "10.00")
         until(lambda: isinstance(wire(f"CASBOOK.REFUND r1 EUR OF sale POSITION {first}"), list))
         self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
+        self.assertIn("payment_conflict", wire(f"CASBOOK.REFUND r1 EUR OF sale POSITION {second}"))
         for request in "CASBOOK.PAYMENT other", "CASBOOK.REFUND r2 EUR OF other":
             self.assertIn("payment_missing", wire(f"{request} POSITION {first}").lower())
 
@@ -106,6 +109,41 @@ class RepeatedIds(Scene):
         self.assertEqual(host.ask(f"apply till {path} --paid-before pay")[0]["executed"], 1)
         self.assertEqual(host.ask(f"apply till {path}")[0]["replayed"], 3)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "24.00")
+
+    def test_apply_does_not_take_a_late_refusal_for_the_outcome_of_a_paid_row(self):
+        host = self.serve()
+        path = self.folder / "rows.csv"
+        path.write_text(HEADER + "in,bank,alice,5,EUR\nout,alice,bob,5,EUR\n")
+        host.run(f"apply till {path} --processes 1")
+        pay_until_forgotten(host, "out")
+        path.write_text(HEADER + "out,alice,bob,5,EUR\n")
+        until(lambda: "insufficient_available" in host.run(f"apply till {path} --paid-before pay", 1).stderr)
+        self.assertIn('payment "out" was paid at', host.run(f"apply till {path}", 2).stderr)
+
+    def test_apply_refuses_a_pain_message_whose_paid_transfer_has_moved(self):
+        host = self.serve()
+        path, salary = self.folder / "salaries.xml", Transfer("alice", 100, "E1")
+        path.write_text(message("M", batch([salary])))
+        host.run(f"apply till {path}")
+        pay_until_forgotten(host, "M/B/1")
+        self.assertIn("shows 1 of the 1 rows as paid", host.run(f"apply till {path}", 2).stderr)
+        path.write_text(message("M", batch([Transfer("alice", 1, "E2"), salary])))
+        for policy in "refuse", "skip":
+            self.assertIn('paid another transfer as "M/B/1"', host.run(f"apply till {path} --paid-before {policy}", 2).stderr)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "100.00")
+
+    def test_apply_warns_of_a_gap_in_the_archive(self):
+        host = self.serve()
+        host.run(SALE + "1")
+        pay_until_forgotten(host, "sale")
+        check = f"apply till {self.write_file(('a', 1))} --check"
+        for _ in range(3):
+            host.daemon.end(signal.SIGTERM)
+            host.clear_shm()
+            host.start()
+        self.assertNotIn("gap", host.run(check).stderr)
+        min((host.journal / "archive").glob("records-*")).unlink()
+        self.assertIn("has a gap", host.run(check).stderr)
 
     def test_a_new_leader_finds_them_through_its_own_index(self):
         group = Group(RoomyHost(self, node) for node in (1, 2, 3))

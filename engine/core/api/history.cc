@@ -117,7 +117,7 @@ Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account ac
   while (lines.size() < count_max) {
     const auto left = static_cast<uint32_t>(count_max - lines.size());
     if (!reaches_beyond_ring(core, account, next_lsn)) {
-      const auto rest = book::read_history(core.store, core.tables, account, {next_lsn}, left);
+      auto rest = book::read_history(core.store, core.tables, account, {next_lsn}, left);
       // The ring may have moved on before the first record was read.
       if (!rest && rest.error().code != Code::overrun) return rest;
       if (rest && !reaches_beyond_ring(core, account, next_lsn)) {

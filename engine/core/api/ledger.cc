@@ -56,7 +56,10 @@ Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Un
   const auto found = api::find_payment(*core, refund.of, {}, until.timeout);
   if (found && found->record_held) return attempt({refund.of, refund.amount, *found});
   if (found || found.error().code == Code::payment_missing) return answer;
+  // Where the search has failed, payment_missing would deny a payment that may well exist.
+  const Code cause = found.error().code;
   Error refusal = answer.error();
+  if (cause != Code::not_served && cause != Code::past_missing) refusal.code = Code::overrun;
   refusal.detail += refusal.detail.empty() ? "" : ". ";
   refusal.detail += "The history could not be searched: " + found.error().message();
   return refusal;

@@ -2,10 +2,11 @@
 // it has left the window.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 
-#include <casbook/log.h>
+#include <casbook/book.h>
 
 #include "base/error.h"
 #include "base/quote.h"
@@ -45,6 +46,18 @@ inline bool has_paid(const LogRecord& record, const PaymentId& id) {
 // its time is never judged twice.
 inline bool may_be_late_duplicate(const PaymentInfo& use) {
   return !use.executed && use.refusal != Code::outcome_unknown && use.id.value.own_time_ms() < 0;
+}
+
+// A refund's content has the ID of its original, but not the position. So a request that names a
+// position would be answered with the replay of a refund of another payment with that ID.
+inline Result<Receipt> expect_refund_of(const Book& book, const PaymentInfo& original,
+                                        Result<Receipt> answer) {
+  if (!answer || !answer->replayed) return answer;
+  const auto sums = book.refunded(original);
+  if (!sums || std::ranges::any_of(*sums, [](Amount sum) { return sum != 0; })) return answer;
+  return base::error_of(Code::payment_conflict,
+                        "this ID has refunded another payment than the one at position " +
+                            std::to_string(original.position.value));
 }
 
 }  // namespace casbook::api

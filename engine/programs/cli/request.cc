@@ -2,6 +2,7 @@
 
 #include <casbook/remote_account.h>
 
+#include "api/payment_uses.h"
 #include "base/error.h"
 #include "base/ordinal.h"
 #include "cli/order.h"
@@ -58,8 +59,10 @@ Result<Receipt> Sender::refund(const Request& request) {
     const auto found = finder_.find_at(request.related, request.related_at);
     // A retry gets its first answer also when the original's record is gone.
     if (!found && !book_.lookup(request.payment.id())) return found.error();
-    if (found) asked.original = found->payment;
-    return session_.refund(asked, request.payment, until_);
+    if (!found) return session_.refund(asked, request.payment, until_);
+    asked.original = found->payment;
+    return api::expect_refund_of(book_, found->payment,
+                                 session_.refund(asked, request.payment, until_));
   }
   return with_original(finder_, book_, asked, [&](const Refund& refund) {
     return session_.refund(refund, request.payment, until_);

@@ -24,6 +24,10 @@ Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
   const auto use = has_position
                        ? api::expect_use(past.fetch(request.position), *id, request.position)
                        : past.find_payment(*id, must_stop);
+  const bool may_be_in_gap = !use && !has_position && use.error().code == Code::payment_missing &&
+                             past.unbroken().after != 0;
+  if (may_be_in_gap)
+    return base::error_of(Code::past_missing, use.error().detail + " may be in a gap");
   if (!use) return use.error();
   HistoryReply reply;
   const uint64_t lsn = use->position.lsn();
@@ -48,7 +52,7 @@ Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
   // The library's own cursors have no term, and are not kept.
   const Position cursor = request.position;
   if (cursor.term() != 0 && log::standing_of(core.store, cursor) == log::Standing::undone)
-    return base::error_of(Code::undone, "the cursor is not a position of this book's history");
+    return base::error_of(Code::bad_argument, "cursor: expected a position of this book's history");
   if (request.kind == HistoryKind::oldest_first)
     records.first = std::max(records.first, cursor.lsn() + 1);
   else if (cursor.lsn() != 0)
@@ -84,6 +88,15 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
   return HistoryReply{std::move(page->records), page->next, past.end()};
 }
 
+Error name_last_gap(Past& past, Error error) {
+  const std::vector<Gap> gaps = past.list_gaps();
+  if (gaps.empty() || gaps.back().behind_ms == 0) return error;
+  error.detail += error.detail.empty() ? "" : ". ";
+  error.detail += "The history on this host is complete after the time " +
+                  std::to_string(gaps.back().behind_ms) + " ms";
+  return error;
+}
+
 }  // namespace
 
 Result<HistoryReply> answer_request(const std::string& book, const std::string& directory,
@@ -94,10 +107,12 @@ Result<HistoryReply> answer_request(const std::string& book, const std::string& 
   auto past = Past::open(book, directory);
   if (!past) return past.error();
   if (request.book != api::BookMark::of(past->timeline().core())) return Code::book_moved;
-  if (request.kind == HistoryKind::payment) return answer_payment(*past, request, must_stop);
-  if (request.kind == HistoryKind::oldest_first || request.kind == HistoryKind::newest_first)
-    return answer_page(*past, request, must_stop);
-  return base::bad_argument("kind: expected 1 to 3");
+  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::newest_first)
+    return base::bad_argument("kind: expected 1 to 3");
+  auto reply = (request.kind == HistoryKind::payment ? answer_payment : answer_page)(*past, request,
+                                                                                     must_stop);
+  if (reply || reply.error().code != Code::past_missing) return reply;
+  return name_last_gap(*past, reply.error());
 }
 
 }  // namespace casbook::past

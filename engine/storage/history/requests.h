@@ -8,7 +8,7 @@
 namespace casbook::past {
 
 // The request is input. Blocks until the answer is complete, or soon after `must_stop` is true.
-// Errors: bad_argument, format_newer, book_moved, payment_missing, past_missing, undone,
+// Errors: bad_argument, format_newer, book_moved, payment_missing, past_missing,
 // wait_timeout, those of Past::open() and of reading.
 Result<api::HistoryReply> answer_request(const std::string& book, const std::string& directory,
                                          const api::HistoryRequest& request,

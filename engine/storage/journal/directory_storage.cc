@@ -151,7 +151,9 @@ Result<std::unique_ptr<DirectoryStorage>> DirectoryStorage::observe(const std::s
   std::error_code failure;
   const std::string absolute = fs::absolute(path, failure).string();
   if (path.empty() || failure) return no_directory(path, "expected a path");
-  if (!fs::is_directory(absolute, failure))
+  const bool is_directory = fs::is_directory(absolute, failure);
+  if (failure == std::errc::permission_denied) return no_directory(absolute, "permission denied");
+  if (!is_directory)
     return no_directory(absolute,
                         fs::exists(absolute, failure) ? "not a directory" : "no such directory");
   return std::unique_ptr<DirectoryStorage>(new DirectoryStorage(absolute));

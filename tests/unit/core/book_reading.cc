@@ -276,12 +276,15 @@ TEST_F(Reading, HistoryListsWhatTouchedTheAccountOldestFirst) {
   EXPECT_TRUE(must(book_.book.history(b_, {}, 0)).empty());
 }
 
-TEST_F(Reading, HistoryGoesAsFarAsTheRing) {
+TEST_F(Reading, HistorySaysWhenItReachesBeyondTheRing) {
   pay(a_, b_, 1);
   overrun_the_ring();
-  EXPECT_TRUE(must(book_.book.history(b_)).empty());
+  EXPECT_EQ(code_of(book_.book.history(b_)), Code::overrun);
+  EXPECT_TRUE(must(book_.book.history(book_.open("late"))).empty());
   pay(a_, b_, 2);
-  const auto lines = must(book_.book.history(b_));
+  const auto refused = book_.book.history(b_);
+  ASSERT_EQ(code_of(refused), Code::overrun);
+  const auto lines = must(book_.book.history(b_, {refused.error().position}));
   ASSERT_EQ(lines.size(), 1u);
   EXPECT_EQ(lines[0].change, 2);
   EXPECT_EQ(lines[0].available_after, 3);

@@ -5,6 +5,8 @@
 #include "api/book_impl.h"
 #include "base/quote.h"
 #include "book/accounts/payment_record.h"
+#include "book/ids/id_entry.h"
+#include "history/archive.h"
 #include "history/index/index.h"
 #include "shared/time_text.h"
 
@@ -56,9 +58,11 @@ class PaidBeforeCheck {
     std::erase_if(requests_, [this](const Request& request) {
       const PaymentId& id = request.payment.id();
       if (request.kind > PaymentKind::hold || id.value.own_time_ms() >= 0) return true;
-      // An ID that has left the window may be evicted at any moment.
+      // An ID that has left the window may be evicted at any moment. A refusal may be that of a
+      // late duplicate, and the user would then send the row again under a new ID.
       const auto answer = core_.ids.find(id);
-      return answer && answer->position > horizon_;
+      return answer && answer->position > horizon_ &&
+             (answer->code == 0 || answer->code == book::kCrossing);
     });
     return requests_;
   }
@@ -78,6 +82,7 @@ class PaidBeforeCheck {
         failure_ =
             paid_.put(describe_movement(paid.id, paid.kind, paid.related, book::postings_of(paid)),
                       {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
+        if (failure_ && is_message()) failure_ = paid_.put(paid.id.value.canonical().text(), {});
       }
       return static_cast<bool>(failure_);
     });
@@ -97,12 +102,28 @@ class PaidBeforeCheck {
       const auto paid =
           paid_.find(describe_movement(payment.id(), request.kind, request.related, postings));
       if (!paid) failure_ = paid.error();
+      if (paid && !*paid && is_message()) expect_unused(payment.id(), step);
       if (!paid || !*paid) continue;
       const auto [position, time_ms, unused] = **paid;
       return reject(step, "payment " + base::quoted(payment.id().value.text()) + " was paid at " +
                               format_time(static_cast<int64_t>(time_ms)) + " (position " +
                               std::to_string(position) + "), and its ID has left the window");
     }
+  }
+
+  // The IDs of a pain.001 count its transfers. Once the book has forgotten them, it cannot tell
+  // which transfers of a changed file it has paid under other numbers.
+  bool is_message() const { return !plan_.form.batches.empty(); }
+  void expect_unused(const PaymentId& id, const Step& step) {
+    const auto used = paid_.find(id.value.canonical().text());
+    if (!used) failure_ = used.error();
+    if (!used || !*used || !failure_) return;
+    failure_ = base::bad_argument(
+        "line " + std::to_string(step.rows[0].line) +
+        ": an earlier file with this MsgId paid another transfer as " +
+        base::quoted(id.value.text()) +
+        ", and its IDs have left the window. This run paid nothing. Put only the unpaid transfers "
+        "into a message with a new MsgId, or pass --paid-before pay to pay all of them");
   }
 
   void reject(Step& step, const std::string& why) {
@@ -137,8 +158,14 @@ Result<void> check_paid_before(Plan& plan, const Book& book, PaidBefore policy) 
   if (policy == PaidBefore::pay) return {};
   past::Timeline timeline(BookAccess::core_of(book));
   const auto opened = timeline.open(past::Timeline::Tail::omitted);
+  const bool has_forgotten = timeline.core().ids.age().peek_horizon() != 0;
+  if (opened && has_forgotten && !timeline.has({1, timeline.end().lsn()}) &&
+      !timeline.directory().empty() && past::is_archive_active(timeline.directory()))
+    plan.warnings.emplace_back(
+        "the history on this host has a gap, and rows that were paid in that "
+        "gap are not recognised. casbook journal verify lists the gaps");
   if (opened) return PaidBeforeCheck(plan, book, timeline).run(policy);
-  if (timeline.core().ids.age().peek_horizon() != 0)
+  if (has_forgotten)
     plan.warnings.push_back(
         "rows that were paid before the window are not recognised, because the "
         "history cannot be read: " +

@@ -4,6 +4,7 @@
 // for its payer may have no right to read the payee's.
 #include <boost/container/static_vector.hpp>
 
+#include "api/payment_uses.h"
 #include "book/postings.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
@@ -317,7 +318,9 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   // Without the original there is only the first answer to give again.
   if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
   // The loop must not wait for the daemon to search again.
-  return session.refund(refund, sent.payment, {.timeout = {}});
+  auto answer = session.refund(refund, sent.payment, {.timeout = {}});
+  if (!sent.position || !refund.original) return answer;
+  return api::expect_refund_of(call.file->book(), *refund.original, std::move(answer));
 }
 
 Result<Receipt> send_void(Session& session, const Instruction& sent) {

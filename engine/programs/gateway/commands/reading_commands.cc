@@ -23,6 +23,7 @@ struct Query {
   std::optional<int64_t> from_ms{};
   std::optional<int64_t> to_ms{};
   bool is_newest_first = false;
+  const char* since_keyword = "SINCE";
 };
 
 Result<void> take_after(Query& into, Words values) {
@@ -43,7 +44,9 @@ Result<void> take_group(Query& into, Words values) {
 
 Result<void> take_time(std::string_view field, std::string_view word,
                        std::optional<int64_t>& into) {
-  return parse_within(field, word, 0, INT64_MAX, into.emplace());
+  auto parsed = parse_within(field, word, 0, INT64_MAX, into.emplace());
+  if (*into == 0) into.reset();  // as in C and Python
+  return parsed;
 }
 
 Result<void> take_from(Query& into, Words values) {
@@ -53,7 +56,8 @@ Result<void> take_from(Query& into, Words values) {
 Result<void> take_to(Query& into, Words values) { return take_time("TO", values[0], into.to_ms); }
 
 Result<void> take_cursor(Query& into, Words values) {
-  return parse_position("CURSOR", values[0], into.since);
+  into.since_keyword = "CURSOR";
+  return parse_position(into.since_keyword, values[0], into.since);
 }
 
 Result<void> take_newest(Query& into, Words) {
@@ -86,8 +90,8 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
     return call.enter_to_read(query.after);
   if (query.since.value_or(Position{}).value != 0)
     return base::bad_argument(
-        "SINCE, CURSOR: expected a position of the group that owns the account, together with "
-        "GROUP " +
+        std::string(query.since_keyword) +
+        ": expected a position of the group that owns the account, together with GROUP " +
         std::to_string(slots_of(call.service)->head().group));
   // That position says nothing here; the leader has all that was answered.
   return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});

@@ -34,7 +34,8 @@ struct alignas(journal::kBlockBytes) RunBlock {
 static_assert(sizeof(RunBlock) == journal::kBlockBytes && offsetof(RunBlock, body) == 32);
 static_assert(std::has_unique_object_representations_v<RunBlock>);
 
-constexpr uint64_t kChunksInBlock = sizeof(RunBlock::body) / sizeof(Dates);
+constexpr uint64_t kChunksInBlock = 101;
+static_assert(kChunksInBlock * sizeof(Dates) <= sizeof(RunBlock::body));
 
 struct RunHeader {
   uint64_t magic = kRunMagic;

@@ -22,6 +22,7 @@ struct IndexEntry {
   IndexKey key = 0;
   uint64_t lsn = 0;
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): it misreads the generated comparison
   auto operator<=>(const IndexEntry&) const = default;
 };
 

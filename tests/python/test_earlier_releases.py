@@ -110,7 +110,9 @@ class Upgrade(Scene):
             return until(lambda: next((host for host in (first, second) if host.leads()), None))
 
         leader = restart_without_the_third()
-        refusal = until(lambda: [each for each in leader.ask(payment(LONG_ID), None) if each["outcome"] != "not_leader"])
+        still_starting = ("not_leader", "level_unavailable")
+        refusal = until(lambda: [each for each in leader.ask(payment(LONG_ID), None)
+                                 if each["outcome"] not in still_starting])
         self.assertEqual(refusal[0]["outcome"], "format_older")
         absent.start()
         until(lambda: group.leader().run(payment(LONG_ID), None).returncode == 0)

@@ -171,7 +171,7 @@ Result<void> resolve(Instruction& sent, PaymentKind kind) {
   Call& call = sent.call;
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
   const auto debit = std::ranges::find(sent.legs, Side::debit, &Instruction::Leg::side);
-  const auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
+  auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   if (!routed && !was_answered_before_joining(sent, kind)) return routed;
   if (!routed) sent.objection = routed.error();

@@ -1,7 +1,7 @@
-# What is on disk: the journal with its checkpoints, and the history that is read from them.
+# What is on disk: the journal with its checkpoints, the history that is read from them, and old payment IDs.
 
 find_package(TBB REQUIRED)
 pkg_check_modules(storage_libraries REQUIRED IMPORTED_TARGET liburing>=2.3 libzstd)
 
-casbook_add_layer(storage ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS journal history ON core
+casbook_add_layer(storage ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS journal history spill ON core
   PRIVATE PkgConfig::storage_libraries TBB::tbb)

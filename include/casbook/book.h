@@ -28,6 +28,9 @@ namespace casbook {
 
 class Session;
 
+// As a window: payment IDs never expire. A served book keeps the older ones on disk.
+constexpr std::chrono::milliseconds kWindowForever = std::chrono::days(73'200);
+
 // Everything is allocated at creation; casbook resize changes the limits later.
 struct CreateOptions {
   std::string directory = "/dev/shm";
@@ -35,7 +38,7 @@ struct CreateOptions {
   // Payment ids held within the window: numbers, UUIDs, ULIDs, and texts of up to 16 bytes. A
   // longer text counts as five. Unless payments_per_day says it.
   uint64_t payments = 100'000;
-  std::chrono::milliseconds window = std::chrono::hours(24);  // 1 s to 366 days
+  std::chrono::milliseconds window = std::chrono::hours(24);  // 1 s to 100 years, or kWindowForever
   uint64_t leases = 256;               // held at one time
   uint64_t ledgers = 64;
   uint32_t sessions = 64;              // at one time, over all processes; up to 1024

@@ -91,10 +91,14 @@ class Resize(Operation):
     name = "resize"
 
     def run(self, trial: Trial) -> None:
+        more = trial.step + 1
+        self.resize(trial, 2000 + 100 * more, 50000 + 5000 * more)
+
+    @staticmethod
+    def resize(trial: Trial, accounts_max: int, payments_max: int) -> None:
         deployment = trial.deployment
         more = trial.step + 1
-        accounts_max = 2000 + 100 * more
-        limits = (f"--accounts {accounts_max} --payments {50000 + 5000 * more} --leases {256 + 64 * more} "
+        limits = (f"--accounts {accounts_max} --payments {payments_max} --leases {256 + 64 * more} "
                   f"--holds {2000 + 500 * more} --ledgers {2 + more} --sessions 16 --records 1024")
         if deployment.is_cluster:
             trial.steadily(lambda: deployment.leader.run(f"resize till {limits}"))
@@ -108,6 +112,24 @@ class Resize(Operation):
         deployment.has_new_leader()
         deployment.has_free_space = True
         note_checkpoint(trial)
+
+
+class Spill(Resize):
+    """Leaves all payment IDs, ended holds and refunded sums on disk alone.
+
+    A table for one payment makes the daemon spill, and the next resize leaves out what was spilled.
+    """
+
+    name = "spill"
+    is_drawn = False  # the smallest table has no room for the IDs of many rounds
+
+    def run(self, trial: Trial) -> None:
+        self.resize(trial, 1999, 1)
+        for host in trial.deployment.hosts:
+            until(lambda: host.status()["payments_fill"] == 0, host.daemon.said)
+        super().run(trial)
+        for host in trial.deployment.hosts:
+            trial.scene.assertEqual(host.status()["payment_entries"], 0)
 
 
 class Backup(NamedTuple):
@@ -294,5 +316,5 @@ class Split(Move):
                    for entry in trial.model.log), "the move separated no accounts"
 
 
-OPERATIONS = {kind.name: kind() for kind in (Upgrade, Restart, Kill, Reboot, Resize, Restore, RestoreAgain,
+OPERATIONS = {kind.name: kind() for kind in (Upgrade, Restart, Kill, Reboot, Resize, Spill, Restore, RestoreAgain,
                                              RestoreUntil, Failover, Recover, Rejoin, Join, Move, Split)}

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <thread>
 
-#include <sys/socket.h>
-
 #include "arena/local_socket.h"
 #include "base/error.h"
 
@@ -14,29 +12,11 @@ namespace {
 
 constexpr std::chrono::milliseconds kHistoryRetryPause{10};
 
-// Any user can create a socket in /dev/shm, and a refund trusts the reply. So the peer must be
-// able to write the book anyway.
-Result<void> expect_trusted_peer(const arena::OsFile& socket, const std::string& book_path) {
-  ucred peer{};
-  socklen_t bytes = sizeof peer;
-  struct stat book;
-  if (getsockopt(socket.fd(), SOL_SOCKET, SO_PEERCRED, &peer, &bytes) != 0 ||
-      stat(book_path.c_str(), &book) != 0)
-    return arena::os_error(errno, "identify the daemon of", book_path);
-  if (peer.uid == 0 || peer.uid == book.st_uid || (book.st_mode & S_IWOTH) ||
-      (peer.gid == book.st_gid && (book.st_mode & S_IWGRP)))
-    return {};
-  return base::error_of(Code::foreign_file, arena::history_socket_path(book_path) +
-                                                " is served by user " + std::to_string(peer.uid) +
-                                                ", who may not write the book");
-}
-
 // Errors: backpressure if the daemon did not reply.
 Result<HistoryReply> exchange(const std::string& book_path, const HistoryRequest& request,
                               int64_t until_ns) {
-  const auto socket = arena::connect_to(arena::history_socket_path(book_path));
+  const auto socket = arena::connect_to_history_service(book_path);
   if (!socket) return socket.error();
-  if (auto trusted = expect_trusted_peer(*socket, book_path); !trusted) return trusted.error();
   HistoryReplyHead head;
   if (!arena::send_all(*socket, std::as_bytes(std::span(&request, 1)), until_ns) ||
       !arena::receive_all(*socket, std::as_writable_bytes(std::span(&head, 1)), until_ns))

@@ -95,7 +95,8 @@ Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   const book::HoldTable table(core->store, core->tables);
-  Result<book::Refunded> sums = book::refunded_in(table.find(book::HoldKey::of_refunds(payment)));
+  const auto cell = table.recall(book::HoldKey::of_refunds(payment));
+  Result<book::Refunded> sums = cell ? Result(book::refunded_in(*cell)) : cell.error();
   if (payment.position.value < table.refund_floor()) sums = book::refunds_forgotten();
   return api::read_in(*core, std::move(sums));
 }

@@ -6,6 +6,8 @@
 #include <random>
 
 #include "arena/attachment.h"
+#include "base/error.h"
+#include "base/window.h"
 #include "book/ids/window_fill.h"
 #include "book/layout.h"
 #include "commit/later_room.h"
@@ -22,8 +24,6 @@ using commit::kRecordBytesPlanned;
 
 namespace {
 
-constexpr int64_t kWindowMsMax = 366ll * 24 * 3'600'000;
-
 struct Range {
   const char* name;
   uint64_t value, min, max;
@@ -39,8 +39,8 @@ Result<void> check(const Range& range) {
 // Begun ones count, one at least: payments come in bursts.
 uint64_t days_of(std::chrono::milliseconds window) {
   constexpr int64_t kDayMs = 24 * 3'600'000;
-  return static_cast<uint64_t>(std::clamp<int64_t>(window.count(), 1, kWindowMsMax) + kDayMs - 1) /
-         kDayMs;
+  if (window > base::kShortWindowMax) return 1;  // the older IDs are on disk
+  return static_cast<uint64_t>(std::max<int64_t>(window.count(), 1) + kDayMs - 1) / kDayMs;
 }
 
 // Sized for a load of 25 % with buckets of 3 ids and of 40 % with those of 7, see
@@ -132,20 +132,20 @@ void plan_regions(arena::CreateRequest& request) {
 
 Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options,
                                         std::optional<uint64_t> hash_seed) {
-  const auto window = options.window.count();
-  const Range ranges[] = {
-      {"accounts", options.accounts, 1, kAccountsMax},
-      {"payments", options.payments, 1, kPaymentsMax},
-      {"payments_per_day", options.payments_per_day.value_or(1), 1,
-       kPaymentsMax / book::kLongIdWeight / days_of(options.window)},
-      {"leases", options.leases, 1, kLeasesMax},
-      {"holds", options.holds, 0, kHoldsMax},
-      {"ledgers", options.ledgers, 1, kLedgersMax},
-      {"sessions", options.sessions, 1, kSessionsMax},
-      {"records", options.records, 64, kRecordsMax},
-      {"window (ms)", static_cast<uint64_t>(std::max<int64_t>(window, 0)), 1000, kWindowMsMax}};
+  const Range ranges[] = {{"accounts", options.accounts, 1, kAccountsMax},
+                          {"payments", options.payments, 1, kPaymentsMax},
+                          {"payments_per_day", options.payments_per_day.value_or(1), 1,
+                           kPaymentsMax / book::kLongIdWeight / days_of(options.window)},
+                          {"leases", options.leases, 1, kLeasesMax},
+                          {"holds", options.holds, 0, kHoldsMax},
+                          {"ledgers", options.ledgers, 1, kLedgersMax},
+                          {"sessions", options.sessions, 1, kSessionsMax},
+                          {"records", options.records, 64, kRecordsMax}};
   for (const Range& range : ranges)
     if (auto ok = check(range); !ok) return ok.error();
+  if (!base::is_window(options.window))
+    return base::bad_argument("window (ms) " + std::to_string(options.window.count()) +
+                              ": expected " + base::kWindowsExpected);
   arena::CreateRequest request;
   request.directory = options.directory;
   request.name = name;

@@ -151,7 +151,11 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
       if (std::filesystem::is_socket(socket, ignored)) unlink(socket.c_str());
   }
   if (Result<void> looked = look_at(*path); !looked) return looked;
-  if (unlink(path->c_str()) == 0) return {};
+  if (unlink(path->c_str()) == 0) {
+    for (const std::string& filter : {id_filter_path(*path), new_id_filter_path(*path)})
+      unlink(filter.c_str());
+    return {};
+  }
   if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = *path};
   return os_error(errno, "cannot remove", *path);
 }

@@ -17,6 +17,7 @@
 
 #include <casbook/result.h>
 
+#include "arena/beside_book.h"
 #include "arena/layout.h"
 #include "arena/name_watch.h"
 #include "arena/os_file.h"
@@ -77,6 +78,7 @@ class Mapping {
   // Whether who opens the book by its name still finds this file.
   const NameWatch& name() const { return name_; }
   const FileIdentity& identity() const { return identity_; }
+  SharedMapping& id_filter() const { return id_filter_; }
 
  private:
   friend struct MappingAccess;  // create and attach, see mapping_access.h
@@ -89,6 +91,7 @@ class Mapping {
   FileIdentity identity_;
   uint64_t* fork_mark_ = nullptr;  // on a page that a forked child finds zeroed
   NameWatch name_;
+  mutable SharedMapping id_filter_;
   std::unique_ptr<Os> os_;
 };
 

@@ -104,11 +104,18 @@ bool send_all(const OsFile& socket, std::span<const std::byte> bytes, int64_t un
   return bytes.empty();
 }
 
-// The book's file is DIRECTORY/casbook.NAME.
-std::string history_socket_path(const std::string& book_path) {
-  const size_t file = book_path.rfind('/') + 1;
-  const size_t dot = std::min(book_path.find('.', file), book_path.size());
-  return book_path.substr(0, file) + ".casbook-history" + book_path.substr(dot);
+Result<OsFile> connect_to_history_service(const std::string& book_path) {
+  const std::string path = history_socket_path(book_path);
+  auto socket = connect_to(path);
+  if (!socket) return socket;
+  ucred peer{};
+  socklen_t bytes = sizeof peer;
+  if (getsockopt(socket->fd(), SOL_SOCKET, SO_PEERCRED, &peer, &bytes) != 0)
+    return os_error(errno, "identify the daemon of", book_path);
+  if (may_write_book(peer.uid, peer.gid, book_path)) return socket;
+  return base::error_of(
+      Code::foreign_file,
+      path + " is served by user " + std::to_string(peer.uid) + ", who may not write the book");
 }
 
 }  // namespace casbook::arena

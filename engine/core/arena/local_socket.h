@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "arena/beside_book.h"
 #include "arena/os_file.h"
 
 namespace casbook::arena {
@@ -22,7 +23,7 @@ size_t receive_some(const OsFile& socket, std::span<std::byte> into, int64_t unt
 bool receive_all(const OsFile& socket, std::span<std::byte> into, int64_t until_ns);
 bool send_all(const OsFile& socket, std::span<const std::byte> bytes, int64_t until_ns);
 
-// Returns the path at which a book's daemon answers questions about the history.
-std::string history_socket_path(const std::string& book_path);
+// Connects to history_socket_path(). Errors also: foreign_file if its user is not trusted.
+Result<OsFile> connect_to_history_service(const std::string& book_path);
 
 }  // namespace casbook::arena

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "base/window.h"
 #include "commit/later_room.h"
 #include "commit/payment_entries.h"
 
@@ -81,9 +82,8 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
   if (geometry.sessions == 0 || geometry.attachments == 0) return "the number of sessions is zero";
   if (geometry.id_buckets >= std::size(kIdBuckets))
     return "the table of payment IDs has an unknown layout";
-  constexpr uint64_t kWindowMsMin = 1000, kWindowMsMax = 366ull * 24 * 3600 * 1000;
-  if (geometry.window_ms < kWindowMsMin || geometry.window_ms > kWindowMsMax)
-    return "the window is not between 1 second and 366 days";
+  if (!base::is_window(std::chrono::milliseconds(geometry.window_ms)))
+    return "the window is not between 1 second and 100 years";
   if (geometry.block_bytes != kBlockBytesDefault) return "the block size is not supported";
   if (!holds(Region::log_slots, geometry.records, sizeof(LogSlot)) ||
       !holds(Region::record_index, geometry.records, sizeof(IndexSlot)))

@@ -1,6 +1,6 @@
 #include "cli/book_size.h"
 
-#include "base/duration.h"
+#include "base/window.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -10,11 +10,15 @@ std::string size_text(const BookStatus& status) {
 }
 
 std::string payments_text(const BookStatus& status) {
+  const std::string long_ids =
+      std::to_string(status.payments_max_long_ids) + " with IDs of more than 16 bytes";
+  if (status.window == kWindowForever)
+    return std::to_string(status.payments_max) + " in memory, or " + long_ids +
+           ", remembered forever";
   char rate[64];
   std::snprintf(rate, sizeof rate, "%.3g", status.payments_per_second_sustained);
-  return std::to_string(status.payments_max) + " in " + base::format_duration(status.window) +
-         ", " + rate + " per second, or " + std::to_string(status.payments_max_long_ids) +
-         " with IDs of more than 16 bytes";
+  return std::to_string(status.payments_max) + " in " + base::format_window(status.window) + ", " +
+         rate + " per second, or " + long_ids;
 }
 
 Json limits_of(const BookStatus& status, bool as_json) {
@@ -34,7 +38,7 @@ Json limits_of(const BookStatus& status, bool as_json) {
           {"accounts", status.accounts_max},
           {"payments", status.payments_max},
           {"payments_long_ids", status.payments_max_long_ids},
-          {"window", base::format_duration(status.window)},
+          {"window", base::format_window(status.window)},
           {"window_seconds", in_seconds(status.window)},
           {"holds", status.holds_max},
           {"payments_per_second_sustained", status.payments_per_second_sustained},

@@ -20,8 +20,8 @@ void format_arena(const HostPlan& plan, std::ostream& out) {
 directory = )"
       << toml_string(plan.arena_directory) << R"(
 accounts = 10000
-payments_per_day = 100000  # size it for the busiest day: a full book refuses payments
-window = "24h"             # how long a payment ID, the idempotency key, is remembered
+payments = 500000          # payment IDs in memory, at 191 bytes each; older ones move to disk
+window = "forever"         # how long a payment ID, the idempotency key, is remembered
 )";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"

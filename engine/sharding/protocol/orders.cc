@@ -20,6 +20,7 @@ std::optional<Result<Receipt>> find_answer(const api::Core& core, const PaymentI
   book::SlotCheck slots(core.store, core.tables);
   slots.begin();
   const book::IdAnswer answer = slots.recognise(core.ids, key, *found, content, content);
+  if (answer.code == book::kUnreadable) return book::spill_unreadable();
   Error refusal{.code = static_cast<Code>(answer.code),
                 .position = answer.position,
                 .time_ms = answer.time_ms};

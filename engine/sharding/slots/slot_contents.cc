@@ -1,10 +1,14 @@
 #include "slots/slot_contents.h"
 
+#include <map>
+
 #include "base/clock.h"
-#include "base/duration.h"
 #include "base/error.h"
+#include "base/window.h"
 #include "book/accounts/slot_check.h"
 #include "book/ids/id_entry.h"
+#include "book/spill/spill_state.h"
+#include "book/spill/spilled_entries.h"
 
 namespace casbook::book {
 
@@ -19,6 +23,21 @@ void visit_ids(const commit::CellImage& bucket, const commit::IdBucket& shape, V
     if (const uint64_t print = shape.print_at(bucket.value[kSummary], i);
         print != 0 && print != shape.print_mask())
       visit(i);
+}
+
+Error unplaced_ids(std::chrono::milliseconds window) {
+  if (window == kWindowForever)
+    return base::error_of(Code::payment_window_full,
+                          std::string(kUnplacedIds) +
+                              ", and its window is forever. Its slots can move only after all "
+                              "groups have been given a window that those IDs have left");
+  return base::error_of(
+      Code::payment_window_full,
+      std::string(kUnplacedIds) +
+          ", or from a time when its clock was wrong. Its slots can move once those IDs have "
+          "left the window of " +
+          base::format_window(window) +
+          ", normally about that long after it joined. The move then continues by itself");
 }
 
 }  // namespace
@@ -38,17 +57,14 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   if (!is_sound)
     return base::error_of(Code::damaged, "an account cannot be read. Run casbook fsck");
   bool knows_all = true;
-  changes_.visit(CellTable::payments,
-                 [&](uint64_t index) { knows_all &= load_bucket(index, head.placed, contents); });
-  const std::chrono::milliseconds window(store_.mapping().geometry().window_ms);
-  if (!knows_all)
-    return base::error_of(
-        Code::payment_window_full,
-        std::string(kUnplacedIds) +
-            ", or from a time when its clock was wrong. Its slots can move once those IDs have "
-            "left the window of " +
-            base::format_duration(window) +
-            ", normally about that long after it joined. The move then continues by itself");
+  int64_t gone_ms = 0;
+  changes_.visit(CellTable::payments, [&](uint64_t index) {
+    knows_all &= load_bucket(index, head.placed, contents, gone_ms);
+  });
+  const auto knows_spilled = knows_all ? load_spilled(head.placed, gone_ms, contents) : false;
+  if (!knows_spilled) return knows_spilled.error();
+  if (!*knows_spilled)
+    return unplaced_ids(std::chrono::milliseconds(store_.mapping().geometry().window_ms));
   // A hold that has ended since may have given its cell to another.
   if (changes_.since().value != 0 && age_.peek_horizon() > changes_.since().value)
     return base::error_of(Code::overrun,
@@ -88,43 +104,82 @@ void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
   crossings_.erase(index);
   if (index == 0 || !cell.is_hold() || !is_loaded(cell.account())) return;
   if (cell.payee_group() != 0) return void(crossings_.insert(index));
-  if (table.is_free(cell, age_.horizon())) return;
-  const HoldInfo hold = table.describe(cell, age_.now_ms());
-  contents.holds.push_back({.id = hold.id.value,
-                            .account = accounts_.id_at(cell.account()),
-                            .state = hold.state,
-                            .amount = hold.amount,
-                            .captured = hold.captured,
-                            .remaining_ms = hold.remaining.value_or(kHoldForever).count(),
-                            .placed_ms = hold.placed_ms,
-                            .ended_ms = hold.ended_ms,
-                            .code = hold.code,
-                            .content = cell.image.value[kHoldContent]});
+  if (!table.is_free(cell, age_.horizon())) contents.holds.push_back(describe_hold(cell));
 }
 
-bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& contents) const {
+MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
+  const HoldInfo hold =
+      HoldTable(store_, tables_, &writer_.executor()).describe(cell, age_.now_ms());
+  return {.id = hold.id.value,
+          .account = accounts_.id_at(cell.account()),
+          .state = hold.state,
+          .amount = hold.amount,
+          .captured = hold.captured,
+          .remaining_ms = hold.remaining.value_or(kHoldForever).count(),
+          .placed_ms = hold.placed_ms,
+          .ended_ms = hold.ended_ms,
+          .code = hold.code,
+          .content = cell.image.value[kHoldContent]};
+}
+
+bool SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const {
+  const int64_t date_ms = date_of(id.form, age_.date_ms() + kFutureToleranceMs);
+  if (id.answer.position <= age_.horizon() && date_ms < age_.horizon_date_ms()) {
+    contents.date_floor_ms = std::max(contents.date_floor_ms, date_ms);
+    return true;
+  }
+  if (id.answer.position <= placed) return false;
+  if (slots_[slot_in_content(id.answer.content)] && id.answer.code != kCrossing &&
+      id.answer.position > changes_.since().value && !base::mutated(base::Mutant::ids_left_behind))
+    contents.ids.push_back(id);
+  return true;
+}
+
+bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& contents,
+                             int64_t& gone_ms) const {
   const commit::IdBucket& shape = tables_.id_bucket();
   commit::CellImage bucket;
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
   const int64_t latest_ms = age_.date_ms() + kFutureToleranceMs;
-  int64_t& floor_ms = contents.date_floor_ms;
-  auto gone_ms = static_cast<int64_t>(bucket.value[kGone]);
+  const auto own_gone_ms = static_cast<int64_t>(bucket.value[kGone]);
   // Of a time when the clock was far ahead; judged as PaymentIds does, when a window has passed.
-  bool knows_all = gone_ms <= latest_ms || bucket.word_version[kGone] <= age_.horizon();
-  if (gone_ms > latest_ms) gone_ms = age_.horizon_date_ms() + kFutureToleranceMs;
-  floor_ms = std::max(floor_ms, gone_ms);
+  const bool is_ahead = own_gone_ms > latest_ms;
+  const uint64_t spilled = find_spilled_word(store_, tables_).load_relaxed();
+  bool knows_all = !is_ahead || spilled != 0 || bucket.word_version[kGone] <= age_.horizon();
+  gone_ms = std::max(gone_ms, is_ahead && spilled == 0 ? age_.horizon_date_ms() + kFutureToleranceMs
+                                                       : own_gone_ms);
   visit_ids(bucket, shape, [&](uint32_t entry) {
     const MovedId id{whole_form_of(bucket, entry, shape.entries), answer_of(bucket, entry)};
-    const int64_t date_ms = date_of(id.form, latest_ms);
-    if (id.answer.position <= age_.horizon() && date_ms < age_.horizon_date_ms())
-      floor_ms = std::max(floor_ms, date_ms);
-    else if (id.answer.position <= placed)
-      knows_all = false;
-    else if (slots_[slot_in_content(id.answer.content)] && id.answer.code != kCrossing &&
-             id.answer.position > changes_.since().value &&
-             !base::mutated(base::Mutant::ids_left_behind))
-      contents.ids.push_back(id);
+    if (id.answer.position > spilled) knows_all &= load_id(id, placed, contents);
   });
+  return knows_all;
+}
+
+Result<bool> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms,
+                                      SlotContents& contents) const {
+  const bool has_spilled = find_spilled_word(store_, tables_).load_relaxed() != 0;
+  SlotContents spilled;
+  std::multimap<uint64_t, MovedHold> holds;
+  bool knows_all = true;
+  const auto forgotten_ms =
+      visit_spilled(store_, changes_.since().value, [&](const SpillEntry& entry) {
+        if (entry.is_id()) {
+          knows_all &= load_id({entry.form(), answer_of(entry)}, placed, spilled);
+        } else if (const HoldCell cell = cell_of(entry); cell.is_hold() &&
+                                                         entry.position() > age_.horizon() &&
+                                                         is_loaded(cell.account())) {
+          holds.emplace(entry.position(), describe_hold(cell));
+        }
+      });
+  if (!forgotten_ms) return forgotten_ms.error();
+  // In a book that spills, GONE also covers the ids on disk, which move with their slots.
+  contents.date_floor_ms = std::max(
+      {contents.date_floor_ms, spilled.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms});
+  // They are older than what the tables have, and later contents overwrite earlier ones.
+  std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
+  contents.ids.insert(contents.ids.begin(), spilled.ids.begin(), spilled.ids.end());
+  for (auto& [position, hold] : holds) spilled.holds.push_back(std::move(hold));
+  contents.holds.insert(contents.holds.begin(), spilled.holds.begin(), spilled.holds.end());
   return knows_all;
 }
 

@@ -80,8 +80,12 @@ class SlotLoader {
   // False: it is damaged.
   bool load_account(uint32_t index, SlotContents& contents) const;
   void load_hold(uint32_t index, SlotContents& contents);
-  // False: it has an id that may be of these slots, and does not say so.
-  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents) const;
+  MovedHold describe_hold(const HoldCell& cell) const;
+  // This and the next two return false for an id that may be of these slots, and does not say so.
+  bool load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const;
+  // Precondition: the tables have been read, and `gone_ms` is the greatest GONE in them.
+  Result<bool> load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents) const;
+  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents, int64_t& gone_ms) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;

@@ -1,13 +1,19 @@
 #include "slots/slot_store.h"
 
+#include <thread>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/pay/pay.h"
 #include "book/pay/transit.h"
 
 namespace casbook::book {
 
 Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Planned>()>& plan) {
+  // A slot may bring more ids than the tables have room for, so the daemon gets time to spill.
+  constexpr std::chrono::milliseconds kSpillPause{5};
+  uint32_t pauses_left = 400;
   // Progress: another round follows a commit, this one's or another's on the same cells.
   for (;;) {
     ids_.keep_age(writer_, base::wall_clock_ms());
@@ -18,6 +24,10 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
     if (slots_.head().move != move_ || !state.is_moving || state.group == slots_.head().group)
       return base::error_of(Code::undone, "the slot move has already ended");
     const auto planned = plan();
+    if (!planned && planned.error().code == Code::backpressure && pauses_left-- > 0) {
+      std::this_thread::sleep_for(kSpillPause);
+      continue;
+    }
     if (!planned) return planned.error();
     if (*planned == Planned::nothing) return {};
     if (set_.entries().empty()) continue;
@@ -173,7 +183,7 @@ Result<SlotStore::Planned> SlotStore::plan_id(const MovedId& moved) {
   PaymentIds::Key key{.form = moved.form};
   ids_.hash_form(key);
   const auto planned = ids_.put(writer_.executor(), key, slots_.head().placed, moved.answer, set_);
-  if (planned == IdPlan::Kind::window_full) return Code::payment_window_full;
+  if (planned == IdPlan::Kind::window_full) return window_full(writer_, tables_);
   return Planned::last;
 }
 

@@ -2,15 +2,15 @@
 
 #include "api/core.h"
 #include "base/clock.h"
-#include "base/duration.h"
 #include "base/error.h"
+#include "base/window.h"
 
 namespace casbook::sharding {
 
 namespace {
 
 std::string describe_window(const Terms& terms) {
-  return base::format_duration(std::chrono::milliseconds(terms.window_ms));
+  return base::format_window(std::chrono::milliseconds(terms.window_ms));
 }
 
 std::string describe_level(const Terms& terms) {

@@ -60,8 +60,9 @@ struct Batch {
 class Replay {
  public:
   Replay(const commit::Store& store, const Storage& storage, std::vector<Segment> segments,
-         uint64_t from_lsn, uint64_t to_lsn)
+         uint64_t from_lsn, uint64_t to_lsn, const BeforeEntry& before_entry)
       : storage_(storage),
+        before_entry_(before_entry),
         reader_(storage, std::move(segments)),
         from_lsn_(from_lsn),
         to_lsn_(to_lsn),
@@ -80,6 +81,7 @@ class Replay {
   bool apply(const Batch& batch);
 
   const Storage& storage_;
+  const BeforeEntry& before_entry_;
   EntryReader reader_;
   const uint64_t from_lsn_, to_lsn_;
   const RebuiltCells cells_;
@@ -180,7 +182,10 @@ bool Replay::check(const Batch& batch) {
 bool Replay::apply(const Batch& batch) {
   const std::string source = storage_.describe();
   for (const Batch::Place& entry : batch.entries) {
-    if (auto applied = apply_run(run_of(batch, entry), cells_, source); !applied) {
+    const RecordRun run = run_of(batch, entry);
+    auto applied = before_entry_ ? before_entry_(std::as_bytes(run.words)) : Result<void>();
+    if (applied) applied = apply_run(run, cells_, source);
+    if (!applied) {
       pipeline_.fail(entry.header.index, applied.error());
       return false;
     }
@@ -203,10 +208,10 @@ Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> 
 }
 
 Result<Replayed> replay(const commit::Store& store, const Storage& storage, uint64_t journal_id,
-                        uint64_t from_lsn, uint64_t to_lsn) {
+                        uint64_t from_lsn, uint64_t to_lsn, const BeforeEntry& before_entry) {
   auto segments = list_segments(storage, journal_id, from_lsn);
   if (!segments) return segments.error();
-  return Replay(store, storage, std::move(*segments), from_lsn, to_lsn).run();
+  return Replay(store, storage, std::move(*segments), from_lsn, to_lsn, before_entry).run();
 }
 
 }  // namespace casbook::journal

@@ -2,6 +2,8 @@
 // records are then applied in order, each after the comparison that a follower makes.
 #pragma once
 
+#include <functional>
+
 #include "commit/store.h"
 #include "journal/entry_reader.h"
 
@@ -10,6 +12,10 @@ namespace casbook::journal {
 // `words`: one encoded record. Its changes into `store`, which nobody else sees. damaged: it is no
 // record, or names a cell that is not there. It compares nothing, and takes records in any order.
 Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> words);
+
+// Is called with the body of each entry while the cells have all earlier records. Its error ends
+// the replay.
+using BeforeEntry = std::function<Result<void>(std::span<const std::byte> body)>;
 
 struct Replayed {
   JournalEnd end;  // of the journal
@@ -24,6 +30,7 @@ struct Replayed {
 // are not looked at, and `end` is not told. `store` has all records before `from_lsn`. Errors:
 // damaged, also for a divergence (record_replay.h); those of the storage.
 Result<Replayed> replay(const commit::Store& store, const Storage& storage, uint64_t journal_id,
-                        uint64_t from_lsn, uint64_t to_lsn = UINT64_MAX);
+                        uint64_t from_lsn, uint64_t to_lsn = UINT64_MAX,
+                        const BeforeEntry& before_entry = {});
 
 }  // namespace casbook::journal

@@ -5,6 +5,8 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "book/accounts/slot_table.h"
+#include "book/spill/spill_state.h"
+#include "book/spill/spilled_entries.h"
 #include "commit/fresh_cells.h"
 
 namespace casbook::book {
@@ -77,7 +79,31 @@ HoldCell HoldTable::find(const HoldKey& key) const {
   return find(key, home);
 }
 
+Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home) const {
+  const HoldCell in_table = find(key, home);
+  if (in_table.index != 0) return in_table;
+  const uint64_t hash = hash_spilled_cell(key, store_.mapping().geometry().hash_seed);
+  const auto search = find_spilled(store_, {hash}, [&key](const SpillEntry& entry) {
+    return !entry.is_id() && HoldKey::of(cell_of(entry)) == key;
+  });
+  if (!search) return search.error();
+  if (search->entry.empty()) return in_table;
+  const HoldCell cell = cell_of(SpillEntry(search->entry.data()));
+  // A later hold with this ID may have been forgotten without reaching the disk.
+  const bool has_expired =
+      cell.is_hold() && cell.last_change() <= Age(store_, tables_).peek_horizon();
+  return has_expired ? in_table : cell;
+}
+
+Result<HoldCell> HoldTable::recall(const HoldKey& key) const {
+  HoldCell home;
+  return recall(key, home);
+}
+
 bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
+  if (cell.is_spillable() &&
+      cell.last_change() <= find_spilled_word(store_, tables_).load_relaxed())
+    return true;
   if (cell.state() == kRefundsState) return cell.image.value[kHoldKey] < refund_floor();
   if (cell.state() == kDecisionState) {
     const auto source = static_cast<uint32_t>(cell.image.value[kHoldKey]);

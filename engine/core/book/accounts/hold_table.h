@@ -40,6 +40,9 @@ enum HoldWord : uint32_t {
   kTickOrigin = 3,
   kDurableAge = 4,
   kHasLongIds = 5,  // see long_ids.h
+  kSpillBegun = 6,  // this one and the next two: see spill_state.h
+  kSpilled = 7,
+  kFirstSpill = 8,
 };
 // Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
 constexpr uint64_t kRefundsState = 5;
@@ -66,6 +69,8 @@ inline uint64_t hold_info(HoldState state, const ExternalId& id, uint32_t accoun
 
 // One cell as it was read.
 struct HoldCell {
+  static constexpr uint32_t kOnDisk = UINT32_MAX;
+
   uint32_t index = 0;  // 0: none
   commit::CellImage image;
 
@@ -75,6 +80,12 @@ struct HoldCell {
     return is_open() && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
   }
   bool is_hold() const { return state() != 0 && state() < kRefundsState; }
+  // Whether it has an ended hold or refunded sums, which can move to disk.
+  bool is_spillable() const { return (is_hold() && !is_open()) || state() == kRefundsState; }
+  // Returns the position of the last commit that changed what the cell holds.
+  uint64_t last_change() const {
+    return *std::max_element(image.word_version, image.word_version + kReach);
+  }
   // Of a hold that is a payment across groups; else 0.
   uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
   uint32_t account() const { return static_cast<uint32_t>(image.value[kHoldInfo] >> 32); }
@@ -110,6 +121,10 @@ class HoldTable {
   // Returns the cell that has the key, or none; and its home, as read before.
   HoldCell find(const HoldKey& key, HoldCell& home) const;
   HoldCell find(const HoldKey& key) const;
+  // As find(), but what was spilled is found too, with the index kOnDisk.
+  // Errors: spill_unreadable().
+  Result<HoldCell> recall(const HoldKey& key, HoldCell& home) const;
+  Result<HoldCell> recall(const HoldKey& key) const;
   // Returns whether a payment across groups is under way with this id. That may outlast the window.
   bool has_crossing(const PaymentId& id) const {
     return find(HoldKey::of_hold(id)).payee_group() != 0;

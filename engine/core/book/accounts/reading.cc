@@ -150,6 +150,7 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
     ids.make_key(id, key);
     answer = ids.find_in_slot(key, {*slot, head.placed});
   }
+  if (is_unreadable(answer)) return spill_unreadable();
   if (!answer && is_crossing) return PaymentInfo{.id = id, .refusal = Code::outcome_unknown};
   if (!answer) return Code::payment_missing;
   PaymentInfo info;

@@ -9,6 +9,7 @@
 #include "book/accounts/slot_table.h"
 #include "book/ids/id_entry.h"
 #include "book/ids/payment_ids.h"
+#include "book/spill/spill_state.h"
 #include "commit/fresh_cells.h"
 #include "log/incarnations.h"
 
@@ -55,6 +56,7 @@ class CarryOver {
   const Tables old_, new_;
   const PaymentIds ids_;  // of `to`
   commit::Executor executor_;
+  const SpillState spill_ = read_spill_state(from_, old_);
   // Of the new book, whose window may be another.
   int64_t date_ms_ = 0, horizon_date_ms_ = 0;
   uint64_t horizon_ = 0;
@@ -161,7 +163,8 @@ Result<void> CarryOver::carry_bucket(Unit unit, bool takes_expired) {
                       .answer = bucket.value[answer_word],
                       .content = bucket.value[word_of(i, kIdContent)],
                       .position = bucket.word_version[answer_word]};
-    if (has_expired(id) != takes_expired || enter_id(id)) continue;
+    if (has_expired(id) != takes_expired) continue;
+    if (id.position > spill_.spilled && enter_id(id)) continue;
     if (!takes_expired)
       return base::bad_argument(
           "payments: the limit is too small for the payment IDs in the window");
@@ -178,7 +181,7 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
   if (gone == 0) return {};
   const uint64_t version = bucket.word_version[kGone];
   // Of a time when the clock was far ahead; judged as PaymentIds does.
-  if (static_cast<int64_t>(gone) > date_ms_ + kFutureToleranceMs) {
+  if (spill_.spilled == 0 && static_cast<int64_t>(gone) > date_ms_ + kFutureToleranceMs) {
     if (version > horizon_)
       return base::error_of(
           Code::payment_window_full,
@@ -192,6 +195,8 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
 }
 
 bool CarryOver::has_expired(const StoredId& id) const {
+  if (id.position <= spill_.spilled) return true;
+  if (spill_.first != 0 && id.position > spill_.first) return false;
   const int64_t date = date_of(id.form, date_ms_ + kFutureToleranceMs);
   if (id.position <= horizon_) return date < horizon_date_ms_;
   return id.position < first_tick_ && std::max(answer_time(id.answer), date) < former_horizon_ms_;

@@ -4,7 +4,8 @@
 //
 // Ids that are inside the window find room, or it fails; one that has left it is taken along
 // where its home has room. GONE (payment_ids.h) is of a bucket, and the ids of one come
-// into others: each gets the newest of all, which is as old as the window.
+// into others: each gets the newest of all, which is as old as the window. What has been spilled
+// stays on disk, and is not entered.
 #pragma once
 
 #include <optional>

@@ -10,7 +10,9 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/window.h"
 #include "book/accounts/hold_table.h"
+#include "book/spill/spill_state.h"
 #include "log/durable.h"
 
 namespace casbook::book {
@@ -102,6 +104,7 @@ void Age::note_seen(uint64_t tick, int64_t at_ns) const {
 void Age::look(const CellImage& book, int64_t age_ms, int64_t date_ms) {
   date_ms_ = book.word_version[kDate] == 0 ? date_ms : age_ms + offset_of(book.value[kDate]);
   horizon_ = std::max(horizon_, horizon_of(book, age_ms));
+  expiry_horizon_ = limit_expiry(horizon_);
   former_ = {};
   if (horizon_ != 0 || book.value[kFormerHorizon] == 0) return;
   former_ = {UINT64_MAX, static_cast<int64_t>(book.value[kFormerHorizon])};
@@ -113,10 +116,17 @@ void Age::look(const CellImage& book, int64_t age_ms, int64_t date_ms) {
 // The newest mark that is older than the window.
 uint64_t Age::horizon_of(const CellImage& book, int64_t age_ms) const {
   uint64_t horizon = 0;
+  if (window_ms_ == kWindowForever.count()) return horizon;
   for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
     if (age_ms - static_cast<int64_t>(book.value[i]) > window_ms_)
       horizon = std::max(horizon, book.word_version[i]);
   return horizon;
+}
+
+// The horizon was read before. If no spill has begun by now, the first one will go beyond it.
+uint64_t Age::limit_expiry(uint64_t horizon) const {
+  const uint64_t first_spill = horizon == 0 ? 0 : read_spill_state(store_, tables_).first;
+  return first_spill == 0 ? horizon : std::min(horizon, first_spill);
 }
 
 void Age::tick(log::LogWriter& writer, HostClock clock) {

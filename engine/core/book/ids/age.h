@@ -77,6 +77,9 @@ class Age {
   int64_t durable_ms() const;
   // Everything up to this position is older than the window, as of the last look.
   uint64_t horizon() const { return horizon_; }
+  // IDs up to this position may be evicted because they have expired. Once a book spills, later
+  // ones go to disk first, so that a run knows the date of every ID that is missing from it.
+  uint64_t expiry_horizon() const { return expiry_horizon_; }
   // The date that the book expects now, as of the last look: the wall clock may be off.
   int64_t date_ms() const { return date_ms_; }
   // Ids dated before this may be evicted.
@@ -92,12 +95,14 @@ class Age {
   // before the first tick. And horizon(), as of now.
   int64_t clock_ahead_ms(int64_t date_ms) const;
   uint64_t peek_horizon() const;
+  uint64_t peek_expiry_horizon() const { return limit_expiry(peek_horizon()); }
 
  private:
   enum class Cause { tick, resume, resume_by_origin };
 
   int64_t peek(commit::CellImage& book) const;
   uint64_t horizon_of(const commit::CellImage& book, int64_t age_ms) const;
+  uint64_t limit_expiry(uint64_t horizon) const;
   int64_t passed_ms(uint64_t tick) const;
   void note_seen(uint64_t tick, int64_t at_ns) const;
   void look(const commit::CellImage& book, int64_t age_ms, int64_t date_ms);
@@ -116,6 +121,7 @@ class Age {
   const int64_t window_ms_, tick_ms_;
   int64_t looked_ms_ = INT64_MIN / 2, date_ms_ = 0;
   uint64_t horizon_ = 0;
+  uint64_t expiry_horizon_ = 0;
   struct {
     uint64_t first_tick = 0;
     int64_t horizon_ms = 0;

@@ -1,6 +1,7 @@
 // An id in the form by which the table of payment ids keeps and compares it.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -36,6 +37,10 @@ struct IdForm {
   void take_older(const ExternalId& id);
 
   bool is_long() const { return bytes > 16; }
+  bool is_same(const IdForm& other) const {
+    return kind == other.kind && bytes == other.bytes &&
+           std::equal(words.begin(), words.begin() + (is_long() ? 5 : 2), other.words.begin());
+  }
   // As ExternalId::own_time_ms() of what was sent: -1 where that carries none.
   int64_t own_time_ms() const {
     const base::IdBits bits{words[1], words[0]};

@@ -55,6 +55,7 @@ struct HomeRoom {
 struct IdClocks {
   const Age& age;
   int64_t now_ms;
+  uint64_t spilled;  // everything up to this position is on disk
 };
 
 // Tells a print that is equal by chance, as in one full bucket of 70, from the id itself.
@@ -70,12 +71,13 @@ struct IdClocks {
 // Finds an entry that may be evicted by itself: it does not go on in another, and its date is not
 // in doubt. Raises GONE to that date.
 [[gnu::always_inline]] inline bool find_expired(commit::Cell& bucket, const commit::IdBucket& shape,
-                                                const Age& age, HomeRoom& room) {
-  const uint64_t horizon = age.horizon();
+                                                const IdClocks& clocks, HomeRoom& room) {
+  const uint64_t horizon = std::max(clocks.age.expiry_horizon(), clocks.spilled);
   const auto next = [&](uint32_t entry) { return entry + 1 < shape.entries ? entry + 1 : 0; };
   for (uint32_t left = shape.entries; left > 0; --left, room.entry = next(room.entry)) {
     const commit::Word* const words = &bucket.word(word_of(room.entry, 0));
-    if (words[kIdAnswer].hi.load_relaxed() > horizon) continue;
+    const uint64_t position = words[kIdAnswer].hi.load_relaxed();
+    if (position > horizon) continue;
     const uint64_t answer = words[kIdAnswer].lo.load_relaxed();
     // The answer of a continuation is 0.
     if (answer == 0 || answer & (kContinuationMask | kUndated)) continue;
@@ -84,7 +86,7 @@ struct IdClocks {
     const IdForm form{.words = {words[kIdLow].lo.load_relaxed(), words[kIdHigh].lo.load_relaxed()},
                       .kind = kind};
     const int64_t date = form.own_time_ms();
-    if (date >= age.horizon_date_ms()) continue;
+    if (position > clocks.spilled && date >= clocks.age.horizon_date_ms()) continue;
     if (date >= 0) room.gone_after = std::max(room.gone_after, static_cast<uint64_t>(date));
     return true;
   }
@@ -92,13 +94,13 @@ struct IdClocks {
 }
 
 // Finds the two entries of an expired ID that has more than 16 bytes. Such an ID has no date.
-inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shape, const Age& age,
-                              HomeRoom& room) {
+inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shape,
+                              const IdClocks& clocks, HomeRoom& room) {
+  const uint64_t horizon = std::max(clocks.age.expiry_horizon(), clocks.spilled);
   for (uint32_t entry = 0; entry < shape.entries; ++entry) {
     const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
     const auto rest = static_cast<uint32_t>(answer.lo.load_relaxed() & kContinuationMask) - 1;
-    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > age.horizon())
-      continue;
+    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > horizon) continue;
     room.entry = entry;
     room.rest_entry = rest;
     return true;
@@ -106,8 +108,8 @@ inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shap
   return false;
 }
 
-inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& shape, const Age& age,
-                               HomeRoom& room) {
+inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& shape,
+                               const IdClocks& clocks, HomeRoom& room) {
   const uint32_t free = shape.first_free(room.prints);
   const uint32_t next_free =
       free < shape.entries ? shape.first_free(shape.with_print(room.prints, free, 1)) : free;
@@ -116,14 +118,14 @@ inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& sha
     room.rest_entry = next_free;
     return true;
   }
-  if (find_expired_pair(bucket, shape, age, room)) return true;
+  if (find_expired_pair(bucket, shape, clocks, room)) return true;
   room.rest_entry = free;
   if (free == shape.entries) {
-    if (!find_expired(bucket, shape, age, room)) return false;
+    if (!find_expired(bucket, shape, clocks, room)) return false;
     room.rest_entry = room.entry;
     room.entry = (room.entry + 1) % shape.entries;
   }
-  return find_expired(bucket, shape, age, room) && room.entry != room.rest_entry;
+  return find_expired(bucket, shape, clocks, room) && room.entry != room.rest_entry;
 }
 
 // Finds room for a new id, which takes two entries if `kIsLong`. False: its home is locked, may
@@ -147,14 +149,27 @@ template <bool kIsLong = false>
                    own > clocks.now_ms + kFutureToleranceMs)) [[unlikely]]
     return false;
   if constexpr (kIsLong) {
-    if (!choose_two_entries(bucket, shape, clocks.age, room)) return false;
+    if (!choose_two_entries(bucket, shape, clocks, room)) return false;
   } else if (shape.has(room.prints, 0)) {
     room.entry = shape.first_free(room.prints);
-  } else if (!find_expired(bucket, shape, clocks.age, room)) {
+  } else if (!find_expired(bucket, shape, clocks, room)) {
     return false;
   }
   base::acquire_fence();  // [lock]
   return bucket.state.load_relaxed() == room.version;
+}
+
+// The same, and false also if the id may be on disk. That is asked after the bucket was read.
+template <bool kIsLong = false>
+[[gnu::always_inline]] inline bool find_room_for_new_id(commit::Cell& bucket,
+                                                        const commit::IdBucket& shape,
+                                                        const PaymentIds::Key& key,
+                                                        const PaymentIds& ids, int64_t now_ms,
+                                                        HomeRoom& room) {
+  const SpillView& disk = ids.spill_view();
+  return find_room_at_home<kIsLong>(bucket, shape, key, {ids.age(), now_ms, disk.spilled()},
+                                    room) &&
+         disk.rules_out({key.hash, &key.form, static_cast<int64_t>(room.gone)});
 }
 
 }  // namespace casbook::book

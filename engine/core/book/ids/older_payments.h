@@ -25,6 +25,12 @@ class OlderPayments {
   }
   // Whether plan() and insert() have nothing to do for an id that has one form.
   bool is_over() const { return forms_ == kNoneOlder; }
+  // Notes in the book whether it has such forms, unless that is known. Returns false if the commit
+  // failed.
+  bool settle_forms(int64_t now_ms) {
+    look_for_forms(now_ms);
+    return forms_ != kNotLooked;
+  }
   // After everything else is in `set`.
   void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) {
     if (has_entry_) [[unlikely]]

@@ -7,6 +7,7 @@
 #include "base/older_ids.h"
 #include "book/ids/id_entry.h"
 #include "book/ids/id_home.h"
+#include "book/spill/spilled_entries.h"
 
 namespace casbook::book {
 
@@ -55,7 +56,8 @@ PaymentIds::PaymentIds(const commit::Store& store, const Tables& tables)
       seed_(store.mapping().geometry().hash_seed),
       bucket_(tables.id_bucket()),
       continuation_(bucket_.print_mask()),
-      age_(store, tables) {}
+      age_(store, tables),
+      spill_view_(store, tables) {}
 
 void PaymentIds::make_key(const PaymentId& id, Key& key) const {
   key.is_apart_in_older = key.form.take(id.value);
@@ -97,24 +99,42 @@ std::optional<IdAnswer> PaymentIds::find(const PaymentId& id) const {
 
 std::optional<IdAnswer> PaymentIds::find(const Key& key) const {
   CellImage image;
+  int64_t gone_ms = 0;
   for (uint32_t k = 0; k < kIdChainMax; ++k) {
     commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
+    gone_ms = std::max(gone_ms, static_cast<int64_t>(image.value[kGone]));
     const uint32_t entry = find_entry(image, key, bucket_);
-    if (entry != kNoEntry) return answer_of(image, entry);
+    if (entry != kNoEntry) return complete_from_disk(key, gone_ms, answer_of(image, entry)).answer;
     if (image.value[kOver] == 0) break;
   }
-  return std::nullopt;
+  return complete_from_disk(key, gone_ms, std::nullopt).answer;
+}
+
+PaymentIds::DiskAnswer PaymentIds::complete_from_disk(const Key& key, int64_t gone_ms,
+                                                      std::optional<IdAnswer> in_table,
+                                                      std::optional<IdScope> scope) const {
+  // A crossing's final answer is a new entry if its first one could not be reached at that time.
+  if ((in_table && in_table->code != kCrossing) || spill_view_.load_spilled() == 0)
+    return {in_table};
+  const auto is_wanted = [&](const SpillEntry& entry) {
+    return entry.is_id() && entry.form().is_same(key.form) &&
+           (in_table ? entry.position() > in_table->position && entry.content() == in_table->content
+                     : !scope || scope->has(answer_of(entry)));
+  };
+  const auto search = find_spilled(store_, {key.hash, &key.form, gone_ms}, is_wanted);
+  if (!search) return {IdAnswer{.code = kUnreadable}};
+  if (search->entry.empty()) return {in_table, search->forgotten_ms};
+  return {answer_of(SpillEntry(search->entry.data()))};
 }
 
 std::optional<PaymentIds::Location> PaymentIds::locate(const Key& key, IdScope scope,
-                                                       CellImage& image) const {
+                                                       CellImage& image, int64_t& gone_ms) const {
   for (uint32_t k = 0; k < kIdChainMax; ++k) {
     commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
+    gone_ms = std::max(gone_ms, static_cast<int64_t>(image.value[kGone]));
     for (uint32_t i = 0; i < bucket_.entries; ++i) {
       if (bucket_.print_at(image.value[kSummary], i) != key.fingerprint) continue;
-      const IdAnswer answer = answer_of(image, i);
-      if (holds(image, i, key.form, bucket_.entries) && answer.position > scope.placed &&
-          (slot_in_content(answer.content) == scope.slot) != scope.is_inverse)
+      if (holds(image, i, key.form, bucket_.entries) && scope.has(answer_of(image, i)))
         return Location{k, i};
     }
     if (image.value[kOver] == 0) break;
@@ -124,14 +144,17 @@ std::optional<PaymentIds::Location> PaymentIds::locate(const Key& key, IdScope s
 
 std::optional<IdAnswer> PaymentIds::find_in_slot(const Key& key, IdScope scope) const {
   CellImage image;
-  const auto found = locate(key, scope, image);
-  return found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
+  int64_t gone_ms = 0;
+  const auto found = locate(key, scope, image, gone_ms);
+  const auto in_table = found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
+  return complete_from_disk(key, gone_ms, in_table, scope).answer;
 }
 
 IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_t placed,
                              const IdAnswer& answer, commit::WriteSet& set) {
   CellImage image;
-  const auto found = locate(key, {slot_in_content(answer.content), placed}, image);
+  int64_t gone_ms = 0;
+  const auto found = locate(key, {slot_in_content(answer.content), placed}, image, gone_ms);
   if (!found) {
     takes_any_ = true;
     const IdPlan::Kind planned = plan_slow(executor, key, answer.time_ms, set).kind;
@@ -190,7 +213,7 @@ bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   const Unit unit = tables_.payments(key.home);
   HomeRoom room{.entry = last_entry_};
   if (key.form.is_long() ||
-      !find_room_at_home(store_.cell(unit), bucket_, key, {age_, now_ms}, room))
+      !find_room_for_new_id(store_.cell(unit), bucket_, key, *this, now_ms, room))
     return false;
   last_entry_ = room.entry;
   target_ = {.unit = unit,
@@ -220,8 +243,21 @@ class PaymentIds::SlowPlan {
         own_ms_(ids.takes_any_ ? -1 : key.form.own_time_ms()),
         needed_(key.form.is_long() ? 2 : 1) {}
 
-  // 1. Reads every bucket that may hold the id. Returns the id's answer if one of them has it.
+  // 1. Returns the id's answer if a bucket or a run has it.
   std::optional<IdAnswer> look_up() {
+    const bool was_ruled_out = base::mutated(Mutant::spill_read_first) && is_ruled_out(0);
+    const std::optional<IdAnswer> in_table = look_up_in_table();
+    if (ids_.takes_any_ || was_ruled_out) return in_table;
+    int64_t gone_ms = 0;
+    for (const CellImage& head : std::span(heads_, in_table ? read_ + 1 : read_))
+      gone_ms = std::max(gone_ms, static_cast<int64_t>(head.value[kGone]));
+    if (!in_table && is_ruled_out(gone_ms)) return std::nullopt;
+    const DiskAnswer found = ids_.complete_from_disk(key_, gone_ms, in_table);
+    forgotten_ms_ = found.forgotten_ms;
+    return found.answer;
+  }
+
+  std::optional<IdAnswer> look_up_in_table() {
     do {
       read_bucket(read_, kEntries);
       if (bucket_.has(heads_[read_].value[kSummary], key_.fingerprint) && !ids_.takes_any_) {
@@ -290,8 +326,9 @@ class PaymentIds::SlowPlan {
     for (uint32_t i = 0; i < needed_; ++i)
       if (evicts_[i]) evict(head, room_[i], target);
     const uint64_t over = head.value[kOver];
-    target.clears_over = over != 0 && ids_.has_expired(head.word_version[kOver]) &&
-                         static_cast<int64_t>(over) < ids_.age_.horizon_date_ms();
+    target.clears_over = over != 0 && (head.word_version[kOver] <= ids_.spill_view_.spilled() ||
+                                       (head.word_version[kOver] <= ids_.age_.expiry_horizon() &&
+                                        static_cast<int64_t>(over) < ids_.age_.horizon_date_ms()));
     if (target.clears_over && !base::mutated(Mutant::ids_over_cleared_plain))
       target.gone = std::max(target.gone, over);
   }
@@ -304,13 +341,19 @@ class PaymentIds::SlowPlan {
     is_whole_[k] = words == bucket_.words;
   }
 
+  bool is_ruled_out(int64_t gone_ms) const {
+    return ids_.spill_view_.rules_out({key_.hash, &key_.form, gone_ms});
+  }
+
   bool is_gone(uint32_t k) const {
     auto gone = static_cast<int64_t>(heads_[k].value[kGone]);
     // Of a time when the clock was far ahead. What went since then has an ordinary date, or one
     // that is refused as of the future.
     if (gone > ids_.latest_date_ms() && ids_.has_expired(heads_[k].word_version[kGone]))
       gone = ids_.age_.horizon_date_ms() + kFutureToleranceMs;
-    return own_ms_ >= 0 && own_ms_ <= gone && !base::mutated(Mutant::ids_gone_unseen);
+    if (own_ms_ < 0 || own_ms_ > gone || base::mutated(Mutant::ids_gone_unseen)) return false;
+    // What was evicted from a book that spills is on disk, unless it has left the window.
+    return ids_.spill_view_.load_spilled() == 0 || own_ms_ <= forgotten_ms_;
   }
 
   uint64_t print_at(uint32_t k, uint32_t entry) const {
@@ -325,7 +368,8 @@ class PaymentIds::SlowPlan {
       return answered < now_ms_ - (age.date_ms() - age.horizon_date_ms());
     const uint64_t position = heads_[k].word_version[word_of(entry, kIdAnswer)];
     const int64_t date = date_of(form_of(heads_[k], entry), ids_.latest_date_ms());
-    if (ids_.has_expired(position)) return date < 0 || date < age.horizon_date_ms();
+    if (position <= ids_.spill_view_.spilled()) return true;
+    if (position <= age.expiry_horizon()) return date < 0 || date < age.horizon_date_ms();
     return age.was_expired(position, std::max(answered, date));
   }
 
@@ -377,10 +421,12 @@ class PaymentIds::SlowPlan {
   uint32_t room_[2] = {kNoEntry, kNoEntry};
   bool evicts_[2] = {false, false};
   bool has_raced_ = false;
+  int64_t forgotten_ms_ = -1;  // SpillSearch::forgotten_ms
 };
 
 IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
                              commit::WriteSet& set) {
+  spill_view_.refresh();
   SlowPlan plan(*this, executor, key, now_ms);
   if (const auto answer = plan.look_up()) return {IdPlan::Kind::found, *answer};
   if (const auto kind = plan.judge_date(); kind != IdPlan::Kind::fresh) return {kind, {}};

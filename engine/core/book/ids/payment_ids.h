@@ -13,6 +13,9 @@
 // when its own date is. A dated id that is not newer than GONE of a bucket that it has to read is
 // refused, whatever any clock says: it executes at most once, for ever. An id without a date keeps
 // the promise for the window.
+//
+// An id is also evicted once it has been spilled (book/spill/spill_state.h). Every look-up reads
+// the buckets first and the runs on disk second. GONE then only says that the runs must be asked.
 #pragma once
 
 #include <optional>
@@ -22,6 +25,7 @@
 #include "book/ids/age.h"
 #include "book/ids/id_form.h"
 #include "book/layout.h"
+#include "book/spill/spill_view.h"
 #include "commit/read.h"
 #include "commit/write_set.h"
 #include "log/log_writer.h"
@@ -30,6 +34,8 @@ namespace casbook::book {
 
 // In place of an answer, while the payee's group is being asked: crossings.h.
 constexpr auto kCrossing = static_cast<uint8_t>(Code::outcome_unknown);
+// In place of an answer that may be in a run which cannot be read. It is never stored.
+constexpr auto kUnreadable = static_cast<uint8_t>(Code::backpressure);
 
 // What stands under an id: 0 for executed, else the number of a recorded refusal.
 struct IdAnswer {
@@ -39,6 +45,9 @@ struct IdAnswer {
   uint64_t content = 0;
 };
 IdAnswer answer_of(const commit::CellImage& bucket, uint32_t entry);
+inline bool is_unreadable(const std::optional<IdAnswer>& answer) {
+  return answer && answer->code == kUnreadable;
+}
 
 // In a cluster the content of an entry says a slot, if it stands after the position `placed`.
 constexpr uint32_t kContentSlotShift = 50;
@@ -47,6 +56,10 @@ struct IdScope {
   uint32_t slot;
   uint64_t placed;
   bool is_inverse = false;  // any slot but that one
+
+  bool has(const IdAnswer& answer) const {
+    return answer.position > placed && (slot_in_content(answer.content) == slot) != is_inverse;
+  }
 };
 
 struct IdPlan {
@@ -95,7 +108,7 @@ class PaymentIds {
   IdPlan::Kind put(commit::Executor& executor, const Key& key, uint64_t placed,
                    const IdAnswer& answer, commit::WriteSet& set);
 
-  // Without a session; writes nothing.
+  // Without a session; writes nothing. The answer may be kUnreadable.
   std::optional<IdAnswer> find_in_slot(const Key& key, IdScope scope) const;
   std::optional<IdAnswer> find(const PaymentId& id) const;
   std::optional<IdAnswer> find(const Key& key) const;
@@ -110,6 +123,7 @@ class PaymentIds {
   uint32_t last_entry() const { return last_entry_; }
   void note_entry(uint32_t entry) { last_entry_ = entry; }
   const Age& age() const { return age_; }
+  const SpillView& spill_view() const { return spill_view_; }
 
   // What is wrong in the bucket at `unit`, whose image this is; empty: nothing.
   std::string first_damage(const commit::CellImage& bucket, Unit unit) const;
@@ -125,7 +139,16 @@ class PaymentIds {
   struct Location {
     uint32_t k, entry;
   };
-  std::optional<Location> locate(const Key& key, IdScope scope, commit::CellImage& image) const;
+  // Raises `gone_ms` to the GONE of each bucket that it reads.
+  std::optional<Location> locate(const Key& key, IdScope scope, commit::CellImage& image,
+                                 int64_t& gone_ms) const;
+  struct DiskAnswer {
+    std::optional<IdAnswer> answer;
+    int64_t forgotten_ms = -1;
+  };
+  // `in_table` is what the buckets had, which were read before.
+  DiskAnswer complete_from_disk(const Key& key, int64_t gone_ms, std::optional<IdAnswer> in_table,
+                                std::optional<IdScope> scope = {}) const;
   bool is_from_future(int64_t own_ms, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
   bool plan_common(const Key& key, int64_t now_ms);
@@ -141,6 +164,7 @@ class PaymentIds {
   const uint64_t continuation_;  // the print of an entry that goes on from another
   uint32_t last_entry_ = 0;
   Age age_;
+  SpillView spill_view_;
 
   const commit::WriteSet* earlier_ = nullptr;  // within plan_behind()
   bool takes_any_ = false;                     // within put()

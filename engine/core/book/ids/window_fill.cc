@@ -5,12 +5,14 @@
 
 #include "base/clock.h"
 #include "book/ids/payment_ids.h"
+#include "book/spill/spill_state.h"
 
 namespace casbook::book {
 
 namespace {
 
 constexpr uint64_t kSampledBuckets = 8192;
+constexpr uint64_t kQuickBuckets = 256;
 constexpr size_t kRecentIds = 1000;  // which tell how fast payments come
 constexpr size_t kRecentIdsMin = 20;
 
@@ -59,21 +61,34 @@ std::chrono::milliseconds rounded(double ms) {
   return std::chrono::milliseconds(static_cast<int64_t>(ms) / unit_ms * unit_ms);
 }
 
-}  // namespace
-
-WindowFill estimate_window_fill(const commit::Store& store) {
+// Finds ids that may not be evicted. Returns the share of the window that one of them stands for.
+double sample_ids(const commit::Store& store, uint64_t buckets_max, std::vector<SampledId>& found) {
   const Tables tables(store);
-  const uint64_t horizon = Age(store, tables).peek_horizon();
-  const uint64_t buckets = std::min(kSampledBuckets, tables.payment_buckets());
-  std::vector<SampledId> found;
+  const uint64_t horizon =
+      std::max(Age(store, tables).peek_expiry_horizon(), read_spill_state(store, tables).spilled);
+  const uint64_t buckets = std::min(buckets_max, tables.payment_buckets());
   // From all over the table: numbers lie in runs.
   for (uint64_t b = 0; b < buckets; ++b)
     add_ids_of(store.cell(tables.payments(b * tables.payment_buckets() / buckets)),
                tables.id_bucket(), horizon, found);
+  return static_cast<double>(tables.payment_buckets()) /
+         static_cast<double>(buckets * store.mapping().geometry().payments);
+}
+
+}  // namespace
+
+double estimate_window_share(const commit::Store& store) {
+  std::vector<SampledId> found;
+  const double share_of_one = sample_ids(store, kQuickBuckets, found);
+  return share_of_one * static_cast<double>(weight_of(found));
+}
+
+WindowFill estimate_window_fill(const commit::Store& store) {
+  std::vector<SampledId> found;
+  const double share_of_one = sample_ids(store, kSampledBuckets, found);
   const arena::Geometry& geometry = store.mapping().geometry();
-  const double share_of_one = static_cast<double>(tables.payment_buckets()) /
-                              static_cast<double>(buckets * geometry.payments);
   WindowFill fill{.share = share_of_one * static_cast<double>(weight_of(found))};
+  if (can_spill(store, Tables(store))) return fill;
   const double per_ms = share_of_one * recent_weight_per_ms(std::move(found));
   if (per_ms * static_cast<double>(geometry.window_ms) > 1)
     fill.full_in = rounded(std::max(1 - fill.share, 0.0) / per_ms);

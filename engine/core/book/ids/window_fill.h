@@ -21,5 +21,7 @@ struct WindowFill {
 };
 // From some thousand buckets all over the table. Cost: some ms.
 WindowFill estimate_window_fill(const commit::Store& store);
+// Returns WindowFill::share from a smaller sample. Cost: some 100 us.
+double estimate_window_share(const commit::Store& store);
 
 }  // namespace casbook::book

@@ -79,6 +79,7 @@ bool begins_on_general_path(const Payment& payment) {
               .kind = static_cast<uint8_t>(id.kind()),
               .bytes = 16};
   place_id(key, commit::kIdBuckets[kDenseShape], bucket_count_, seed_);
+  ids_.spill_view().prefetch(key.hash);
   prefetch_home(key.home, bucket_bytes(kDenseShape));
 }
 
@@ -86,6 +87,7 @@ bool begins_on_general_path(const Payment& payment) {
   for (uint32_t i = 2; i < std::min(payment.posting_count(), kPostingsMax); ++i)
     base::prefetch_for_write(accounts_ + payment.postings()[i].account.index * kUnitBytes);
   ids_.make_key(payment.id(), key);
+  ids_.spill_view().prefetch(key.hash);
   prefetch_home(key.home, bucket_bytes(is_dense_));
 }
 
@@ -207,7 +209,7 @@ template <bool kIsLong>
   Cell& bucket =
       *reinterpret_cast<Cell*>(buckets_ + key.home * commit::units_of(shape.words) * kUnitBytes);
   HomeRoom room{.entry = ids_.last_entry()};
-  if (!find_room_at_home<kIsLong>(bucket, shape, key, {ids_.age(), now_ms}, room)) return false;
+  if (!find_room_for_new_id<kIsLong>(bucket, shape, key, ids_, now_ms, room)) return false;
   commit::Word* const entry = &bucket.word(kEntries) + size_t{room.entry} * kIdEntryWords;
   ids_.note_entry(room.entry);
   run_.bucket = &bucket, run_.entry = entry;

@@ -83,16 +83,19 @@ void CompoundPayer::choose_contents(const Attempt& now) {
 Result<CompoundPayer::Step> CompoundPayer::read_hold(Attempt& now) {
   const Payment& payment = now.payments[0];
   now.held = change_of_hold(payment);
-  const HoldCell found = holds_.table().find(HoldKey::of_hold(payment.id()), now.home);
-  if (found.index == 0) return Step::go_on;
-  IdAnswer answer = answer_of_hold(found);
-  if (is_same_older_hold(slots_.head(), found, payment, kept_contents_[0]))
+  const auto found = holds_.table().recall(HoldKey::of_hold(payment.id()), now.home);
+  if (!found) return found.error();
+  if (found->index == 0) return Step::go_on;
+  IdAnswer answer = answer_of_hold(*found);
+  if (is_same_older_hold(slots_.head(), *found, payment, kept_contents_[0]))
     answer.content = contents_[0];
   return replay_one(now, 0, answer);
 }
 
 Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
-  const HoldCell& hold = now.cell = holds_.table().find(HoldKey::of_hold(now.request.related));
+  const auto found = holds_.table().recall(HoldKey::of_hold(now.request.related));
+  if (!found) return found.error();
+  const HoldCell& hold = now.cell = *found;
   // By a commit, so that the answer stays whatever another session's clock says.
   if (hold.index != 0 && holds_.is_due(hold)) {
     const auto ended = holds_.try_end(hold, HoldState::expired);
@@ -115,8 +118,11 @@ Result<void> CompoundPayer::read_refunded(Attempt& now) {
   if (original->position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
   refund_.floor_version = head.image.version;
   refund_.key = HoldKey::of_refunds(*original);
-  now.cell = holds_.table().find(refund_.key, now.home);
-  refund_.sums = refunded_in(now.cell);
+  const auto sums = holds_.table().recall(refund_.key, now.home);
+  if (!sums) return sums.error();
+  refund_.sums = refunded_in(*sums);
+  // Sums from the disk get a new cell. That commit writes the home, as it was read before them.
+  if (sums->index != HoldCell::kOnDisk) now.cell = *sums;
   refund_.payment = now.payments[0];
   if (auto added = add_refund(*original, refund, refund_.payment, refund_.sums); !added)
     return added;
@@ -183,7 +189,7 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     const Error refusal = plan.kind == IdPlan::Kind::too_old ? Error{.code = Code::payment_too_old}
                           : plan.kind == IdPlan::Kind::from_future
                               ? Error{.code = Code::payment_from_future}
-                              : window_full(store_);
+                              : window_full(writer_, tables_);
     now.refuse(now.request.at_payment(refusal, p));
   }
   return Step::go_on;
@@ -210,10 +216,9 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
     if (auto added = holds_.add_id_text(set_, payment.id(), room); !added) return added;
     return payee ? add_order(holds_, set_, payment, payee->account) : Result<void>();
   }
-  if (is_new) {
-    holds_.put(set_, *cell, kHoldInfo, kRefundsState);
-    for (uint32_t i = 0; i < 2; ++i) holds_.put(set_, *cell, kHoldKey + i, key.words[i]);
-  }
+  // Also if they are unchanged: a run can then be rebuilt from this record alone.
+  holds_.put(set_, *cell, kHoldInfo, kRefundsState);
+  for (uint32_t i = 0; i < 2; ++i) holds_.put(set_, *cell, kHoldKey + i, key.words[i]);
   for (uint32_t i = 0; i < refund_.sums.size(); ++i)
     if (refund_.sums[i] != 0)
       holds_.put(set_, *cell, kRefunded + i, static_cast<uint64_t>(refund_.sums[i]));
@@ -267,6 +272,7 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
   if (std::ranges::none_of(answers, &std::optional<IdAnswer>::has_value))
     return Step::again;  // evicted meanwhile
   if (auto together = check_answered_together(answers, slots_.is_placed()); !together) {
+    if (together.error().code == Code::backpressure) return together.error();
     // The other ids of the list may have moved to another group with their payers.
     if (now.refusal && is_slot_refusal(*now.refusal)) return *now.refusal;
     const IdAnswer& known = *answers[*together.error().payment];

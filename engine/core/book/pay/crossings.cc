@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "book/pay/pay.h"
 #include "book/pay/transit.h"
 
 namespace casbook::book {
@@ -155,7 +156,7 @@ Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decisio
                         .content = hold.image.value[kHoldContent]};
   const auto planned =
       ids_.put(writer_.executor(), key, SlotTable(store_).head().placed, answer, set_);
-  if (planned == IdPlan::Kind::window_full) return Code::payment_window_full;
+  if (planned == IdPlan::Kind::window_full) return window_full(writer_, tables_);
   return planned == IdPlan::Kind::fresh ? try_commit(writer_, set_) : false;
 }
 

@@ -55,7 +55,9 @@ class ShownHolds {
 
 Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id) {
   const HoldTable table(store, tables);
-  const HoldCell cell = table.find(HoldKey::of_hold(id));
+  const auto found = table.recall(HoldKey::of_hold(id));
+  if (!found) return found.error();
+  const HoldCell& cell = *found;
   if (cell.index == 0) return hold_missing(id);
   // One that arrives is as it was when it was copied.
   if (auto served = read_balance(store, tables, {cell.account(), 0});
@@ -121,6 +123,20 @@ uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables) {
   uint64_t used = 0;
   for (uint32_t i = 1; i <= sampled; ++i) used += !table.is_free(table.read(i), horizon);
   return used * (table.count() - 1) / sampled;
+}
+
+double estimate_spillable_share(const commit::Store& store, const Tables& tables) {
+  const HoldTable table(store, tables);
+  if (table.count() <= 1) return 0;
+  const uint64_t horizon = Age(store, tables).peek_horizon();
+  const uint32_t sampled = std::min(table.count() - 1, 256u);
+  uint32_t spillable = 0;
+  for (uint32_t i = 1; i <= sampled; ++i) {
+    const HoldCell cell = table.read(i);
+    spillable += cell.is_spillable() && !table.is_free(cell, horizon);
+  }
+  const auto capacity = static_cast<double>(arena::holds_of(store.mapping().geometry()));
+  return static_cast<double>(spillable) / sampled * (table.count() - 1) / capacity;
 }
 
 Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,

@@ -25,6 +25,8 @@ struct HoldCounts {
 HoldCounts count_holds(const commit::Store& store, const Tables& tables);
 // Returns HoldCounts::used by the first 4096 cells, which a hash fills as it does all.
 uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables);
+// Returns the share of the table's capacity that a spill would free, from a small sample.
+double estimate_spillable_share(const commit::Store& store, const Tables& tables);
 
 // Proves that at the position of `book` each account has held the sum of its open holds.
 // Errors: overrun, damaged.

@@ -4,6 +4,7 @@
 #include "book/accounts/accounts.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
+#include "book/spill/spill_state.h"
 #include "log/log_reader.h"
 
 namespace casbook::book {
@@ -26,9 +27,11 @@ bool Holds::is_taken_in(const WriteSet& set, const HoldCell& cell) const {
 
 Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home,
                                   Room room) {
+  bool has_met_spillable = false;
   for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
     const HoldCell cell = table_.read(table_.probe(key, k));
     if (room == Room::of_crossings && cell.index % 8 == 0) continue;
+    has_met_spillable |= cell.is_spillable();
     // Else a hold whose money nobody needs would keep its cell for ever.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
     if (!table_.is_free(cell, age_.horizon())) continue;
@@ -40,6 +43,7 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
       if (cell.image.value[word] != 0) put(set, cell, word, 0);
     return cell;
   }
+  if (has_met_spillable && urge_spill(writer_, tables_)) return awaiting_spill();
   return base::error_of(
       Code::book_full,
       "the table of holds and refunds is full: enlarge it with casbook resize --holds");
@@ -158,7 +162,9 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
 Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
-    const HoldCell hold = table_.find(HoldKey::of_hold(id));
+    const auto found = table_.recall(HoldKey::of_hold(id));
+    if (!found) return found.error();
+    const HoldCell& hold = *found;
     const Result<void> allowed = judge_void(hold, id);
     // That it was captured is this group's to say only while it serves the account.
     if (!allowed && allowed.error().code != Code::hold_ended) return allowed.error();
@@ -168,7 +174,11 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
     if (!admitted && !has_ended_it) return admitted.error();
     if (table_.read(hold.index).image.version != hold.image.version) continue;
     if (!allowed) return allowed.error();
-    if (!hold.is_open()) return table_.describe(hold, 0);
+    if (!hold.is_open()) {
+      HoldInfo info = table_.describe(hold, 0);
+      if (id.value.has_digest()) info.id = id;
+      return info;
+    }
     const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
     if (!ended) return ended.error();
     has_ended_it = *ended;

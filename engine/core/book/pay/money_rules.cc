@@ -64,6 +64,7 @@ Code RunningAccount::advance(uint32_t account, const Payment& payment, const Hel
 
 Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> answers,
                                      bool is_placed) {
+  if (std::ranges::any_of(answers, is_unreadable)) return spill_unreadable();
   const auto known = std::ranges::find_if(answers, &std::optional<IdAnswer>::has_value);
   CASBOOK_ASSERT(known != answers.end());
   const IdAnswer& first = **known;

@@ -6,13 +6,14 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "base/duration.h"
+#include "base/window.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
 #include "book/ids/long_ids.h"
 #include "book/ids/window_fill.h"
 #include "book/pay/compound.h"
 #include "book/remote_handle.h"
+#include "book/spill/spill_state.h"
 #include "log/log_reader.h"
 
 namespace casbook::book {
@@ -62,11 +63,12 @@ bool is_recorded(Code code) {
          code == Code::insufficient_available || code == Code::ceiling_exceeded;
 }
 
-[[gnu::cold]] Error window_full(const commit::Store& store) {
-  const arena::Geometry& geometry = store.mapping().geometry();
+[[gnu::cold]] Error window_full(log::LogWriter& writer, const Tables& tables) {
+  if (urge_spill(writer, tables)) return awaiting_spill();
+  const arena::Geometry& geometry = writer.store().mapping().geometry();
   Error full = refusal(Code::payment_window_full);
   full.detail = "the book was sized for " + std::to_string(geometry.payments) + " payments in " +
-                base::format_duration(std::chrono::milliseconds(geometry.window_ms)) + ", or " +
+                base::format_window(std::chrono::milliseconds(geometry.window_ms)) + ", or " +
                 std::to_string(geometry.payments / kLongIdWeight) +
                 " with IDs of more than 16 bytes";
   return full;
@@ -194,7 +196,7 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   if (first != Code{}) {
     answer = first == judged.code
                  ? refusal_for_account(refusal(first), payment, judged.cause->account)
-             : first == Code::payment_window_full ? window_full(store_)
+             : first == Code::payment_window_full ? window_full(writer_, tables_)
                                                   : refusal(first);
     return Step::answered;
   }
@@ -408,6 +410,7 @@ void Payer::fill_receipt(const Payment& payment, int64_t now_ms, const commit::C
 
 Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
                              const SentPayment& sent, const IdAnswer& recorded) {
+  if (recorded.code == kUnreadable) return spill_unreadable();
   log::Record record;
   PaymentInfo info;
   const bool held =

@@ -29,7 +29,8 @@ namespace casbook::book {
 
 // Whether a refusal with this code is kept under the payment id.
 bool is_recorded(Code code);
-Error window_full(const commit::Store& store);
+// Returns the refusal of an ID that has no room, and urges a spill if the book can make room.
+Error window_full(log::LogWriter& writer, const Tables& tables);
 Error still_crossing();
 // Returns the first refusal in order of precedence, of whichever guard; Code{}: all hold.
 Code check_guards(log::LogWriter& writer, std::span<const Guard> guards);

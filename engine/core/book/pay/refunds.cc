@@ -49,6 +49,7 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   content.relate(given.kind, given.related, 0);
   const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
   const auto answer = ids.find(refund.of);
+  if (is_unreadable(answer)) return spill_unreadable();
   // A copy that came after the window and was refused says nothing about the payment itself.
   // Neither does one that was paid, but only a payment that has left the window can have such a
   // copy.
@@ -63,16 +64,19 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
 }
 
 // Payers of two groups have used the id, and a move has brought them together.
-bool is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
+Result<bool> is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
   const SlotHead head = SlotTable(store).head();
   if (!head.is_placed()) return false;
   PaymentIds::Key key;
   ids.make_key(id, key);
   const auto first = ids.find(key);
   if (!first) return false;
+  if (is_unreadable(first)) return spill_unreadable();
   const uint32_t slot =
       first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
-  return ids.find_in_slot(key, {slot, head.placed, true}).has_value();
+  const auto other = ids.find_in_slot(key, {slot, head.placed, true});
+  if (is_unreadable(other)) return spill_unreadable();
+  return other.has_value();
 }
 
 Error exceeded(WideAmount left) {
@@ -102,7 +106,9 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
 
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund) {
-  if (is_ambiguous(store, ids, refund.of))
+  const Result<bool> ambiguous = is_ambiguous(store, ids, refund.of);
+  if (!ambiguous) return ambiguous.error();
+  if (*ambiguous)
     return base::bad_argument(
         "payers in two slots have used this payment ID, so it cannot be refunded. Return the money "
         "with an ordinary payment");

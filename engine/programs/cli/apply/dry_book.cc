@@ -72,7 +72,7 @@ Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
   if (!own) return own.error();
   if (*own) return make_hold_cell(id, **own);
   if (hold_table_.count() == 0) return book::HoldCell{};
-  return hold_table_.find(book::HoldKey::of_hold(id));
+  return hold_table_.recall(book::HoldKey::of_hold(id));
 }
 
 Result<void> DryBook::put_hold(const book::HoldCell& hold, HoldState state) {

@@ -3,7 +3,8 @@
 #include "api/core.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
-#include "book/ids/id_entry.h"
+#include "book/spill/spill_state.h"
+#include "book/spill/spilled_entries.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
 
@@ -39,24 +40,33 @@ std::vector<uint64_t> KnownIds::hash_contents(const Payment& payment) const {
   return {content.hash(), book::placed_content(core_->store, core_->tables, payment)};
 }
 
-void KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
-  const commit::IdBucket& shape = core_->tables.id_bucket();
+Result<void> KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
   const uint64_t horizon = core_->ids.age().peek_horizon();
-  commit::CellImage bucket;
-  for (uint64_t index = 0; index < core_->tables.payment_buckets(); ++index) {
-    commit::peek_cell(core_->store, core_->tables.payments(index), shape.words, bucket);
-    for (uint32_t entry = 0; entry < shape.entries; ++entry) {
-      const uint64_t print = shape.print_at(bucket.value[book::kSummary], entry);
-      if (print == 0 || print == shape.print_mask()) continue;  // free, or the rest of a long id
-      const book::IdAnswer answer = book::answer_of(bucket, entry);
-      visit({.id = {id_of_form(book::whole_form_of(bucket, entry, shape.entries))},
-             .content = answer.content,
-             .position = {answer.position},
-             .time_ms = answer.time_ms,
-             .is_executed = answer.code == 0 || answer.code == book::kCrossing,
-             .is_in_window = answer.position > horizon});
-    }
-  }
+  const auto pass_on = [&](const book::SpillEntry& entry) {
+    const book::IdAnswer answer = book::answer_of(entry);
+    visit({.id = {id_of_form(entry.form())},
+           .content = answer.content,
+           .position = {answer.position},
+           .time_ms = answer.time_ms,
+           .is_executed = answer.code == 0 || answer.code == book::kCrossing,
+           .is_in_window = answer.position > horizon});
+  };
+  // An id can be both in the table and on disk.
+  const uint64_t seed = core_->mapping->geometry().hash_seed;
+  const bool may_spill = book::can_spill(core_->store, core_->tables);
+  std::vector<std::pair<uint64_t, uint64_t>> in_table;
+  (void)!book::scan_tables(core_->store, {0, UINT64_MAX}, [&](const book::SpillEntry& entry) {
+    if (entry.is_id()) pass_on(entry);
+    if (may_spill) in_table.emplace_back(entry.position(), entry.hash(seed));
+    return Result<void>();
+  });
+  std::ranges::sort(in_table);
+  const auto visited = book::visit_spilled(core_->store, 0, [&](const book::SpillEntry& entry) {
+    if (entry.is_id() &&
+        !std::ranges::binary_search(in_table, std::pair(entry.position(), entry.hash(seed))))
+      pass_on(entry);
+  });
+  return visited ? Result<void>() : visited.error();
 }
 
 Result<void> KnownIds::read_payments(Position from,

@@ -1,5 +1,5 @@
-// The book's table of payment ids, read as a whole. For each id it has the answer and a hash of the
-// payment's content. Unlike the record of a payment, those outlast a reboot and a resize.
+// The book's payment ids, in its table and on disk, read as a whole. Each has its answer and a hash
+// of the payment's content. Unlike the record of a payment, those outlast a reboot and a resize.
 #pragma once
 
 #include <functional>
@@ -30,9 +30,10 @@ class KnownIds {
   // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
   // a sharded deployment.
   std::vector<uint64_t> hash_contents(const Payment& payment) const;
-  // Visits every id that was answered before the call and is not evicted during it. The time that
-  // this takes grows with the size of the table.
-  void scan(const std::function<void(const KnownId&)>& visit) const;
+  // Visits once every id that was answered before the call and does not expire during it. The time
+  // that this takes grows with the size of the table and of the runs on disk.
+  // Errors: backpressure if a run cannot be read.
+  Result<void> scan(const std::function<void(const KnownId&)>& visit) const;
   // Visits the executed payments from `from` on whose records this host has, or only those in the
   // ring if `from` is {} or the journal may not be read. Errors: damaged, those of the disk.
   Result<void> read_payments(Position from,

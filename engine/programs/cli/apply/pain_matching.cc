@@ -164,7 +164,7 @@ class TransferMatcher {
 
   // A payment from a rejects file may have any id. Only its record shows its message.
   Result<void> collect_answers_with_tags() {
-    collect_answers({});
+    if (auto collected = collect_answers({}); !collected) return collected;
     std::vector<Position> known;
     for (const Answer& answer : answers_)
       if (answer.is_of_message) known.push_back(answer.position);
@@ -177,12 +177,11 @@ class TransferMatcher {
     };
     if (auto read = ids_.read_payments(known.empty() ? Position{} : known.front(), take); !read)
       return read;
-    if (!tagged.empty()) collect_answers(tagged);
-    return {};
+    return tagged.empty() ? Result<void>() : collect_answers(tagged);
   }
 
   // Keeps the answers that belong to the file's messages, or have the content of a transfer.
-  void collect_answers(const std::set<Position>& tagged) {
+  Result<void> collect_answers(const std::set<Position>& tagged) {
     answers_.clear();
     std::unordered_set<std::string_view> messages;
     for (const PainBatch& batch : batches_) messages.insert(batch.message_id);
@@ -196,13 +195,14 @@ class TransferMatcher {
       return may_be_hashed_transfer_id(known.id) &&
              std::ranges::binary_search(probed, known.position);
     };
-    ids_.scan([&](const KnownId& known) {
+    auto scanned = ids_.scan([&](const KnownId& known) {
       const bool is_own = !find_rows(keyed_, known.content).empty() || is_of_message(known);
       if (is_own ||
           (may_be_hashed_transfer_id(known.id) && !find_rows(unkeyed_, known.content).empty()))
         answers_.push_back({known, is_own});
     });
     std::ranges::sort(answers_, {}, order_of);
+    return scanned;
   }
 
   static std::pair<uint64_t, Position> order_of(const Answer& answer) {
@@ -406,13 +406,14 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
   std::unordered_map<uint32_t, PaymentId> paid_as;
   std::unordered_set<uint32_t> answered_without_key;  // by release 0.2
   Position oldest = book.position();
-  ids.scan([&](const KnownId& known) {
+  auto scanned = ids.scan([&](const KnownId& known) {
     oldest = std::min(oldest, known.position);
     if (const auto own = unkeyed.find({known.content, known.position}); own != unkeyed.end())
       answered_without_key.insert(own->second);
     if (!known.is_executed) return;
     for (const RowContent& step : find_rows(keyed, known.content)) paid_as[step.row] = known.id;
   });
+  if (!scanned) return scanned;
   if (auto found = find_changed_payments(unsent, ids, oldest, paid_as); !found) return found;
   index = 0;
   return rewrite_steps(plan, [&](Step& step) {

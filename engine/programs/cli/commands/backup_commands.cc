@@ -1,8 +1,10 @@
 // checkpoint, backup, restore.
 #include <filesystem>
 
+#include "api/book_impl.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/owner_option.h"
@@ -11,6 +13,7 @@
 #include "journal/directory_storage.h"
 #include "journal/segment_records.h"
 #include "shared/time_text.h"
+#include "spill/run_copy.h"
 
 namespace casbook::cli {
 
@@ -132,6 +135,31 @@ void warn_of_gaps(const std::string& backup, Position last) {
         "have the missing records");
 }
 
+// Without them, a restored book would refuse payments.
+Result<void> back_up_id_runs(const Book& book, const std::string& directory,
+                             const std::string& target) {
+  const auto core = BookAccess::core_of(book);
+  const uint64_t spilled = book::read_spill_state(core->store, core->tables).spilled;
+  const auto copied = spill::copy_runs(directory, target, spilled);
+  if (copied) return {};
+  return base::error_of(copied.error().code,
+                        "the backup in " + target +
+                            " lacks old payment IDs, and is incomplete: " + copied.error().detail);
+}
+
+Result<void> restore_id_runs(const std::string& from, const std::string& to) {
+  const auto copied = spill::copy_runs(from, to);
+  if (copied) return {};
+  if (copied.error().code != Code::damaged)
+    return base::error_of(copied.error().code, "the journal in " + to +
+                                                   " lacks old payment IDs, and is incomplete: " +
+                                                   copied.error().detail);
+  print_error("warning: " + copied.error().detail +
+              ". The book refuses payments until its daemon has rebuilt those payment IDs from the "
+              "archive");
+  return {};
+}
+
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
   auto book = Book::attach(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
@@ -142,6 +170,8 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
     if (!copied) return refuse(common, copied.error());
     const std::string directory = book->status().journal.directory;
+    if (auto kept = back_up_id_runs(*book, directory, arguments.target); !kept)
+      return refuse(common, kept.error());
     if (!arguments.without_archive && past::has_archive(directory)) {
       if (auto kept = bring_archive(directory, arguments.target, *position); !kept)
         return refuse(common, kept.error());
@@ -245,7 +275,8 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
                                         .checkpoint = is_file ? path.filename().string() : "",
                                         .on_note_failure = warn_of_missing_note};
   const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
-    const auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
+    auto kept = restore_id_runs((*from)->describe(), arguments.directory);
+    if (kept) kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
     return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
   };
   const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;

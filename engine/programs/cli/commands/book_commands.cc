@@ -138,8 +138,7 @@ void add_create(Menu& menu) {
   add_whole_number(command, "--payments-per-day", options.payments_per_day,
                    "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);
-  add_duration(command, "--window", options.window, "How long the book remembers a payment ID")
-      ->default_str("24h");
+  add_window(command, options.window)->default_str("24h");
   add_limit("--leases", options.leases, "Maximum number of leases held at the same time");
   add_limit("--holds", options.holds,
             "Maximum holds and refunded payments (0: one per 40 payments)");

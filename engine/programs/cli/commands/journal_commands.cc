@@ -19,6 +19,7 @@
 #include "journal/tail_cut.h"
 #include "log/record.h"
 #include "shared/time_text.h"
+#include "spill/run_directory.h"
 
 namespace casbook::cli {
 
@@ -148,6 +149,10 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
                  {"position", position_value(walked->end.position())},
                  {"torn_tail", walked->was_torn},
                  {"checkpoints", *checkpoints}};
+  const auto runs = spill::verify_runs(book::id_runs_path(arguments.directory));
+  if (!runs) return refuse(common, runs.error());
+  if (runs->files != 0)
+    object["id_runs"] = {{"files", runs->files}, {"ids", runs->ids}, {"bytes", runs->bytes}};
   if (past::has_archive(arguments.directory)) {
     const auto archive = past::verify_archive(arguments.directory, walked->end.position());
     if (!archive) return refuse(common, archive.error());

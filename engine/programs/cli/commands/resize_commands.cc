@@ -119,7 +119,7 @@ void add_resize_commands(Menu& menu) {
   add_whole_number(command, "--payments-per-day", limits.payments_per_day,
                    "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);
-  add_duration(command, "--window", arguments->window, "How long the book remembers a payment ID");
+  add_window(command, arguments->window);
   add_whole_number(command, "--leases", limits.leases,
                    "Maximum number of leases held at the same time");
   add_whole_number(command, "--holds", limits.holds,

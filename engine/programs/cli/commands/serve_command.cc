@@ -139,8 +139,7 @@ void add_serve_command(Menu& menu) {
   add_limit("--accounts", create.accounts, "Maximum number of accounts");
   add_limit("--payments", create.payments,
             "Maximum payments in the window, with IDs of up to 16 bytes");
-  CLI::Option* window =
-      add_duration(command, "--window", create.window, "How long the book remembers a payment ID");
+  CLI::Option* window = add_window(command, create.window);
   window->default_str("24h");
   add(window);
   add_limit("--leases", create.leases, "Maximum number of leases held at the same time");

@@ -2,6 +2,7 @@
 #include "arena/counters.h"
 #include "base/duration.h"
 #include "base/incarnation_text.h"
+#include "base/window.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
@@ -84,7 +85,7 @@ Json status_json(const BookStatus& status) {
           {"accounts_max", status.accounts_max},
           {"ledgers", status.ledgers},
           {"ledgers_max", status.ledgers_max},
-          {"window", base::format_duration(status.window)},
+          {"window", base::format_window(status.window)},
           {"window_seconds", in_seconds(status.window)},
           {"payments_full_in_seconds",
            status.payments_full_in ? Json(in_seconds(*status.payments_full_in)) : Json()},

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "daemon/cluster/run_transfer.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
 #include "shared/event_log.h"
+#include "spill/run_copy.h"
 
 namespace casbook::daemon {
 
@@ -41,7 +43,34 @@ void tell_fetched(uint64_t from, const CopyTarget& copy, int64_t begun_ns) {
              {"ms", (base::monotonic_ns() - begun_ns) / 1'000'000}});
 }
 
-Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy) {
+// Fetches a copy and the ID runs that belong to it, without which the node could not take payments.
+Result<std::unique_ptr<CopyTarget>> fetch_book(journal::Storage& storage,
+                                               const transport::ClusterKeys& keys,
+                                               const CatchUpQuestion& question,
+                                               const journal::CopyTargetOptions& target,
+                                               std::vector<book::SpillRange>& runs) {
+  const std::string directory = storage.describe();
+  const auto own = spill::list_runs(book::id_runs_path(directory));
+  bool has_runs = own && !own->empty();
+  auto copy = fetch_copy(storage, keys, question, target, &has_runs);
+  if (!copy || !has_runs) return copy;
+  auto fetched = fetch_runs(
+      keys, question, spill::received_runs_path(directory),
+      [&](book::SpillRange range) { return !spill::reuse_received_run(directory, range); });
+  if (fetched) {
+    runs = std::move(*fetched);
+    return copy;
+  }
+  copy->reset();
+  (void)!journal::discard_copy(storage);  // else the next attempt does
+  return fetched.error();
+}
+
+Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy,
+                          std::span<const book::SpillRange> runs) {
+  // They are of committed history, so they fit the old journal as well as the new one.
+  if (auto installed = spill::install_received_runs(storage.describe(), runs); !installed)
+    return installed;
   // A term that the copy has entries of is one that may have been seen: never less than what this
   // node promised, and no vote of it is given away twice.
   auto state = journal::read_state(storage);
@@ -117,8 +146,36 @@ CatchUpServer::Counts CatchUp::counts() const {
 }
 
 void CatchUp::set_keys(const transport::ClusterKeys& keys) {
-  keys_ = keys;
   if (server_) server_->set_keys(keys);
+  const std::lock_guard lock(mutex_);
+  keys_ = keys;
+}
+
+Result<void> CatchUp::fetch_missing_runs(std::span<const book::SpillRange> gaps,
+                                         const std::function<bool()>& must_stop) {
+  std::unique_lock lock(mutex_);
+  const transport::ClusterKeys keys = keys_;
+  lock.unlock();
+  const auto is_wanted = [&](book::SpillRange run) {
+    return std::ranges::any_of(gaps, [&](const book::SpillRange& gap) {
+      return run.after < gap.until && gap.after < run.until;
+    });
+  };
+  Result<void> any = Code::not_served;
+  for (const raft::Server& server : config_.nodes) {
+    if (server.id == config_.node) continue;
+    CatchUpQuestion question = question_of(config_, node_, server, {});
+    question.channel.must_stop = must_stop;
+    const auto offered =
+        fetch_runs(keys, question, book::id_runs_path(node_.storage->describe()), is_wanted);
+    if (!offered) continue;
+    any = {};
+    if (std::ranges::any_of(*offered, is_wanted))
+      log_event(Severity::info, "ids_fetched", {{"from", server.id}});
+    const auto is_filled = [&](book::SpillRange gap) { return spill::is_covered(gap, *offered); };
+    if (std::ranges::all_of(gaps, is_filled)) break;
+  }
+  return any;
 }
 
 bool CatchUp::is_ready() const {
@@ -158,12 +215,14 @@ void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
   const auto fetch = [this, question, keys = keys_] {
     const int64_t begun = base::monotonic_ns();
     const auto before = segments_before_copy(*node_.storage);
-    auto fetched = before ? fetch_copy(*node_.storage, keys, question,
+    std::vector<book::SpillRange> runs;
+    auto fetched = before ? fetch_book(*node_.storage, keys, question,
                                        {.journal_id = node_.state.journal_id,
                                         .shape = node_.shape,
                                         .segments_before = *before,
                                         .segment_bytes = segment_bytes_,
-                                        .must_stop = question.channel.must_stop})
+                                        .must_stop = question.channel.must_stop},
+                                       runs)
                           : Result<std::unique_ptr<CopyTarget>>(before.error());
     if (fetched)
       tell_fetched(question.name.server, **fetched, begun);
@@ -173,6 +232,7 @@ void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
     const std::lock_guard lock(mutex_);
     is_fetching_ = false;
     if (fetched) copy_ = std::move(*fetched);
+    copy_runs_ = std::move(runs);
   };
   next_ns_ = base::monotonic_ns() + kRetryNs;
   auto thread = try_start_thread({"fetcher", Haste::work, fetch});
@@ -193,7 +253,8 @@ Result<bool> CatchUp::install(const OwnLog& own) {
       return discarded.error();
     return false;
   }
-  if (auto installed = put_in_place(*node_.storage, *copy); !installed) return installed.error();
+  if (auto installed = put_in_place(*node_.storage, *copy, copy_runs_); !installed)
+    return installed.error();
   return true;
 }
 
@@ -212,17 +273,19 @@ Result<Left> join_cluster(const ClusterConfig& config, uint64_t segment_bytes,
     if (turn < config.nodes.size())
       log_event(Severity::info, "copy_asked_for", {{"from", server.id}, {"last_index", 0}});
     const int64_t begun = base::monotonic_ns();
-    auto copy = fetch_copy(*node.storage, keys, question,
+    std::vector<book::SpillRange> runs;
+    auto copy = fetch_book(*node.storage, keys, question,
                            {.journal_id = node.state.journal_id,
                             .shape = node.shape,
                             .segments_before = 0,
                             .segment_bytes = segment_bytes,
-                            .must_stop = question.channel.must_stop});
+                            .must_stop = question.channel.must_stop},
+                           runs);
     if (is_told_to_stop) return Left::stopped;
     if (copy) {
       tell_fetched(server.id, **copy, begun);
       clear_troubles("copy_failed");
-      if (auto installed = put_in_place(*node.storage, **copy); !installed)
+      if (auto installed = put_in_place(*node.storage, **copy, runs); !installed)
         return installed.error();
       return Left::to_reopen;
     }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <thread>
 
+#include "book/spill/run_format.h"
 #include "daemon/cluster/catch_up_client.h"
 #include "daemon/cluster/catch_up_server.h"
 #include "daemon/runtime/config.h"
@@ -45,6 +46,10 @@ class CatchUp {
   // The node is closed, and `own` what it had. False: it had more than the copy by then.
   Result<bool> install(const journal::OwnLog& own);
 
+  // Asks the other nodes in turn for ID runs that overlap the gaps. Any thread may call it.
+  Result<void> fetch_missing_runs(std::span<const book::SpillRange> gaps,
+                                  const std::function<bool()>& must_stop);
+
   const journal::SegmentHolds& holds() const { return holds_; }
   CatchUpServer::Counts counts() const;
 
@@ -55,7 +60,7 @@ class CatchUp {
 
   const ClusterConfig& config_;
   const uint64_t segment_bytes_;
-  transport::ClusterKeys keys_;  // of the thread that calls
+  transport::ClusterKeys keys_;  // the thread that calls changes them, under the mutex
   const Node node_;
   journal::SegmentHolds holds_;
   std::unique_ptr<CatchUpServer> server_;
@@ -65,6 +70,7 @@ class CatchUp {
   mutable std::mutex mutex_;  // of all below
   bool is_fetching_ = false, is_stopping_ = false;
   std::unique_ptr<journal::CopyTarget> copy_;
+  std::vector<book::SpillRange> copy_runs_;
 };
 
 // The numbers of a copy's segments begin behind those that are there, with room for such as are

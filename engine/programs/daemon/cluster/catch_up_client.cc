@@ -30,7 +30,7 @@ Result<CatchUpChannel> ask_for_copy(const transport::ClusterKeys& keys,
 }
 
 Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
-                   journal::CopyTarget& target) {
+                   journal::CopyTarget& target, bool* has_runs) {
   auto channel = ask_for_copy(keys, question);
   if (!channel) return channel.error();
   std::vector<std::byte> plain;
@@ -41,6 +41,7 @@ Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& qu
     if (is_last) break;
     if (auto taken = target.take(plain); !taken) return taken;
   }
+  if (has_runs) *has_runs = !plain.empty();
   if (!target.is_whole())
     return Error{.code = Code::damaged, .detail = "the copy of the book is incomplete"};
   return {};
@@ -50,10 +51,10 @@ Result<void> fetch(const transport::ClusterKeys& keys, const CatchUpQuestion& qu
 
 Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(
     journal::Storage& storage, const transport::ClusterKeys& keys, const CatchUpQuestion& question,
-    const journal::CopyTargetOptions& target_options) {
+    const journal::CopyTargetOptions& target_options, bool* has_runs) {
   auto target = journal::CopyTarget::open(storage, target_options);
   if (!target) return target.error();
-  const auto fetched = fetch(keys, question, **target);
+  const auto fetched = fetch(keys, question, **target, has_runs);
   if (fetched || (*target)->is_whole()) return target;
   target->reset();
   if (auto discarded = journal::discard_copy(storage); !discarded) return discarded.error();

@@ -17,10 +17,12 @@ struct CatchUpQuestion {
 // Blocking; ends early when the channel's must_stop says so. Errors: those of the channel and of
 // the target; foreign_journal: the server knows this node with another disk; backpressure: it is
 // busy; damaged: it has no copy to give, or of another book. After an error nothing is there of it.
+// `has_runs` is set to whether the server has ID runs, and is left alone if it has not said so.
 Result<std::unique_ptr<journal::CopyTarget>> fetch_copy(journal::Storage& storage,
                                                         const transport::ClusterKeys& keys,
                                                         const CatchUpQuestion& question,
-                                                        const journal::CopyTargetOptions& target);
+                                                        const journal::CopyTargetOptions& target,
+                                                        bool* has_runs = nullptr);
 // Returns how a copy would begin, which says where that node's log ends, and hangs up.
 Result<journal::CopyBegin> peek_at_copy(const transport::ClusterKeys& keys,
                                         const CatchUpQuestion& question);

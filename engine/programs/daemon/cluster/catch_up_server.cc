@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "daemon/cluster/run_transfer.h"
 #include "shared/event_log.h"
 #include "transport/udp_address.h"
 
@@ -116,6 +117,7 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   std::vector<std::byte> plain;
   bool is_last = false;
   const auto received = channel->receive(plain, is_last);
+  if (received && is_runs_request(plain)) return serve_runs(*channel, must_stop);
   const auto request = received ? decode_request(plain) : std::nullopt;
   if (!request) return count([](Counts& counts) { ++counts.dropped; });
   Result<void> given;
@@ -141,6 +143,16 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   if (!given)
     log_event(Severity::warn, "copy_broken_off",
               {{"to", channel->peer()}, {"error", given.error().message()}});
+}
+
+void CatchUpServer::serve_runs(CatchUpChannel& channel, const MustStop& must_stop) {
+  Throttle throttle(options_.bytes_per_second);
+  const auto given = give_runs(channel, supply_.storage->describe(),
+                               [&](uint64_t bytes) { throttle.pass(bytes, must_stop); });
+  count([&](Counts& counts) { counts.bytes += channel.sent_bytes(); });
+  if (!given)
+    log_event(Severity::warn, "copy_broken_off",
+              {{"to", channel.peer()}, {"error", given.error().message()}});
 }
 
 CatchUpAnswer CatchUpServer::judge(const CatchUpRequest& request, uint64_t node) const {
@@ -184,7 +196,10 @@ Result<void> CatchUpServer::give(CatchUpChannel& channel, const CatchUpRequest& 
     if (!*next) break;
     if (auto sent = channel.send(message); !sent) return sent;
   }
-  if (auto sent = channel.send({}, true); !sent) return sent;
+  // The last frame is not empty if the client has to fetch ID runs too.
+  const auto runs = spill::list_runs(book::id_runs_path(supply_.storage->describe()));
+  message.assign(runs && runs->empty() ? 0 : 1, std::byte{1});
+  if (auto sent = channel.send(message, true); !sent) return sent;
   log_event(Severity::info, "copy_given",
             {{"to", channel.peer()},
              {"bytes", channel.sent_bytes()},

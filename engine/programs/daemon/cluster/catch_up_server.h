@@ -60,6 +60,7 @@ class CatchUpServer {
   void serve(arena::OsFile socket, const MustStop& must_stop);
   Result<void> give(CatchUpChannel& channel, const CatchUpRequest& request,
                     const MustStop& must_stop);
+  void serve_runs(CatchUpChannel& channel, const MustStop& must_stop);
   Result<void> refuse(CatchUpChannel& channel, CatchUpAnswer answer);
   CatchUpAnswer judge(const CatchUpRequest& request, uint64_t node) const;
   transport::ClusterKeys keys() const;

@@ -56,6 +56,7 @@ Result<void> ClusterNode::start() {
   if (ground_.is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
   arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
                      &catch_up_->holds());
+  arena_->tie_to_peers(std::bind_front(&CatchUp::fetch_missing_runs, catch_up_.get()));
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
   if (auto opened = open_control(); !opened) return opened;
   auto threads = start_threads({{"receiver", Haste::answers, [this] { receive(); }},

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "base/window.h"
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
@@ -30,6 +31,12 @@ NewLimits limits_in(const journal::ResizeOrder& order) {
 
 Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
                                         const NewLimits& limits) {
+  // Relaxed: the word is not cleared while this host leads.
+  if (limits.window > base::kShortWindowMax &&
+      old.replication().are_members_current.load_relaxed() == 0)
+    return error_of(Code::format_older,
+                    "window: more than 366 days needs every host of the cluster to be running "
+                    "this release");
   // A subscriber that is attached reads the old file to its end.
   if (auto read = expect_subscribers_caught_up(old, Subscribers::absent); !read)
     return read.error();

@@ -107,6 +107,7 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   arena.publish_state(arena::JournalState::serving);
   arena.begin_service(storage_, state_.journal_id,
                       [this](Checkpoints& checkpoints) { equip(checkpoints); });
+  arena.spilling()->repair_from(fetch_runs_);
   return {};
 }
 
@@ -258,10 +259,16 @@ void HostedArena::tie_to_log(std::function<uint64_t()> synced_lsn,
   if (arena_ && arena_->checkpoints()) equip(*arena_->checkpoints());
 }
 
+void HostedArena::tie_to_peers(FetchRuns fetch_runs) {
+  fetch_runs_ = std::move(fetch_runs);
+  if (arena_ && arena_->spilling()) arena_->spilling()->repair_from(fetch_runs_);
+}
+
 // --- the book's work ---
 
 Result<void> HostedArena::apply(const raft::LogEntry& entry) {
   const auto arena = current();
+  if (!arena->spilling()->may_apply(entry.body)) return Code::backpressure;
   if (!journal::decode_resize_order(entry.body) ||
       entry.first_lsn != log::log_end(arena->store())) {
     auto applied = arena->replica->apply(entry);

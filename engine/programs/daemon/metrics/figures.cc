@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/visible_text.h"
 #include "book/pay/hold_reading.h"
+#include "book/spill/spill_view.h"
 #include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
 
@@ -171,6 +172,13 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
                   code_name(code));
 }
 
+void add_id_runs(Figures& figures, const api::Core& core) {
+  const book::CatalogHead runs = book::read_spill_figures(core.store);
+  figures.add("id_runs", "Files on disk that contain old payment IDs", runs.run_count);
+  figures.add("id_run_ids", "Payment IDs in those files", runs.ids);
+  figures.add("id_run_bytes", "Total size of those files", runs.bytes);
+}
+
 // Terms and LSNs apart: a position as a whole has more digits than a double.
 void add_positions(Figures& figures, const BookActivity& activity) {
   const uint64_t committed = activity.position.lsn(), durable = activity.durable.lsn();
@@ -266,6 +274,7 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
                         arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
   add_lease_holders(figures, *core);
   add_limits(figures, *core, activity);
+  add_id_runs(figures, *core);
   add_positions(figures, activity);
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
   if (!activity.cluster.clustered) return figures.text();

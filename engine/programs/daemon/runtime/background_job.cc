@@ -1,6 +1,5 @@
 #include "daemon/runtime/background_job.h"
 
-#include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
 
 namespace casbook::daemon {
@@ -13,7 +12,7 @@ bool BackgroundJob::begin(std::function<void()> work) {
     is_running_ = false;
   };
   const std::lock_guard lock(mutex_);
-  auto thread = try_start_thread({thread_name_, Haste::background, body});
+  auto thread = try_start_thread({thread_name_, haste_, body});
   if (thread) thread_ = std::move(*thread);
   is_running_ = thread_.joinable();
   return is_running_;

@@ -5,12 +5,15 @@
 #include <mutex>
 #include <thread>
 
+#include "daemon/runtime/threads.h"
+
 namespace casbook::daemon {
 
 // begin(), join() and stop() are called by one thread at a time, and never by the work itself.
 class BackgroundJob {
  public:
-  explicit BackgroundJob(const char* thread_name) : thread_name_(thread_name) {}
+  explicit BackgroundJob(const char* thread_name, Haste haste = Haste::background)
+      : thread_name_(thread_name), haste_(haste) {}
   ~BackgroundJob() { stop(); }
   BackgroundJob(const BackgroundJob&) = delete;
   BackgroundJob& operator=(const BackgroundJob&) = delete;
@@ -26,6 +29,7 @@ class BackgroundJob {
 
  private:
   const char* const thread_name_;
+  const Haste haste_;
   std::thread thread_;
   mutable std::mutex mutex_;  // of the flags
   bool is_running_ = false;

@@ -16,6 +16,7 @@
 #include "base/file_rights.h"
 #include "base/hash.h"
 #include "base/quote.h"
+#include "base/window.h"
 #include "journal/format.h"
 #include "shared/listen_address.h"
 #include "transport/udp_address.h"
@@ -190,7 +191,8 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.number("payments", create.payments);
   arena.number("payments_per_day", create.payments_per_day);
   arena.refuse_both("payments", "payments_per_day");
-  arena.duration("window", create.window);
+  arena.parsed("window", "a duration like \"90m\", \"30s\" or \"5ms\", or \"forever\"",
+               base::parse_window, create.window);
   arena.number("leases", create.leases);
   arena.number("holds", create.holds);
   arena.number("ledgers", create.ledgers);
@@ -290,13 +292,14 @@ MaybeFault find_out_of(std::span<const Range> ranges) {
 }
 
 MaybeFault find_out_of_range(const Config& config) {
-  constexpr uint64_t kWindowMsMax = 366ull * 24 * 3'600'000;
   const CreateOptions& create = config.create;
+  if (!base::is_window(create.window))
+    return Fault{"arena.window", std::string("expected ") + base::kWindowsExpected + ", got " +
+                                     base::format_window(create.window)};
   const Range ranges[] = {
       {"arena.accounts", create.accounts, 1, kAccountsMax, as_number},
       {"arena.payments", create.payments, 1, kPaymentsMax, as_number},
       {"arena.payments_per_day", create.payments_per_day.value_or(1), 1, kPaymentsMax, as_number},
-      {"arena.window", ms_of(create.window), 1000, kWindowMsMax, as_duration},
       {"arena.leases", create.leases, 1, kLeasesMax, as_number},
       {"arena.ledgers", create.ledgers, 1, kLedgersMax, as_number},
       {"arena.sessions", create.sessions, 1, kSessionsMax, as_number},

@@ -9,6 +9,7 @@
 #include "daemon/serving/clock_watch.h"
 #include "daemon/serving/new_incarnation.h"
 #include "daemon/serving/next_file.h"
+#include "daemon/serving/spilling.h"
 #include "lease/leases.h"
 #include "log/durable.h"
 #include "node/announce.h"
@@ -28,7 +29,7 @@ Error damaged(const Storage& storage, const std::string& what) {
 }
 
 Result<Replayed> load_cells(const Storage& storage, const ArenaSource& source,
-                            const commit::Store& store) {
+                            const commit::Store& store, const journal::BeforeEntry& before_entry) {
   const Position position{source.header.position};
   const uint64_t from = position.lsn() + 1;
   if (!source.checkpoint.empty())
@@ -37,7 +38,8 @@ Result<Replayed> load_cells(const Storage& storage, const ArenaSource& source,
   Result<Replayed> replayed =
       Replayed{.end = {.index = source.header.index, .term = position.term(), .next_lsn = from}};
   if (source.has_segments && from <= source.to_lsn)
-    replayed = journal::replay(store, storage, source.journal_id, from, source.to_lsn);
+    replayed =
+        journal::replay(store, storage, source.journal_id, from, source.to_lsn, before_entry);
   if (!replayed) return replayed;
   replayed->last = std::max(replayed->last, position);
   if (source.to_lsn == kWholeJournal || replayed->has_met_resize ||
@@ -131,10 +133,16 @@ Result<void> expect_recoverable(const Storage& storage, const ArenaSource& sourc
 }
 
 Result<Replayed> load_arena(const Storage& storage, const ArenaSource& source,
-                            arena::Mapping& mapping) {
+                            arena::Mapping& mapping, BookUse use) {
   commit::Store::format_cells(mapping);
-  auto loaded = load_cells(storage, source, commit::Store(mapping));
+  const commit::Store store(mapping);
+  const BuiltBookRuns runs(storage.describe(), source.journal_id);
+  auto loaded = load_cells(storage, source, store, [&](std::span<const std::byte> body) {
+    return use == BookUse::served ? runs.before_entry(store, body) : Result<void>();
+  });
   if (!loaded) return loaded;
+  if (use == BookUse::served)
+    if (auto settled = runs.settle(store, source.request); !settled) return settled.error();
   const Position last = loaded->last;
   // A group's empty book is of the first term, in which no host leads; a host alone opens that one.
   if (last.value == 0 && source.to_lsn != kWholeJournal) {
@@ -173,7 +181,8 @@ Result<Replayed> build_follower(const Storage& storage, const ArenaSource& sourc
                                 const FollowerArenaOptions& options) {
   Result<Replayed> loaded = Replayed{};
   const auto fill = [&](arena::Mapping& mapping) -> Result<void> {
-    loaded = load_arena(storage, source, mapping);
+    const bool is_stand_in = options.role == arena::ReplicaRole::sealed;
+    loaded = load_arena(storage, source, mapping, is_stand_in ? BookUse::scratch : BookUse::served);
     if (!loaded) return loaded.error();
     const commit::Store store(mapping);
     log::set_journal(store, {source.journal_id, options.promised_term});
@@ -197,7 +206,7 @@ Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
                              bool seals_former_format) {
   Recovery recovery;
   const auto created = arena::create(source.request, [&](arena::Mapping& mapping) -> Result<void> {
-    auto loaded = load_arena(storage, source, mapping);
+    auto loaded = load_arena(storage, source, mapping, BookUse::served);
     if (!loaded) return loaded.error();
     base::fault_point(FaultPoint::recover_after_load);
     const uint64_t term = state.reserved_term + 1;

@@ -41,8 +41,10 @@ Result<void> expect_recoverable(const journal::Storage& storage, const ArenaSour
 
 // Fills a file that has no name yet. With a `to_lsn` it ends earlier where the log orders a resize.
 // Errors: damaged, also where the journal ends too early; those of the storage.
+// A book that will be served keeps the journal's ID runs in step with it. A scratch book does not.
+enum class BookUse { scratch, served };
 Result<journal::Replayed> load_arena(const journal::Storage& storage, const ArenaSource& source,
-                                     arena::Mapping& mapping);
+                                     arena::Mapping& mapping, BookUse use = BookUse::scratch);
 
 // Gives all leases their whole TTL and resumes the book's age, behind an OPEN: deadlines were those
 // of another clock. Calls `make_room` whenever the ring is full, and ends with its error.

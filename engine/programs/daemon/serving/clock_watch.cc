@@ -7,21 +7,9 @@
 #include "base/clock.h"
 #include "book/pay/hold_reading.h"
 #include "daemon/runtime/troubles.h"
+#include "daemon/serving/own_session.h"
 
 namespace casbook::daemon {
-
-namespace {
-
-template <class Tick>
-void tick_in_session(const api::Core& core, Tick tick) {
-  const auto session = core.attachment->open_session();
-  if (!session) return;  // all are taken: they tick
-  log::LogWriter writer(core.store, *session);
-  tick(writer);
-  core.attachment->close_session(*session);
-}
-
-}  // namespace
 
 book::HostClock read_host_clock() {
   timex state{};
@@ -42,7 +30,7 @@ void ClockWatch::look(const api::Core& core, bool may_commit) {
   tell(age.clock_ahead_ms(clock.date_ms), clock.is_synchronised);
   if (!may_commit || now_ns < next_tick_ns_) return;
   next_tick_ns_ = now_ns + kTickNs;
-  tick_in_session(core, [&](log::LogWriter& writer) { age.tick(writer, clock); });
+  commit_in_own_session(core, [&](log::LogWriter& writer) { age.tick(writer, clock); });
 }
 
 void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
@@ -52,7 +40,8 @@ void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
   if (!may_commit) return;
   if (next_hold_ >= core.tables.hold_cells()) next_hold_ = 0;
   if (book::has_hold_due_since_tick(core.store, core.tables, next_hold_, kHoldsPerSearch))
-    tick_in_session(core, [&](log::LogWriter& writer) { age.tick_now(writer, read_host_clock()); });
+    commit_in_own_session(core,
+                          [&](log::LogWriter& writer) { age.tick_now(writer, read_host_clock()); });
   next_hold_ += kHoldsPerSearch;
 }
 

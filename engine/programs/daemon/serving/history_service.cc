@@ -1,11 +1,10 @@
 #include "daemon/serving/history_service.h"
 
-#include <fcntl.h>
-
 #include "arena/local_socket.h"
 #include "base/assert.h"
 #include "daemon/runtime/troubles.h"
 #include "history/requests.h"
+#include "spill/run_copy.h"
 
 namespace casbook::daemon {
 
@@ -29,7 +28,8 @@ HistoryService::HistoryService(const Config& config)
     : book_(config.book),
       directory_(config.create.directory),
       book_path_(find_book_path(config)),
-      path_(arena::history_socket_path(book_path_)) {
+      path_(arena::history_socket_path(book_path_)),
+      runs_directory_(book::id_runs_path(config.journal.directory)) {
   refresh();
 }
 
@@ -63,20 +63,6 @@ Result<void> HistoryService::listen() {
   return {};
 }
 
-// Connecting needs the permission to write, so each reader of the book gets that.
-void HistoryService::copy_permissions() const {
-  struct stat book;
-  struct stat socket;
-  if (lstat(book_path_.c_str(), &book) != 0 || lstat(path_.c_str(), &socket) != 0) return;
-  const mode_t readers = book.st_mode & (S_IRGRP | S_IROTH);
-  const mode_t mode = S_IRUSR | S_IWUSR | readers | readers >> 1;
-  if (socket.st_gid != book.st_gid && lchown(path_.c_str(), socket.st_uid, book.st_gid) != 0)
-    return;
-  if ((socket.st_mode & ACCESSPERMS) != mode)
-    (void)fchmodat(AT_FDCWD, path_.c_str(), mode, AT_SYMLINK_NOFOLLOW);
-  if (socket.st_uid != book.st_uid) (void)!lchown(path_.c_str(), book.st_uid, book.st_gid);
-}
-
 void HistoryService::refresh() {
   const auto listening = has_name() ? Result<void>() : listen();
   if (!listening)
@@ -86,14 +72,29 @@ void HistoryService::refresh() {
                                   ". Programs cannot read or refund payments that have left the "
                                   "record ring. The daemon retries every second"});
   clear_trouble("history_unavailable");
-  copy_permissions();
+  arena::share_like_book(path_, book_path_);
 }
 
 void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const {
-  api::HistoryRequest request;
+  const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
+  uint64_t first_word = 0;
+  const auto receive = [&](auto& value, size_t known_bytes) {
+    const auto bytes = std::as_writable_bytes(std::span(&value, 1)).subspan(known_bytes);
+    return arena::receive_all(socket, bytes, until_ns);
+  };
+  if (!receive(first_word, 0)) return;
+  if (first_word == book::kIdRunMagic) {
+    book::PageRequest request;
+    if (receive(request, sizeof first_word)) spill::serve_pages(socket, runs_directory_, request);
+    return;
+  }
+  api::HistoryRequest request{.protocol = first_word};
+  if (receive(request, sizeof first_word)) answer(socket, request, must_stop);
+}
+
+void HistoryService::answer(const arena::OsFile& socket, const api::HistoryRequest& request,
+                            const Acceptor::MustStop& must_stop) const {
   const int64_t begun_ns = base::monotonic_ns();
-  const auto request_bytes = std::as_writable_bytes(std::span(&request, 1));
-  if (!arena::receive_all(socket, request_bytes, begun_ns + kHistoryPatienceNs)) return;
   const auto timeout_ms = std::min<uint64_t>(request.timeout_ms, api::kHistoryTimeoutMax.count());
   const int64_t until_ns = begun_ns + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
   const auto reply = past::answer_request(

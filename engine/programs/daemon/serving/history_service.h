@@ -1,7 +1,9 @@
-// Answers the library's requests about the history (api/history_protocol.h), for every user who may
-// read the book's file. Requests run at a low priority, a few at a time.
+// Answers the library's requests about the history (api/history_protocol.h) and for pages of ID
+// runs, for every user who may read the book's file. Requests run at a low priority, a few at a
+// time.
 #pragma once
 
+#include "api/history_protocol.h"
 #include "daemon/runtime/acceptor.h"
 #include "daemon/runtime/config.h"
 
@@ -23,13 +25,15 @@ class HistoryService {
  private:
   bool has_name() const;
   Result<void> listen();
-  void copy_permissions() const;
+  void answer(const arena::OsFile& socket, const api::HistoryRequest& request,
+              const Acceptor::MustStop& must_stop) const;
   void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const;
 
   const std::string book_;
   const std::string directory_;
   const std::string book_path_;
   const std::string path_;
+  const std::string runs_directory_;
   arena::FileIdentity identity_;
   std::unique_ptr<Acceptor> acceptor_;
 };

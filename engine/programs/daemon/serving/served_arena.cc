@@ -55,6 +55,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   equip(*checkpoints_);
   checkpoints_->tell_kept();
   indexing_ = std::make_unique<Indexing>(core(), storage.describe());
+  spilling_ = std::make_unique<Spilling>(core(), storage.describe(), journal_id);
 }
 
 void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
@@ -66,6 +67,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     if (indexing_) indexing_->begin_if_due();
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());
+  if (spilling_) spilling_->look(may_commit && store().is_leading());
   window_watch_.look(store(), base::monotonic_ns());
 }
 
@@ -84,6 +86,7 @@ uint64_t ServedArena::superfluous_index() const {
 }
 
 void ServedArena::end_checkpoints() {
+  if (spilling_) spilling_->stop();
   // They are destroyed without the mutex, because they wait for their threads.
   std::unique_ptr<Checkpoints> ended;
   std::unique_ptr<Indexing> ended_indexing;

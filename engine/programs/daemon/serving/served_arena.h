@@ -13,6 +13,7 @@
 #include "daemon/serving/checkpoints.h"
 #include "daemon/serving/clock_watch.h"
 #include "daemon/serving/indexing.h"
+#include "daemon/serving/spilling.h"
 #include "daemon/serving/window_watch.h"
 #include "log/follower.h"
 
@@ -35,8 +36,8 @@ class ServedArena {
   // Names this daemon in the file. `equip` sets the rules of checkpoints before a segment may go.
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
-  // Begins a checkpoint or an update of the index when it is due, keeps the book's age, and watches
-  // the clock and the window.
+  // Begins a checkpoint or an update of the index when it is due, keeps the book's age, spills
+  // old payment IDs, and watches the clock and the window.
   void look_after(uint64_t bytes_written, bool may_commit);
   // Removes the segments that no checkpoint needs, up to entry `log_base`, when an argument differs
   // from the last call's. Never blocks.
@@ -44,7 +45,7 @@ class ServedArena {
                      uint64_t held_from_lsn = UINT64_MAX);
   // Returns the last entry that no checkpoint needs; 0: none.
   uint64_t superfluous_index() const;
-  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing too.
+  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing and spilling.
   void end_checkpoints();
 
   // Seals the open term, also one that a lifted quarantine opens meanwhile.
@@ -64,6 +65,8 @@ class ServedArena {
   log::Follower& follower() { return *follower_; }
   // Null before begin_service() and behind end_checkpoints(); for the thread that calls those.
   Checkpoints* checkpoints() { return checkpoints_.get(); }
+  // Null before begin_service().
+  Spilling* spilling() const { return spilling_.get(); }
   arena::EventLine& demand() const { return store().own_event(arena::kDemandEvent); }
   uint64_t term() const { return gate() >> 1; }
   bool is_open() const { return gate() & 1; }
@@ -79,6 +82,7 @@ class ServedArena {
   journal::BookShape shape_{};
   ClockWatch clock_watch_;
   WindowWatch window_watch_;
+  std::unique_ptr<Spilling> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
   std::mutex releasing_;
   std::optional<log::Follower> follower_;

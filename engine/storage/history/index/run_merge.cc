@@ -8,9 +8,7 @@ namespace casbook::past {
 
 namespace {
 
-constexpr size_t kMergeInputsMin = 4;
 constexpr size_t kMergeInputsMax = 16;
-constexpr uint64_t kMergeGrowthMin = 3;
 constexpr uint64_t kLeavesInMergeRead = 32;
 
 class MergeInput {
@@ -52,7 +50,7 @@ void take_merged(std::vector<MergeInput>& inputs, std::vector<IndexEntry>& merge
 
 }  // namespace
 
-MergeChoice choose_merge(std::span<const Range> runs) {
+MergeChoice choose_merge(std::span<const Range> runs, const MergePolicy& policy) {
   MergeChoice best;
   uint64_t best_records = kMergedRecordsMax + 1;
   for (size_t first = 0; first < runs.size(); ++first) {
@@ -64,7 +62,7 @@ MergeChoice choose_merge(std::span<const Range> runs) {
       records += runs[last].count();
       largest = std::max(largest, runs[last].count());
       const size_t count = last - first + 1;
-      if (count < kMergeInputsMin || records < kMergeGrowthMin * largest) continue;
+      if (count < policy.inputs_min || records < policy.growth_min * largest) continue;
       if (records < best_records) best = {first, count};
       best_records = std::min(best_records, records);
     }

@@ -13,9 +13,13 @@ struct MergeChoice {
   size_t first = 0;
   size_t count = 0;  // 0 if nothing is worth merging
 };
-// Chooses the cheapest merge of at least four adjacent runs that triples each of them. An entry is
-// therefore rewritten only a logarithmic number of times. Precondition: `runs` are in order.
-MergeChoice choose_merge(std::span<const Range> runs);
+struct MergePolicy {
+  size_t inputs_min = 4;
+  uint64_t growth_min = 3;  // of the result over its largest input
+};
+// Chooses the cheapest merge of adjacent runs that the policy allows. An entry is therefore
+// rewritten only a logarithmic number of times. Precondition: `runs` are in order.
+MergeChoice choose_merge(std::span<const Range> runs, const MergePolicy& policy = {});
 
 // Writes the entries and chunks of all inputs, and finishes the writer.
 // Errors: damaged, wait_cancelled, those of the disk.

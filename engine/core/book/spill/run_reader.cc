@@ -1,0 +1,161 @@
+#include "book/spill/run_reader.h"
+
+#include <algorithm>
+
+#include <fcntl.h>
+
+#include "arena/local_socket.h"
+#include "base/assert.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/hash.h"
+
+namespace casbook::book {
+
+namespace {
+
+constexpr int64_t kPageTimeoutNs = 1'000'000'000;
+// After this many probes the search bisects, so that skewed hashes cannot make it linear.
+constexpr uint32_t kInterpolationsMax = 6;
+constexpr uint64_t kPagesInScan = 64;
+constexpr uint64_t kEntriesBetweenLooks = 1 << 16;
+
+// The pages that may be the first to end with at least a certain hash, and the hashes around them.
+struct PageBounds {
+  uint64_t low = 1;
+  uint64_t high = 1;
+  uint64_t low_hash = 0;
+  uint64_t high_hash = UINT64_MAX;
+
+  uint64_t interpolate(uint64_t hash) const {
+    const IdNumber width = IdNumber{high_hash - low_hash} + 1;
+    const auto offset = static_cast<uint64_t>(IdNumber{hash - low_hash} * (high - low) / width);
+    return std::min(low + offset, high - 1);
+  }
+};
+
+}  // namespace
+
+Result<RunReader> RunReader::open(const std::string& directory, SpillRange range) {
+  std::string path = directory + "/" + range.name();
+  arena::OsFile file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
+  if (!file.is_open() && errno == ENOENT) return base::error_of(Code::book_missing, path);
+  if (!file.is_open()) return arena::os_error(errno, "open", path);
+  RunReader reader(std::move(file), std::move(path), false);
+  if (auto read = reader.read_header(range); !read) return read.error();
+  return reader;
+}
+
+Result<RunReader> RunReader::open_through_daemon(const std::string& book_path, SpillRange range) {
+  auto socket = arena::connect_to_history_service(book_path);
+  if (!socket) return socket.error();
+  RunReader reader(std::move(*socket), range.name(), true);
+  if (auto read = reader.read_header(range); !read) return read.error();
+  return reader;
+}
+
+Error RunReader::damage(const std::string& what) const {
+  return base::error_of(Code::damaged, path_ + ": " + what);
+}
+
+Result<void> RunReader::read_header(SpillRange range) {
+  header_.summary.range = range;
+  RunPage page;
+  if (auto fetched = fetch(0, {&page, 1}); !fetched) return fetched;
+  const auto header = decode_run_header(page, range);
+  if (!header) return base::error_of(header.error().code, path_ + ": " + header.error().detail);
+  header_ = *header;
+  return {};
+}
+
+Result<void> RunReader::fetch(uint64_t first, std::span<RunPage> pages) const {
+  const std::span<std::byte> into = std::as_writable_bytes(pages);
+  if (is_socket_) {
+    const PageRequest request{.range = range(), .first = first, .count = pages.size()};
+    const int64_t until_ns = base::monotonic_ns() + kPageTimeoutNs;
+    const bool has_come = arena::send_all(file_, std::as_bytes(std::span(&request, 1)), until_ns) &&
+                          arena::receive_all(file_, into, until_ns);
+    return has_come ? Result<void>() : Code::backpressure;
+  }
+  for (size_t done = 0; done < into.size();) {
+    const auto offset = static_cast<off_t>(first * sizeof(RunPage) + done);
+    const ssize_t count = pread(file_.fd(), into.data() + done, into.size() - done, offset);
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return arena::os_error(errno, "read", path_);
+    if (count == 0) return damage("the file ends too early");
+    done += static_cast<size_t>(count);
+  }
+  return {};
+}
+
+Result<void> RunReader::read(uint64_t first, std::span<RunPage> pages) const {
+  CASBOOK_ASSERT(pages.size() <= PageRequest::kPagesMax);
+  if (auto fetched = fetch(first, pages); !fetched) return fetched;
+  for (uint64_t i = first == 0 ? 1 : 0; i < pages.size(); ++i)
+    if (!pages[i].is_sound(header_, first + i))
+      return damage("page " + std::to_string(first + i) + " is damaged");
+  return {};
+}
+
+Result<void> RunReader::find(uint64_t hash, const Visit& visit) const {
+  RunPage page;
+  uint64_t held = 0;
+  const auto turn_to = [&](uint64_t number) {
+    return std::exchange(held, number) == number ? Result<void>() : read(number, {&page, 1});
+  };
+  PageBounds bounds{.high = header_.pages + 1};
+  for (uint32_t probes = 0; bounds.low < bounds.high; ++probes) {
+    const uint64_t guess = probes < kInterpolationsMax
+                               ? bounds.interpolate(hash)
+                               : bounds.low + (bounds.high - bounds.low) / 2;
+    if (auto turned = turn_to(guess); !turned) return turned;
+    if (page.last_hash < hash) {
+      bounds.low = guess + 1;
+      bounds.low_hash = page.last_hash;
+    } else {
+      bounds.high = guess;
+      bounds.high_hash = page.first_hash;
+      if (page.first_hash < hash) bounds.low = guess;
+    }
+  }
+  for (uint64_t number = bounds.low; number <= header_.pages; ++number) {
+    if (auto turned = turn_to(number); !turned) return turned;
+    page.for_each([&](const SpillEntry& entry) {
+      if (entry.hash(header_.hash_seed) == hash && range().has(entry.position())) visit(entry);
+    });
+    if (page.last_hash > hash) break;
+  }
+  return {};
+}
+
+Result<void> RunReader::scan(const Visit& visit, const std::function<bool()>& must_stop) const {
+  RunCursor cursor(*this);
+  for (uint64_t count = 0;; ++count) {
+    if (count % kEntriesBetweenLooks == 0 && must_stop && must_stop()) return Code::wait_cancelled;
+    if (auto advanced = cursor.advance(); !advanced) return advanced;
+    if (cursor.is_done()) return {};
+    visit(cursor.entry());
+  }
+}
+
+Result<void> RunCursor::read_more() {
+  pages_.resize(std::min(kPagesInScan, run_->header().pages + 1 - next_page_));
+  page_ = 0;
+  const uint64_t first = std::exchange(next_page_, next_page_ + pages_.size());
+  return pages_.empty() ? Result<void>() : run_->read(first, pages_);
+}
+
+Result<void> RunCursor::advance() {
+  do {
+    if (!is_done()) at_ += entry().size();
+    if (!is_done() && at_ == pages_[page_].used) {
+      ++page_;
+      at_ = 0;
+    }
+    if (is_done())
+      if (auto read = read_more(); !read) return read;
+  } while (!is_done() && !run_->range().has(entry().position()));
+  return {};
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,91 @@
+#include "book/spill/spilled_entries.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "book/ids/id_entry.h"
+
+namespace casbook::book {
+
+namespace {
+
+static_assert(SpillEntry::kSpilledCellWords == kReach);
+
+using VisitEntry = std::function<Result<void>(const SpillEntry&)>;
+
+Result<void> scan_bucket(const commit::CellImage& bucket, const commit::IdBucket& shape,
+                         SpillRange range, const VisitEntry& visit) {
+  for (uint32_t i = 0; i < shape.entries; ++i) {
+    const uint64_t print = shape.print_at(bucket.value[kSummary], i);
+    if (print == 0 || print == shape.print_mask() ||
+        !range.has(bucket.word_version[word_of(i, kIdAnswer)]))
+      continue;
+    const SpillWords words =
+        encode_spilled_id(whole_form_of(bucket, i, shape.entries), answer_of(bucket, i));
+    if (auto visited = visit(SpillEntry(words.data())); !visited) return visited;
+  }
+  return {};
+}
+
+}  // namespace
+
+SpillWords encode_spilled_id(const IdForm& form, const IdAnswer& answer) {
+  SpillWords words{pack_answer(answer.time_ms, answer.code, form, 0), answer.position,
+                   answer.content};
+  std::ranges::copy(form.words, words.begin() + 3);
+  return words;
+}
+
+SpillWords encode_spilled_cell(const HoldCell& cell, uint64_t hash_seed) {
+  CASBOOK_ASSERT(cell.is_spillable());
+  const IdForm head{.kind =
+                        cell.is_hold() ? SpillEntry::kEndedHoldKind : SpillEntry::kRefundSumsKind};
+  const auto ended_ms = static_cast<int64_t>(cell.is_hold() ? cell.image.value[kHoldEndedMs] : 0);
+  SpillWords words{pack_answer(ended_ms, 0, head, 0), cell.last_change(),
+                   hash_spilled_cell(HoldKey::of(cell), hash_seed),
+                   cell.image.word_version[kHoldAmount]};
+  std::copy_n(cell.image.value, SpillEntry::kSpilledCellWords, words.begin() + 4);
+  return words;
+}
+
+uint64_t hash_spilled_cell(const HoldKey& key, uint64_t hash_seed) {
+  return base::hash_bytes(&key, sizeof key, hash_seed);
+}
+
+IdAnswer answer_of(const SpillEntry& entry) {
+  CASBOOK_ASSERT(entry.is_id());
+  return {entry.code(), entry.time_ms(), entry.position(), entry.content()};
+}
+
+HoldCell cell_of(const SpillEntry& entry) {
+  CASBOOK_ASSERT(!entry.is_id());
+  HoldCell cell{.index = HoldCell::kOnDisk};
+  std::ranges::copy(entry.words().subspan(4), cell.image.value);
+  cell.image.word_version[kHoldInfo] = entry.position();
+  cell.image.word_version[kHoldAmount] = entry.words()[3];
+  return cell;
+}
+
+Result<int64_t> scan_tables(const commit::Store& store, SpillRange range, const VisitEntry& visit) {
+  const Tables tables(store);
+  const commit::IdBucket& shape = tables.id_bucket();
+  uint64_t gone_ms = 0;
+  commit::CellImage bucket;
+  for (uint64_t index = 0; index < tables.payment_buckets(); ++index) {
+    // Relaxed: a commit within the range has left its version or its lock, which is greater.
+    if (store.cell(tables.payments(index)).state.load_relaxed() <= range.after) continue;
+    commit::peek_cell(store, tables.payments(index), shape.words, bucket);
+    gone_ms = std::max(gone_ms, bucket.value[kGone]);
+    if (auto scanned = scan_bucket(bucket, shape, range, visit); !scanned) return scanned.error();
+  }
+  Result<void> visited;
+  HoldTable(store, tables).visit_all([&](const HoldCell& cell) {
+    if (!cell.is_spillable() || !range.has(cell.last_change())) return true;
+    const SpillWords words = encode_spilled_cell(cell, store.mapping().geometry().hash_seed);
+    visited = visit(SpillEntry(words.data()));
+    return static_cast<bool>(visited);
+  });
+  if (!visited) return visited.error();
+  return static_cast<int64_t>(gone_ms);
+}
+
+}  // namespace casbook::book

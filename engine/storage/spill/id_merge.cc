@@ -1,0 +1,106 @@
+#include "spill/id_merge.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "book/ids/id_entry.h"
+#include "book/spill/filter_file.h"
+#include "history/index/run_merge.h"
+#include "spill/run_writer.h"
+
+namespace casbook::spill {
+
+namespace {
+
+using book::RunHeader;
+using book::SpillEntry;
+
+// Lookups on disk are rare, so more runs are worth fewer rewrites.
+constexpr past::MergePolicy kIdMergePolicy{.inputs_min = 8, .growth_min = 6};
+// A run spans at most this part of the window, so that expired IDs do not stay long.
+constexpr int64_t kSlicesInWindow = 8;
+// Wrong clocks could make every run a slice of its own.
+constexpr size_t kSlicedRunsMax = book::kIdRunsMax * 3 / 4;
+constexpr uint64_t kMergedBetweenLooks = 1 << 16;
+
+int64_t slice_of(const RunHeader& run, const Expiry& expiry) {
+  return run.expirable == 0 ? 0 : run.newest_ms / (expiry.window_ms / kSlicesInWindow);
+}
+
+// One input, from the position on that the previous input does not cover.
+struct IdMergeInput {
+  book::RunCursor cursor;
+  uint64_t after;
+  uint64_t hash_seed;
+  uint64_t hash = 0;
+
+  Result<void> advance() {
+    do {
+      if (auto advanced = cursor.advance(); !advanced) return advanced;
+    } while (!cursor.is_done() && cursor.entry().position() <= after);
+    if (!cursor.is_done()) hash = cursor.entry().hash(hash_seed);
+    return {};
+  }
+};
+
+// Raises `forgotten_ms` to the date of an ID that may be dropped.
+bool may_drop(const SpillEntry& entry, const Expiry& expiry, int64_t& forgotten_ms) {
+  if (entry.position() > expiry.horizon || entry.kind() == SpillEntry::kRefundSumsKind)
+    return false;
+  if (!entry.is_id()) return true;
+  const int64_t date_ms = book::date_of(entry.form(), expiry.date_ms + kFutureToleranceMs);
+  if (date_ms >= 0 && date_ms >= expiry.date_ms - expiry.window_ms) return false;
+  forgotten_ms = std::max(forgotten_ms, date_ms);
+  return true;
+}
+
+}  // namespace
+
+std::span<const RunHeader> choose_runs_to_merge(std::span<const RunHeader> runs,
+                                                const Expiry& expiry) {
+  // These stand for the sizes of the runs. Those that must not be merged do not touch.
+  std::vector<past::Range> sizes;
+  for (size_t i = 0; i < runs.size(); ++i) {
+    const RunHeader& run = runs[i];
+    if (run.expirable != 0 && run.summary.range.until <= expiry.horizon) return runs.subspan(i, 1);
+    const bool is_apart =
+        i == 0 || runs[i - 1].summary.range.until < run.summary.range.after ||
+        (runs.size() <= kSlicedRunsMax && slice_of(runs[i - 1], expiry) != slice_of(run, expiry));
+    const uint64_t first = (i == 0 ? 0 : sizes.back().last) + (is_apart ? 2 : 1);
+    sizes.push_back({first, first + run.entries});
+  }
+  const past::MergeChoice choice = past::choose_merge(sizes, kIdMergePolicy);
+  return runs.subspan(choice.first, choice.count);
+}
+
+Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, journal::Storage& storage,
+                                const Expiry& expiry, uint64_t salt,
+                                const std::function<bool()>& must_stop) {
+  CASBOOK_ASSERT(!inputs.empty());
+  const uint64_t hash_seed = inputs.front().header().hash_seed;
+  book::SpillRange range{inputs.front().range().after, inputs.front().range().after};
+  std::vector<IdMergeInput> open;
+  book::NumberRanges numbers;
+  int64_t forgotten_ms = -1;
+  for (const book::RunReader& run : inputs) {
+    CASBOOK_ASSERT(run.range().has(range.until + 1));
+    open.push_back({book::RunCursor(run), range.until, hash_seed});
+    if (auto advanced = open.back().advance(); !advanced) return advanced.error();
+    if (open.back().cursor.is_done()) open.pop_back();
+    range.until = run.range().until;
+    numbers.add(run.header().numbers);
+    forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
+  }
+  IdRunWriter writer(storage, "merge", {range, hash_seed, salt, expiry.horizon});
+  for (uint64_t count = 0; !open.empty(); ++count) {
+    if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
+    const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);
+    if (const SpillEntry entry = least->cursor.entry(); !may_drop(entry, expiry, forgotten_ms))
+      if (auto added = writer.add(entry, least->hash); !added) return added.error();
+    if (auto advanced = least->advance(); !advanced) return advanced.error();
+    if (least->cursor.is_done()) open.erase(least);
+  }
+  return writer.finish(numbers, forgotten_ms);
+}
+
+}  // namespace casbook::spill

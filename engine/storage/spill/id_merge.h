@@ -1,0 +1,27 @@
+// Merges ID runs, so that their number grows with the logarithm of the IDs, and drops what has
+// left the window on the way.
+#pragma once
+
+#include "book/spill/run_reader.h"
+#include "journal/storage.h"
+
+namespace casbook::spill {
+
+// What may be dropped now. Refunded sums never are.
+struct Expiry {
+  uint64_t horizon = 0;  // everything up to this position is older than the window
+  int64_t date_ms = 0;   // that the book expects
+  int64_t window_ms = INT64_MAX;
+};
+
+// Chooses adjacent runs to rewrite as one, or none. Precondition: `runs` are in order.
+std::span<const book::RunHeader> choose_runs_to_merge(std::span<const book::RunHeader> runs,
+                                                      const Expiry& expiry);
+
+// Leaves the inputs in place, unless the result has the name of one.
+// Precondition: they leave no gap. Errors: damaged, wait_cancelled, those of the storage.
+Result<book::RunHeader> merge_id_runs(std::span<const book::RunReader> inputs,
+                                      journal::Storage& storage, const Expiry& expiry,
+                                      uint64_t salt, const std::function<bool()>& must_stop);
+
+}  // namespace casbook::spill

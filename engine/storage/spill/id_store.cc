@@ -1,0 +1,314 @@
+#include "spill/id_store.h"
+
+#include <algorithm>
+
+#include <sys/statvfs.h>
+
+#include "arena/beside_book.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "journal/directory_storage.h"
+#include "spill/run_builder.h"
+
+namespace casbook::spill {
+
+namespace {
+
+using book::RunHeader;
+
+// Between these, 2 to 20 in a million new IDs are looked for on disk in vain.
+constexpr uint64_t kFreshFilterBits = 48;
+constexpr uint64_t kFullFilterBits = 32;
+constexpr uint64_t kFilterEntriesMin = 4096;
+
+std::vector<SpillRange> ranges_of(std::span<const RunHeader> runs) {
+  std::vector<SpillRange> ranges;
+  for (const RunHeader& run : runs) ranges.push_back(run.summary.range);
+  return ranges;
+}
+
+uint64_t count_filtered(std::span<const RunHeader> runs) {
+  uint64_t count = 0;
+  for (const RunHeader& run : runs) count += run.summary.filtered;
+  return count;
+}
+
+std::vector<RunHeader> keep_chain(std::vector<RunHeader> runs) {
+  const std::vector<SpillRange> chain = choose_chain(ranges_of(runs));
+  std::erase_if(runs, [&](const RunHeader& run) {
+    return std::ranges::count(chain, run.summary.range) == 0;
+  });
+  return runs;
+}
+
+// A merge must not take the room that the journal needs.
+Result<void> expect_room_to_merge(const std::string& directory, std::span<const RunHeader> runs) {
+  uint64_t bytes = 0;
+  for (const RunHeader& run : runs) bytes += run.file_bytes();
+  struct statvfs disk;
+  if (statvfs(directory.c_str(), &disk) != 0 || disk.f_bavail * disk.f_frsize >= 2 * bytes)
+    return {};
+  return base::error_of(Code::no_space, directory + " has too little room for a merge");
+}
+
+}  // namespace
+
+IdStorePlace IdStorePlace::of(const commit::Store& store, const std::string& book_path,
+                              const std::string& journal_directory, uint64_t journal_id) {
+  const arena::Geometry& geometry = store.mapping().geometry();
+  return {book_path,
+          {journal_id, geometry.hash_seed, book::id_runs_path(journal_directory)},
+          geometry.payments};
+}
+
+IdStoreState IdStore::state() const {
+  const std::lock_guard lock(state_mutex_);
+  return state_;
+}
+
+IdStore::FileStamp IdStore::stamp_of(SpillRange range) const {
+  struct stat status {};
+  (void)stat((directory() + "/" + range.name()).c_str(), &status);
+  return {static_cast<int64_t>(status.st_ino), status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+}
+
+void IdStore::note_damage(SpillRange range, const Error& error) {
+  // A lack of descriptors or memory says nothing about the file.
+  if (error.code == Code::damaged || error.code == Code::io_error) mark_suspect(directory(), range);
+  damaged_[range.name()] = {stamp_of(range), error.message()};
+}
+
+Result<book::RunReader> IdStore::open_run(SpillRange range) const {
+  auto run = book::RunReader::open(directory(), range);
+  if (!run || run->header().hash_seed == place_.owner.hash_seed) return run;
+  return base::error_of(Code::damaged, directory() + "/" + range.name() + " is of another book");
+}
+
+Result<void> IdStore::insert_run(Filter& filter, const RunHeader& run,
+                                 const MustStop& must_stop) const {
+  if (filter.has(run)) return {};
+  const auto reader = open_run(run.summary.range);
+  if (!reader) return reader.error();
+  const auto insert = [&](const book::SpillEntry& entry) {
+    if (entry.is_filtered()) filter.file->insert(entry.hash(run.hash_seed));
+  };
+  if (auto scanned = reader->scan(insert, must_stop); !scanned) return scanned;
+  filter.reaches[reader->header().summary.salt] = reader->range().until;
+  filter.inserted += run.summary.filtered;
+  return {};
+}
+
+Result<IdStore::Filter> IdStore::create_filter(uint64_t entries) const {
+  const uint64_t planned = std::max({entries, 2 * place_.table_ids, kFilterEntriesMin});
+  auto file = book::FilterFile::create(place_.book_path, place_.owner, planned * kFreshFilterBits);
+  if (!file) return file.error();
+  return Filter{std::move(*file)};
+}
+
+// The filter of the last daemon is used again, so that a restart or a failover reads no run.
+Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
+  const auto former = book::FilterFile::open(place_.book_path, place_.owner, true);
+  if (former && (*former)->runs_directory() == directory()) {
+    const book::Catalog catalog = (*former)->read_catalog();
+    filter_ = {.file = *former, .inserted = catalog.head.inserted};
+    for (const book::RunSummary& run : catalog.runs) filter_.reaches[run.salt] = run.range.until;
+    return {};
+  }
+  auto created = create_filter(count_filtered(runs));
+  if (!created) return created.error();
+  filter_ = std::move(*created);
+  return {};
+}
+
+// Returns the headers of the runs that are not known to be damaged. The headers of the others are
+// added to `listed_`, because their sound pages still answer.
+Result<std::vector<RunHeader>> IdStore::read_headers(std::vector<SpillRange>& listed,
+                                                     std::string& damage) {
+  auto ranges = list_runs(directory());
+  if (!ranges) return ranges.error();
+  listed = std::move(*ranges);
+  std::vector<RunHeader> runs;
+  for (const SpillRange& range : listed) {
+    const auto known = damaged_.find(range.name());
+    const bool is_damaged = known != damaged_.end() && known->second.stamp == stamp_of(range);
+    const auto run = open_run(range);
+    if (damage.empty() && (is_damaged || !run))
+      damage = run ? known->second.reason : run.error().message();
+    if (run && !is_damaged) runs.push_back(run->header());
+    if (run && is_damaged && std::ranges::count(ranges_of(listed_), range) == 0)
+      listed_.push_back(run->header());
+  }
+  return runs;
+}
+
+book::Catalog IdStore::make_catalog() const {
+  book::Catalog catalog;
+  book::CatalogHead& head = catalog.head;
+  for (const RunHeader& run : listed_) {
+    if (run.summary.range.after > head.covered || !filter_.has(run) ||
+        catalog.runs.size() == book::kIdRunsMax)
+      break;
+    catalog.runs.push_back(run.summary);
+    head.covered = std::max(head.covered, run.summary.range.until);
+    head.ids += run.ids;
+    head.bytes += run.file_bytes();
+    head.forgotten_ms = std::max(head.forgotten_ms, run.forgotten_ms);
+    head.numbers.add(run.numbers);
+  }
+  head.run_count = catalog.runs.size();
+  head.inserted = filter_.inserted;
+  return catalog;
+}
+
+Result<void> IdStore::publish_locked(const MustStop& must_stop) {
+  std::vector<SpillRange> files;
+  std::string damage;
+  const auto headers = read_headers(files, damage);
+  if (!headers) return headers.error();
+  std::vector<RunHeader> chain = keep_chain(*headers);
+  if (!filter_.file)
+    if (auto attached = attach_filter(chain); !attached) return attached;
+  for (const RunHeader& run : chain) {
+    const auto inserted = insert_run(filter_, run, must_stop);
+    if (inserted) continue;
+    if (inserted.error().code == Code::wait_cancelled) return inserted;
+    note_damage(run.summary.range, inserted.error());
+    if (damage.empty()) damage = inserted.error().message();
+  }
+  std::erase_if(chain, [this](const RunHeader& run) { return !filter_.has(run); });
+  sound_ = std::move(chain);
+  const std::vector<SpillRange> sound = ranges_of(sound_);
+  std::erase_if(listed_,
+                [&](const RunHeader& run) { return is_covered(run.summary.range, sound); });
+  listed_.insert(listed_.end(), sound_.begin(), sound_.end());
+  std::ranges::sort(listed_, {}, [](const RunHeader& run) { return run.summary.range.after; });
+  base::fault_point(base::FaultPoint::spill_before_publish);
+  const book::Catalog catalog = make_catalog();
+  filter_.file->publish(catalog);
+  arena::share_like_book(filter_.file->path(), place_.book_path);
+  if (auto named = filter_.file->take_name(); !named) return named;
+  base::fault_point(base::FaultPoint::spill_after_publish);
+  uint64_t reach = 0;
+  for (const SpillRange& range : files) {
+    reach = std::max(reach, range.until);
+    if (std::ranges::count(sound, range) != 0 || !is_covered(range, sound)) continue;
+    unlink((directory() + "/" + range.name()).c_str());  // else the next call does
+    unmark_suspect(directory(), range);
+    damaged_.erase(range.name());
+  }
+  const std::lock_guard lock(state_mutex_);
+  state_ = {reach, catalog.head, sound, damage};
+  return {};
+}
+
+Result<void> IdStore::publish(const MustStop& must_stop) {
+  const std::lock_guard lock(changing_);
+  return publish_locked(must_stop);
+}
+
+Result<void> IdStore::spill(const commit::Store& store, const MustStop& must_stop) {
+  const IdStoreState before = state();
+  if (before.sound.size() >= book::kIdRunsMax)
+    return base::error_of(Code::backpressure, directory() + " has too many runs to add another");
+  if (auto written = write_spill(store, directory(), before.published.numbers, must_stop); !written)
+    return written;
+  return publish(must_stop);
+}
+
+Result<void> IdStore::verify_suspects(const MustStop& must_stop) {
+  const auto listed = list_runs(directory());
+  if (!listed) return listed.error();
+  for (const SpillRange& range : *listed) {
+    std::unique_lock lock(changing_);
+    const auto known = damaged_.find(range.name());
+    const bool is_suspected = is_suspect(directory(), range);
+    if (known != damaged_.end() && known->second.stamp == stamp_of(range) && is_suspected) continue;
+    if (known == damaged_.end() && !is_suspected) continue;
+    lock.unlock();
+    const auto run = open_run(range);
+    const auto scanned = run ? run->scan([](const auto&) {}, must_stop) : run.error();
+    if (!scanned && scanned.error().code == Code::wait_cancelled) return scanned;
+    lock.lock();
+    if (scanned) {
+      unmark_suspect(directory(), range);
+      damaged_.erase(range.name());
+    } else {
+      note_damage(range, scanned.error());
+    }
+  }
+  return {};
+}
+
+Result<void> IdStore::replace_filter(const MustStop& must_stop) {
+  std::unique_lock lock(changing_);
+  const std::vector<RunHeader> runs = sound_;
+  const bool has_former = filter_.file->has_name();
+  lock.unlock();
+  auto filter = create_filter(count_filtered(runs));
+  if (!filter) return filter.error();
+  for (const RunHeader& run : runs) {
+    auto inserted = insert_run(*filter, run, must_stop);
+    if (!inserted) mark_suspect(directory(), run.summary.range);
+    // A filter that is too full is better than one that lacks a run.
+    if (!inserted && (has_former || must_stop())) return inserted;
+  }
+  lock.lock();
+  filter_ = std::move(*filter);
+  return publish_locked(must_stop);
+}
+
+Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expiry,
+                            const MustStop& must_stop) {
+  if (auto room = expect_room_to_merge(directory(), runs); !room) return room;
+  const auto storage = journal::DirectoryStorage::open(directory());
+  if (!storage) return storage.error();
+  std::vector<book::RunReader> inputs;
+  for (const RunHeader& run : runs) {
+    auto input = open_run(run.summary.range);
+    if (!input) return input.error();
+    if (input->header().summary.salt != run.summary.salt) return {};  // It was replaced.
+    inputs.push_back(std::move(*input));
+  }
+  // The filter has the result's entries already, because it has those of the inputs.
+  const uint64_t salt = base::random_word();
+  std::unique_lock lock(changing_);
+  filter_.reaches[salt] = runs.back().summary.range.until;
+  lock.unlock();
+  const auto merged = merge_id_runs(inputs, **storage, expiry, salt, must_stop);
+  if (!merged && merged.error().code == Code::damaged)
+    for (const RunHeader& run : runs) mark_suspect(directory(), run.summary.range);
+  if (!merged) return merged.error();
+  lock.lock();
+  for (const RunHeader& run : runs) filter_.reaches.erase(run.summary.salt);
+  return publish_locked(must_stop);
+}
+
+Result<void> IdStore::check(const MustStop& must_stop) {
+  if (auto verified = verify_suspects(must_stop); !verified) return verified;
+  std::unique_lock lock(changing_);
+  if (auto published = publish_locked(must_stop); !published) return published;
+  if (filter_.file->has_name()) return {};
+  lock.unlock();
+  return replace_filter(must_stop);
+}
+
+Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
+  std::unique_lock lock(changing_);
+  CASBOOK_ASSERT(filter_.file != nullptr);
+  const std::vector<RunHeader> runs = sound_;
+  const bool needs_filter =
+      filter_.inserted * kFullFilterBits > filter_.file->bits() && listed_.size() == sound_.size();
+  lock.unlock();
+  const auto chosen = choose_runs_to_merge(runs, expiry);
+  if (!needs_filter && chosen.empty()) return false;
+  const auto done = needs_filter ? replace_filter(must_stop) : merge(chosen, expiry, must_stop);
+  return done ? Result<bool>(true) : done.error();
+}
+
+// It takes the lock, because the catalog is published a moment before the state is.
+std::vector<SpillRange> IdStore::list_gaps(uint64_t spilled) {
+  const std::lock_guard lock(changing_);
+  return find_gaps(ranges_of(sound_), std::max(spilled, state().reach));
+}
+
+}  // namespace casbook::spill

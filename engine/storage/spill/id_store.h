@@ -1,0 +1,106 @@
+// A host's ID runs as its daemon keeps them: which are sound, what the filter has of them, and what
+// payers are told. The directory is the truth, and publish() derives everything else from it. So a
+// daemon can be killed anywhere, and a file that was copied into the directory is simply taken up.
+//
+// Crash windows: P3 a run is in the filter and not in the catalog, which only sets bits early.
+// P4 it is in the catalog, and the spill has not ended or a merge's inputs are not removed.
+#pragma once
+
+#include <map>
+#include <mutex>
+
+#include "book/spill/filter_file.h"
+#include "commit/store.h"
+#include "spill/id_merge.h"
+#include "spill/run_directory.h"
+
+namespace casbook::spill {
+
+struct IdStorePlace {
+  std::string book_path;
+  book::FilterOwner owner;
+  uint64_t table_ids = 0;  // for which the book's table was sized
+
+  static IdStorePlace of(const commit::Store& store, const std::string& book_path,
+                         const std::string& journal_directory, uint64_t journal_id);
+};
+
+struct IdStoreState {
+  uint64_t reach = 0;  // the end of the last run
+  book::CatalogHead published{};
+  std::vector<SpillRange> sound{};
+  std::string damage{};  // the first reason why a run is not sound
+};
+
+// One thread may spill while another tidies. state() never waits for the disk.
+class IdStore {
+ public:
+  using MustStop = std::function<bool()>;
+
+  explicit IdStore(IdStorePlace place) : place_(std::move(place)) {}
+
+  const std::string& directory() const { return place_.owner.runs_directory; }
+  IdStoreState state() const;
+
+  // Reads the directory, enters new runs into the filter, and publishes the catalog. A run that is
+  // damaged is no error, and shows in state(). Errors: no_memory, wait_cancelled, those of the
+  // disk.
+  Result<void> publish(const MustStop& must_stop);
+  // As write_spill(), and then publishes. Errors also: backpressure if there are too many runs.
+  Result<void> spill(const commit::Store& store, const MustStop& must_stop);
+  // Verifies suspect runs, replaces a filter that has lost its name, and publishes.
+  Result<void> check(const MustStop& must_stop);
+  // Replaces a filter that is too full, or merges some runs. Returns whether it did either.
+  // Precondition: check() has succeeded.
+  Result<bool> tidy(const Expiry& expiry, const MustStop& must_stop);
+  // Returns what no sound run covers, up to `spilled` or the end of the last run.
+  std::vector<SpillRange> list_gaps(uint64_t spilled);
+
+ private:
+  struct Filter {
+    std::shared_ptr<book::FilterFile> file;
+    std::map<uint64_t, uint64_t> reaches;  // by a run's salt: how far the filter has its entries
+    uint64_t inserted = 0;
+
+    bool has(const book::RunHeader& run) const {
+      const auto reach = reaches.find(run.summary.salt);
+      return run.summary.filtered == 0 ||
+             (reach != reaches.end() && reach->second >= run.summary.range.until);
+    }
+  };
+  // Changes when the file is replaced or written.
+  using FileStamp = std::array<int64_t, 3>;
+  struct Damage {
+    FileStamp stamp;
+    std::string reason;
+  };
+
+  FileStamp stamp_of(SpillRange range) const;
+  Result<book::RunReader> open_run(SpillRange range) const;
+  Result<void> insert_run(Filter& filter, const book::RunHeader& run,
+                          const MustStop& must_stop) const;
+  Result<Filter> create_filter(uint64_t entries) const;
+  Result<void> verify_suspects(const MustStop& must_stop);
+  Result<void> replace_filter(const MustStop& must_stop);
+  Result<void> merge(std::span<const book::RunHeader> runs, const Expiry& expiry,
+                     const MustStop& must_stop);
+
+  // These need `changing_`.
+  Result<void> publish_locked(const MustStop& must_stop);
+  Result<std::vector<book::RunHeader>> read_headers(std::vector<SpillRange>& listed,
+                                                    std::string& damage);
+  Result<void> attach_filter(std::span<const book::RunHeader> runs);
+  void note_damage(SpillRange range, const Error& error);
+  book::Catalog make_catalog() const;
+
+  const IdStorePlace place_;
+  std::mutex changing_;  // of the next four
+  Filter filter_;
+  std::vector<book::RunHeader> sound_;   // a chain
+  std::vector<book::RunHeader> listed_;  // those, and the damaged or lost runs between them
+  std::map<std::string, Damage> damaged_;
+  mutable std::mutex state_mutex_;
+  IdStoreState state_;
+};
+
+}  // namespace casbook::spill

@@ -1,0 +1,121 @@
+#include "spill/run_copy.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "arena/local_socket.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::spill {
+
+namespace {
+
+constexpr uint64_t kPagesInCopy = 128;
+constexpr int64_t kPagePatienceNs = 2'000'000'000;
+
+}  // namespace
+
+Result<void> send_run(const book::RunReader& run, const PageSink& sink) {
+  std::vector<book::RunPage> pages;
+  for (uint64_t first = 0; first <= run.header().pages; first += pages.size()) {
+    pages.resize(std::min(kPagesInCopy, run.header().pages + 1 - first));
+    if (auto read = run.read(first, pages); !read) return read;
+    if (auto sent = sink(pages); !sent) return sent;
+  }
+  return {};
+}
+
+Result<void> RunReceiver::take(std::span<const book::RunPage> pages) {
+  const Error damaged = base::error_of(Code::damaged, "the copy of " + range_.name());
+  if (pages.empty() || is_whole()) return damaged;
+  if (next_page_ == 0) {
+    const auto header = book::decode_run_header(pages.front(), range_);
+    if (!header) return header.error();
+    header_ = *header;
+  }
+  if (pages.size() > header_.pages + 1 - next_page_) return damaged;
+  for (uint64_t i = next_page_ == 0 ? 1 : 0; i < pages.size(); ++i)
+    if (!pages[i].is_sound(header_, next_page_ + i)) return damaged;
+  if (auto written = file_.write(next_page_, pages); !written) return written;
+  next_page_ += pages.size();
+  return is_whole() ? file_.take_name(range_) : Result<void>();
+}
+
+Result<void> copy_runs(const std::string& from_journal, const std::string& to_journal,
+                       uint64_t spilled) {
+  const std::string from = book::id_runs_path(from_journal);
+  const auto chain = open_chain(from);
+  if (!chain) return chain.error();
+  Result<void> sound = chain->first_error;
+  for (const book::RunReader& run : chain->runs) {
+    const auto to = journal::DirectoryStorage::open(book::id_runs_path(to_journal));
+    if (!to) return to.error();
+    RunReceiver receiver(**to, run.range());
+    auto copied = send_run(run, std::bind_front(&RunReceiver::take, &receiver));
+    if (!copied && copied.error().code != Code::damaged) return copied;
+    if (sound) sound = copied;
+    spilled = std::max(spilled, run.range().until);
+  }
+  const auto gaps = find_gaps(chain->ranges(), spilled);
+  if (!sound || gaps.empty()) return sound;
+  return base::error_of(Code::damaged, from + "/" + gaps.front().name() + " is missing");
+}
+
+std::string received_runs_path(const std::string& journal_directory) {
+  return book::id_runs_path(journal_directory) + ".received";
+}
+
+// Equal positions mean an equal history, so this host's run is as good as the other host's.
+bool reuse_received_run(const std::string& journal_directory, SpillRange range) {
+  const std::string own = book::id_runs_path(journal_directory);
+  const std::string received = received_runs_path(journal_directory) + "/" + range.name();
+  if (access(received.c_str(), F_OK) == 0) return true;
+  return !is_suspect(own, range) && link((own + "/" + range.name()).c_str(), received.c_str()) == 0;
+}
+
+Result<void> install_received_runs(const std::string& journal_directory,
+                                   std::span<const SpillRange> ranges) {
+  const std::string own = book::id_runs_path(journal_directory);
+  const std::string received = received_runs_path(journal_directory);
+  const auto former = list_runs(own);
+  if (!former) return former.error();
+  if (ranges.empty() && former->empty()) return {};
+  const auto storage = journal::DirectoryStorage::open(own);
+  if (!storage) return storage.error();
+  for (const SpillRange& range : ranges) {
+    const std::string from = received + "/" + range.name();
+    if (rename(from.c_str(), (own + "/" + range.name()).c_str()) != 0)
+      return journal::disk_error(errno, "rename", from);
+  }
+  if (auto synced = (*storage)->sync_directory(); !synced) return synced;
+  // They may be of a history that the cluster has given up.
+  for (const SpillRange& range : *former)
+    if (std::ranges::count(ranges, range) == 0)
+      if (auto removed = (*storage)->remove(range.name()); !removed) return removed;
+  std::error_code ignored;
+  std::filesystem::remove_all(received, ignored);
+  return (*storage)->sync_directory();
+}
+
+void serve_pages(const arena::OsFile& socket, const std::string& directory,
+                 book::PageRequest request) {
+  const SpillRange range = request.range;
+  const auto run = book::RunReader::open(directory, range);
+  std::vector<book::RunPage> pages;
+  while (run && request.magic == book::kIdRunMagic && request.range == range) {
+    const uint64_t end = run->header().pages + 1;
+    if (request.first >= end ||
+        request.count > std::min(end - request.first, book::PageRequest::kPagesMax))
+      return;
+    pages.resize(request.count);
+    if (!run->read(request.first, pages)) return mark_suspect(directory, range);
+    const int64_t until_ns = base::monotonic_ns() + kPagePatienceNs;
+    if (!arena::send_all(socket, std::as_bytes(std::span(pages)), until_ns) ||
+        !arena::receive_all(socket, std::as_writable_bytes(std::span(&request, 1)), until_ns))
+      return;
+  }
+}
+
+}  // namespace casbook::spill

@@ -1,0 +1,140 @@
+#include "spill/run_directory.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include <fcntl.h>
+
+#include "base/error.h"
+#include "journal/directory_storage.h"
+#include "spill/run_writer.h"
+
+namespace casbook::spill {
+
+namespace {
+
+constexpr uint32_t kListingsMax = 10;
+
+std::string suspect_path(const std::string& directory, SpillRange range) {
+  return directory + "/" + range.name() + ".suspect";
+}
+
+bool is_missing(const std::string& path) {
+  return access(path.c_str(), F_OK) != 0 && errno == ENOENT;
+}
+
+}  // namespace
+
+Result<std::vector<SpillRange>> list_runs(const std::string& directory) {
+  std::vector<SpillRange> ranges;
+  if (is_missing(directory)) return ranges;
+  const auto storage = journal::DirectoryStorage::observe(directory);
+  const auto names = storage ? (*storage)->list() : storage.error();
+  if (!names) return names.error();
+  for (const std::string& name : *names)
+    if (const auto range = SpillRange::parse(name)) ranges.push_back(*range);
+  return ranges;
+}
+
+std::vector<SpillRange> choose_chain(std::span<const SpillRange> ranges) {
+  std::vector<SpillRange> chain;
+  uint64_t reach = 0;
+  for (size_t i = 0; i < ranges.size();) {
+    const uint64_t from = std::max(reach, ranges[i].after);
+    SpillRange best = ranges[i];
+    for (; i < ranges.size() && ranges[i].after <= from; ++i)
+      if (ranges[i].until > best.until) best = ranges[i];
+    if (best.until <= reach) continue;
+    chain.push_back(best);
+    reach = best.until;
+  }
+  return chain;
+}
+
+std::vector<SpillRange> find_gaps(std::span<const SpillRange> ranges, uint64_t until) {
+  std::vector<SpillRange> gaps;
+  uint64_t reach = 0;
+  for (const SpillRange& range : ranges) {
+    if (range.after > reach && reach < until) gaps.push_back({reach, std::min(range.after, until)});
+    reach = std::max(reach, range.until);
+  }
+  if (reach < until) gaps.push_back({reach, until});
+  return gaps;
+}
+
+bool is_covered(SpillRange range, std::span<const SpillRange> ranges) {
+  const auto gaps = find_gaps(ranges, range.until);
+  return gaps.empty() || gaps.back().until <= range.after;
+}
+
+std::vector<SpillRange> OpenChain::ranges() const {
+  std::vector<SpillRange> all(runs.size());
+  std::ranges::transform(runs, all.begin(), &book::RunReader::range);
+  return all;
+}
+
+Result<OpenChain> open_chain(const std::string& directory) {
+  // A listing can miss both a merge's inputs and its result, so it is trusted only if it repeats.
+  for (uint32_t listings = 1;; ++listings) {
+    const auto listed = list_runs(directory);
+    if (!listed) return listed.error();
+    OpenChain chain;
+    for (const SpillRange& range : choose_chain(*listed)) {
+      auto run = book::RunReader::open(directory, range);
+      if (run)
+        chain.runs.push_back(std::move(*run));
+      else if (chain.first_error)
+        chain.first_error = run.error();
+    }
+    const auto again = list_runs(directory);
+    if ((again && *again == *listed) || listings == kListingsMax) return chain;
+  }
+}
+
+Result<void> trim_runs(const std::string& directory, uint64_t spilled) {
+  if (is_missing(directory)) return {};
+  const auto storage = journal::DirectoryStorage::open(directory);
+  const auto names = storage ? (*storage)->list() : storage.error();
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    const auto range = SpillRange::parse(name);
+    Result<void> done;
+    if (name.ends_with(kUnfinishedSuffix) || (range && range->after >= spilled))
+      done = (*storage)->remove(name);
+    else if (range && range->until > spilled)
+      done = (*storage)->rename(name, SpillRange{range->after, spilled}.name());
+    if (!done) return done;
+  }
+  return (*storage)->sync_directory();
+}
+
+void mark_suspect(const std::string& directory, SpillRange range) {
+  const std::string path = suspect_path(directory, range);
+  const arena::OsFile note(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640));
+}
+
+void unmark_suspect(const std::string& directory, SpillRange range) {
+  unlink(suspect_path(directory, range).c_str());
+}
+
+bool is_suspect(const std::string& directory, SpillRange range) {
+  return access(suspect_path(directory, range).c_str(), F_OK) == 0;
+}
+
+Result<RunTotals> verify_runs(const std::string& directory) {
+  const auto chain = open_chain(directory);
+  if (!chain) return chain.error();
+  if (!chain->first_error) return chain->first_error.error();
+  RunTotals totals{.files = chain->runs.size()};
+  for (const book::RunReader& run : chain->runs) {
+    const auto count = [&](const book::SpillEntry& entry) { totals.ids += entry.is_id(); };
+    if (auto scanned = run.scan(count); !scanned) return scanned.error();
+    totals.bytes += run.header().file_bytes();
+  }
+  const auto gaps =
+      find_gaps(chain->ranges(), chain->runs.empty() ? 0 : chain->runs.back().range().until);
+  if (gaps.empty()) return totals;
+  return base::error_of(Code::damaged, directory + "/" + gaps.front().name() + " is missing");
+}
+
+}  // namespace casbook::spill

@@ -1,0 +1,113 @@
+#include "spill/run_writer.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/assert.h"
+#include "base/probe.h"
+
+namespace casbook::spill {
+
+namespace {
+
+constexpr size_t kPagesInWrite = 256;
+
+}  // namespace
+
+UnfinishedRun::UnfinishedRun(journal::Storage& storage, const std::string& purpose)
+    : storage_(storage), name_(purpose + std::string(kUnfinishedSuffix)) {}
+
+UnfinishedRun::~UnfinishedRun() {
+  if (file_) (void)!storage_.remove(name_);  // else the next writer does
+}
+
+Result<void> UnfinishedRun::write(uint64_t first_page, std::span<const book::RunPage> pages) {
+  if (!file_) {
+    (void)!storage_.remove(name_);  // else create() fails
+    auto file = storage_.create(name_);
+    if (!file) return file.error();
+    file_ = std::move(*file);
+  }
+  return file_->write(first_page * sizeof(book::RunPage), std::as_bytes(pages));
+}
+
+Result<void> UnfinishedRun::take_name(book::SpillRange range) {
+  CASBOOK_ASSERT(file_ != nullptr);
+  if (auto synced = file_->sync(); !synced) return synced;
+  base::fault_point(base::FaultPoint::spill_before_rename);
+  if (auto renamed = storage_.rename(name_, range.name()); !renamed) return renamed;
+  file_.reset();
+  base::fault_point(base::FaultPoint::spill_after_rename);
+  return storage_.sync_directory();
+}
+
+IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewRun& run)
+    : file_(storage, purpose), expired_until_(run.expired_until) {
+  CASBOOK_ASSERT(run.range.after < run.range.until);
+  header_.hash_seed = run.hash_seed;
+  header_.summary.range = run.range;
+  header_.summary.salt = run.salt;
+}
+
+void IdRunWriter::summarise(const book::SpillEntry& entry) {
+  book::RunSummary& summary = header_.summary;
+  ++header_.entries;
+  header_.ids += entry.is_id();
+  if (entry.kind() != book::SpillEntry::kRefundSumsKind && entry.position() > expired_until_) {
+    ++header_.expirable;
+    header_.newest_ms = std::max(header_.newest_ms, entry.time_ms());
+  }
+  if (entry.is_filtered()) {
+    ++summary.filtered;
+  } else if (entry.kind() == book::kNumberKind) {
+    const book::IdNumber number = book::number_of(entry.form());
+    summary.numbers = summary.numbers.join({number, number});
+  } else {
+    const int64_t date_ms = entry.form().own_time_ms();
+    CASBOOK_ASSERT(date_ms >= 0);
+    summary.first_date_ms = std::min(summary.first_date_ms, date_ms);
+    summary.last_date_ms = std::max(summary.last_date_ms, date_ms);
+  }
+}
+
+Result<void> IdRunWriter::flush() {
+  if (pages_.empty()) return {};
+  const uint64_t first = header_.pages + 1;
+  for (book::RunPage& page : pages_) page.checksum = page.sum(header_, ++header_.pages);
+  auto written = file_.write(first, pages_);
+  pages_.clear();
+  return written;
+}
+
+Result<void> IdRunWriter::add(const book::SpillEntry& entry, uint64_t hash) {
+  CASBOOK_ASSERT(hash >= last_hash_ && header_.summary.range.has(entry.position()));
+  last_hash_ = hash;
+  if (pages_.empty() || pages_.back().used + entry.size() > std::size(pages_.back().body)) {
+    if (pages_.size() == kPagesInWrite)
+      if (auto flushed = flush(); !flushed) return flushed;
+    pages_.emplace_back().first_hash = hash;
+  }
+  book::RunPage& page = pages_.back();
+  std::ranges::copy(entry.words(), page.body + page.used);
+  page.used += entry.size();
+  page.last_hash = hash;
+  summarise(entry);
+  return {};
+}
+
+Result<book::RunHeader> IdRunWriter::finish(const book::NumberRanges& numbers,
+                                            int64_t forgotten_ms) {
+  if (auto flushed = flush(); !flushed) return flushed.error();
+  // Spans whose numbers have all expired are left out.
+  const book::NumberSpan hull = header_.summary.numbers;
+  for (const book::NumberSpan& span : numbers.spans())
+    if (span.last() >= hull.first() && span.first() <= hull.last()) header_.numbers.add(span);
+  header_.forgotten_ms = forgotten_ms;
+  header_.checksum = header_.sum();
+  std::memcpy(static_cast<void*>(&pages_.emplace_back()), &header_, sizeof header_);
+  if (auto written = file_.write(0, pages_); !written) return written.error();
+  if (auto named = file_.take_name(header_.summary.range); !named) return named.error();
+  return header_;
+}
+
+}  // namespace casbook::spill

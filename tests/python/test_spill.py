@@ -1,0 +1,315 @@
+"""A served book moves old IDs, holds and refunds to disk, and answers for them whatever happens."""
+import itertools
+import os
+import shutil
+import signal
+import time
+import uuid
+
+from scene import BUILD, Group, Host, Scene, main, need, open_accounts, payment, run, until
+
+import casbook
+from casbook import Book, Level, Payment
+
+TABLE = 1000
+
+
+class SmallHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": TABLE, "window": "forever"}
+
+    def __init__(self, scene, node=0, archive=True):
+        super().__init__(scene, node)
+        self.configure_table("journal", archive=archive)
+        self.runs = self.journal / "ids"
+
+    def reboot(self):
+        self.daemon.end()
+        self.clear_shm()
+        return self.start()
+
+    def list_runs(self):
+        return sorted(self.runs.glob("*.ids"))
+
+    def await_trouble(self, name, is_raised=True):
+        until(lambda: (f'name="{name}"' in self.get("/metrics")) == is_raised, self.daemon.said)
+
+
+def name_id(n):
+    """Takes turns between a running number, a random UUID, and texts of one and two entries."""
+    return [str(n), str(uuid.uuid5(uuid.NAMESPACE_OID, str(n))), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
+
+
+def sale(n, amount=1):
+    return Payment(name_id(n)).debit("bank", amount).credit("alice", amount)
+
+
+def patiently(call):
+    def attempt():
+        try:
+            return [call()]
+        except casbook.Error as error:
+            if error.code not in ("backpressure", "not_leader", "level_unavailable"):
+                raise
+            time.sleep(0.002)
+
+    return (attempt() or until(attempt))[0]
+
+
+def flip_byte(path, at):
+    with path.open("r+b") as file:
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 1]), at)
+
+
+class Spill(Scene):
+    def setUp(self):
+        super().setUp()
+        self.positions = {}
+
+    def serve(self, **options):
+        open_accounts(host := SmallHost(self, **options).start())
+        return host
+
+    def serve_group(self):
+        group = Group(SmallHost(self, node, archive=False) for node in (1, 2, 3))
+        group.configure(election_timeout="2s")
+        for host in group:
+            host.start()
+        open_accounts(group)
+        return group
+
+    def attach(self, host):
+        book = Book.attach("till", host.shm)
+        self.addCleanup(book.close)
+        return book
+
+    def pay_more(self, host, count=5 * TABLE, durable_every=200):
+        """Returns when all of them are durable."""
+        with Book.attach("till", host.shm) as book:
+            end = len(self.positions) + count
+            for n in range(len(self.positions), end):
+                level = Level.BEST if n % durable_every == 0 or n == end - 1 else Level.MEMORY
+                self.positions[n] = patiently(lambda: book.pay(sale(n), level=level, timeout=30)).position
+
+    def expect_all_remembered(self, host):
+        with Book.attach("till", host.shm) as book:
+            for n, position in self.positions.items():
+                again = patiently(lambda: book.pay(sale(n), level=Level.MEMORY))
+                self.assertEqual((again.replayed, again.position), (True, position), n)
+            self.assert_code("payment_conflict", book.pay, sale(1, 2))
+            self.assertEqual(book.balance("alice").available, len(self.positions))
+
+    def assert_code(self, code, call, *arguments, **options):
+        with self.assertRaises(casbook.Error) as caught:
+            call(*arguments, **options)
+        self.assertEqual(caught.exception.code, code, caught.exception)
+
+    def fill_table(self, book):
+        """Pays until the book refuses, and returns the refusal."""
+        for n in itertools.count(len(self.positions)):
+            try:
+                self.positions[n] = book.pay(sale(n), level=Level.MEMORY).position
+            except casbook.Error as error:
+                return error
+
+    def test_ids_outlast_reboots_a_resize_and_a_restore(self):
+        host = self.serve()
+        self.pay_more(host)
+        backup = self.folder / "backup"
+        host.run(f"backup till {backup}")
+        at_backup = dict(self.positions)
+        self.pay_more(host)
+        self.expect_all_remembered(host.reboot())
+        self.assertEqual(host.ask("status till")[0]["window"], "forever")
+        self.assertRegex(host.get("/metrics"), r"casbook_id_run_ids\S* \d{4}")
+        host.daemon.stop()
+        self.assertGreater(host.ask(f"journal verify {host.journal}")[0]["id_runs"]["ids"], 9 * TABLE)
+        host.run(f"resize till --payments {2 * TABLE}")
+        self.pay_more(host.start())
+        self.expect_all_remembered(host)
+        copy = SmallHost(self)
+        copy.run(f"restore {backup} --dir {copy.journal}")
+        self.positions = at_backup
+        self.pay_more(copy.start())
+        self.expect_all_remembered(copy)
+
+    def test_a_restore_to_an_earlier_time_forgets_the_later_ids(self):
+        host = self.serve()
+        self.pay_more(host)
+        early = dict(self.positions)
+        time.sleep(1.1)
+        moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        self.pay_more(host, 10 * TABLE)
+        host.daemon.end()
+        copy = SmallHost(self)
+        copy.run(f"restore {host.journal} --dir {copy.journal} --until {moment}")
+        self.positions = early
+        self.pay_more(copy.start(), 10 * TABLE)
+        self.expect_all_remembered(copy.reboot())
+
+    def test_the_daemon_is_killed_at_each_step(self):
+        host = self.serve()
+        host.daemon.stop()
+        host.program = BUILD / "tests/casbook-instrumented"
+        points = "spill_before_rename", "spill_after_rename", "spill_before_publish", "spill_after_publish"
+        for point, loses_memory in itertools.product(points, (False, True)):
+            host.env["CASBOOK_FAULT"] = f"{point}:5:kill"
+            host.start()
+            with Book.attach("till", host.shm) as book:
+                while host.daemon.poll() is None:
+                    self.fill_table(book)
+                    time.sleep(0.01)
+            del host.env["CASBOOK_FAULT"]
+            self.assertEqual(host.daemon.returncode, -signal.SIGKILL, host.daemon.said())
+            if loses_memory:
+                host.clear_shm()
+            host.start()
+            paid = self.attach(host).balance("alice").available
+            self.positions = dict(itertools.islice(self.positions.items(), paid))
+            self.pay_more(host, 1)
+            host.daemon.stop()
+        self.expect_all_remembered(host.start())
+
+    def test_a_stopped_daemon_holds_up_neither_retries_nor_a_table_with_room(self):
+        host = self.serve()
+        self.pay_more(host)
+        host.daemon.pause()
+        paid = len(self.positions)
+        self.assertEqual(self.fill_table(self.attach(host)).code, "backpressure")
+        self.assertGreater(len(self.positions), paid)
+        self.expect_all_remembered(host)
+        host.daemon.send_signal(signal.SIGCONT)
+        self.pay_more(host)
+
+    def test_payers_that_have_all_sessions_move_the_spill_on(self):
+        host = self.serve()
+        with self.assertRaises(casbook.Error) as caught:
+            books = []
+            while True:
+                books.append(self.attach(host))
+                patiently(lambda: books[-1].pay(Payment("each").debit("bank", 1).credit("bob", 1)))
+        self.assertEqual(caught.exception.code, "sessions_full")
+        for n in range(5 * TABLE):
+            self.positions[n] = patiently(lambda: books[0].pay(sale(n), level=Level.MEMORY)).position
+        for book in books:
+            book.close()
+        self.expect_all_remembered(host)
+
+    def test_card_sales_and_refunds_never_fill_the_table_of_holds(self):
+        host = self.serve()
+        book = self.attach(host)
+        count = 10 * host.ask("status till")[0]["holds_max"]
+        for n in range(count):
+            patiently(lambda: book.hold(Payment(f"hold{n}").debit("bank", 10), 3600, level=Level.MEMORY))
+            patiently(lambda: book.capture(f"hold{n}", Payment(f"sale{n}").debit("bank", 10).credit("bob", 10)))
+            patiently(lambda: book.refund(f"sale{n}", Payment(f"back{n}"), 3))
+            patiently(lambda: book.refund(f"sale{n}", Payment(f"more{n}"), 1))
+        for has_lost_runs in False, True:
+            if has_lost_runs:
+                host.daemon.stop()
+                shutil.rmtree(host.runs)
+                book = self.attach(host.reboot())
+                host.daemon.await_words("event=ids_repaired")
+            self.assert_code("hold_ended", book.void, "hold0")
+            self.assert_code("refund_exceeded", book.refund, "sale0", Payment("excess"), 7)
+        book.refund("sale0", Payment("rest"))
+        self.assertEqual(book.balance("bob").available, 6 * count - 6)
+
+    def test_a_damaged_run_is_rebuilt_from_the_archive(self):
+        host = self.serve()
+        self.pay_more(host)
+        host.daemon.stop()
+        host.run("resize till --accounts 3000")
+        flip_byte(host.list_runs()[0], 5000)
+        self.assertIn("page 1 is damaged", host.run(f"journal verify {host.journal}", 3).stderr)
+        self.expect_all_remembered(host.start())
+        host.daemon.await_words("event=ids_repaired")
+        host.run("health till")
+
+    def test_without_the_history_payments_are_refused_until_the_run_is_back(self):
+        host = self.serve(archive=False)
+        self.pay_more(host)
+        host.daemon.stop()
+        host.run("resize till --accounts 3000 --drop-history")
+        lost = host.list_runs()[0]
+        kept = lost.rename(self.folder / "kept")
+        host.reboot().await_trouble("ids_unreadable")
+        book = self.attach(host)
+        for n in 1, len(self.positions):
+            self.assert_code("backpressure", book.pay, sale(n))
+        self.assertIn(lost.name, host.run("health till", 1).stdout)
+        self.assertIn("incomplete", host.run(f"backup till {self.folder}/backup", None).stderr)
+        kept.rename(lost)
+        host.await_trouble("ids_unreadable", False)
+        self.expect_all_remembered(host)
+
+    def test_a_full_disk_means_backpressure_and_an_alert(self):
+        if self.ran_in_namespaces():
+            return
+        host = self.serve()
+        host.runs.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=8k", "none", host.runs)
+        self.addCleanup(run, "umount", "--lazy", host.runs)
+        book = self.attach(host)
+        until(lambda: "to disk" in str(self.fill_table(book)))
+        host.await_trouble("ids_not_spilled")
+        self.assertEqual(self.fill_table(book).code, "backpressure")
+        run("mount", "-o", "remount,size=16m", host.runs)
+        self.pay_more(host)
+        host.await_trouble("ids_not_spilled", False)
+        self.expect_all_remembered(host)
+
+    def test_a_process_that_cannot_see_the_runs_asks_the_daemon(self):
+        if self.ran_in_namespaces():
+            return
+        host = self.serve()
+        host.run(payment("old", to="bob"))
+        self.pay_more(host, 10 * TABLE)
+        line = f"mount -t tmpfs none {host.journal} && casbook {payment('old', '', to='bob')} --json"
+        hidden = [need("unshare"), "--mount", "sh", "-c", line]
+        self.assertIn('"replayed":true', run(*hidden, env=host.env).stdout)
+        host.daemon.end()
+        self.assertIn("backpressure", run(*hidden, env=host.env, code=None).stdout)
+
+    def test_each_host_of_a_cluster_has_all_ids(self):
+        group = self.serve_group()
+        self.pay_more(group.leader())
+        for _ in range(2):
+            former = group.leader()
+            former.daemon.end()
+            self.expect_all_remembered(group.leader())
+            self.pay_more(group.leader(), 3 * TABLE)
+            former.reboot()
+        for host in group:
+            until(lambda: "ids_unreadable" not in host.daemon.said() and host.list_runs())
+
+    def hand_over(self, group, host):
+        until(lambda: host.leads() or not group.leader().run(f"cluster transfer till {host.node}", None))
+
+    def test_a_host_far_behind_gets_the_runs_with_its_copy(self):
+        group = self.serve_group()
+        self.pay_more(group.leader())
+        late = group.follower()
+        late.daemon.end()
+        for _ in range(3):
+            self.pay_more(group.leader(), 1200, durable_every=1)  # each takes a block of a segment
+            group.leader().run("checkpoint till")
+        late.reboot().daemon.await_words("event=copy_installed")
+        self.hand_over(group, late)
+        self.expect_all_remembered(late)
+        self.assertNotIn("ids_unreadable", late.daemon.said())
+
+    def test_lost_runs_are_fetched_from_another_host(self):
+        group = self.serve_group()
+        self.pay_more(group.leader())
+        victim = group.follower()
+        until(lambda: victim.ask("balance till alice")[0]["available"] == "50.00")
+        victim.run("checkpoint till")
+        victim.daemon.end()
+        shutil.rmtree(victim.runs)
+        victim.reboot().daemon.await_words("event=ids_repaired")
+        self.assertIn("event=ids_fetched", victim.daemon.said())
+        self.hand_over(group, victim)
+        self.expect_all_remembered(victim)
+
+
+main()

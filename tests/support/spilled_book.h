@@ -1,0 +1,84 @@
+// A small book that counts as served, with the daemon's steps of a spill as plain calls.
+#pragma once
+
+#include "api/book_impl.h"
+#include "book/spill/spill_state.h"
+#include "book/spill/spilled_entries.h"
+#include "log/log_reader.h"
+#include "spill/id_store.h"
+#include "support/small_book.h"
+
+namespace casbook::test_support {
+
+class SpilledBook : public SmallBook {
+ public:
+  static constexpr uint64_t kJournalId = 7;
+
+  explicit SpilledBook(std::chrono::milliseconds window = kWindowForever)
+      : SmallBook(options_with(window)) {
+    log::set_journal(core->store, {kJournalId, kTermMax});
+  }
+  ~SpilledBook() { core->attachment->close_session(own_session_); }
+  SpilledBook(const SpilledBook&) = delete;
+  SpilledBook& operator=(const SpilledBook&) = delete;
+
+  Payment sale(const PaymentId& id, Amount amount = 10) const {
+    return Payment(id).debit(world, amount).credit(shop, amount);
+  }
+
+  void begin() {
+    book::begin_spill(writer_, core->tables);
+    log::publish_durable(core->store, log::last_position(core->store));
+  }
+  void write() { must(ids.spill(core->store, never)); }
+  void end() { book::end_spill(writer_, core->tables, ids.state().published.covered); }
+  void spill() {
+    begin();
+    write();
+    end();
+  }
+  // Spills, and has other payments take the place of all that the table holds.
+  void push_out() {
+    constexpr int kRounds = 12;
+    constexpr int kInRound = 60;
+    const uint64_t last = book.position().value;
+    for (int round = 0; round < kRounds || has_ids_up_to(last); ++round) {
+      spill();
+      for (int i = 0; i < kInRound; ++i)
+        must(session.pay(Payment(payment_id("f" + std::to_string(++fillers_)))
+                             .debit(world, 1)
+                             .credit(sink_, 1)));
+    }
+  }
+
+  static bool never() { return false; }
+
+  const std::shared_ptr<const api::Core> core = BookAccess::core_of(book);
+  const Account shop = open("shop");
+  spill::IdStore ids{
+      spill::IdStorePlace::of(core->store, core->mapping->path(), directory.path(), kJournalId)};
+
+ private:
+  bool has_ids_up_to(uint64_t position) const {
+    bool has_some = false;
+    must(book::scan_tables(core->store, {0, position}, [&](const book::SpillEntry& entry) {
+      has_some |= entry.is_id();
+      return Result<void>();
+    }));
+    return has_some;
+  }
+
+  static CreateOptions options_with(std::chrono::milliseconds window) {
+    CreateOptions options = small_options();
+    options.payments = 80;
+    options.window = window;
+    return options;
+  }
+
+  const Account sink_ = open("sink");
+  const uint32_t own_session_ = must(core->attachment->open_session());
+  log::LogWriter writer_{core->store, own_session_};
+  uint64_t fillers_ = 0;
+};
+
+}  // namespace casbook::test_support

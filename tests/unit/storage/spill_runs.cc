@@ -1,0 +1,284 @@
+// Payment IDs on disk: what payers are answered, and how runs are merged, expired and damaged.
+#include <filesystem>
+#include <fstream>
+
+#include <gtest/gtest.h>
+
+#include "book/spill/spilled_entries.h"
+#include "journal/directory_storage.h"
+#include "spill/run_builder.h"
+#include "spill/run_copy.h"
+#include "support/random.h"
+#include "support/spilled_book.h"
+
+namespace casbook::test::spill_runs_test {
+namespace {
+
+using namespace test_support;
+using book::SpillRange;
+using Ranges = std::vector<SpillRange>;
+
+std::string uuid7(int64_t ms, uint64_t serial, bool has_hyphens = true) {
+  char text[40];
+  std::snprintf(text, sizeof text, "%08lx-%04lx-7000-8000-%012lx", ms >> 16, ms & 0xffff, serial);
+  std::string id = text;
+  if (!has_hyphens) std::erase(id, '-');
+  return id;
+}
+
+void flip_byte(const std::string& path, std::streamoff at) {
+  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+  const int byte = file.seekg(at).get();
+  file.seekp(at).put(static_cast<char>(byte ^ 1));
+}
+
+class Spilled : public SpilledBook {
+ public:
+  using SpilledBook::SpilledBook;
+
+  Code pay(const std::string& id, Amount amount = 10) {
+    return code_of(session.pay(sale(payment_id(id), amount)));
+  }
+  bool is_replayed(const std::string& id) {
+    return must(session.pay(sale(payment_id(id)))).replayed;
+  }
+  void tidy(const spill::Expiry& expiry = {}) {
+    while (must(ids.tidy(expiry, never))) continue;
+  }
+  std::string first_run() const { return ids.directory() + "/" + ids.state().sound.front().name(); }
+};
+
+TEST(SpilledIds, OfEveryFormKeepTheirFirstAnswer) {
+  Spilled b;
+  const int64_t now = base::wall_clock_ms();
+  const std::vector<std::string> forms{"7",
+                                       "short",
+                                       std::string(40, 'm'),
+                                       std::string(128, 'l'),
+                                       "5f0c2e7a-81d4-4c3b-a6e9-000000000001",
+                                       "01JG3ZB1C8R2V5T7W9X0Y4K6MN",
+                                       uuid7(now, 1),
+                                       uuid7(now + 30'000, 2),
+                                       uuid7(now, 3, false)};
+  std::vector<Receipt> first;
+  first.reserve(forms.size());
+  for (const std::string& id : forms) first.push_back(must(b.session.pay(b.sale(payment_id(id)))));
+  const Payment overdraft = Payment(payment_id("no")).debit(b.shop, 1000).credit(b.world, 1000);
+  ASSERT_EQ(code_of(b.session.pay(overdraft)), Code::insufficient_available);
+  b.push_out();
+  b.fund(b.shop, 1000);
+  for (const bool is_merged : {false, true}) {
+    if (is_merged) b.tidy();
+    for (size_t i = 0; i < forms.size(); ++i) {
+      const Receipt again = must(b.session.pay(b.sale(payment_id(forms[i]))));
+      EXPECT_EQ(again.position, first[i].position) << forms[i];
+      EXPECT_EQ(again.time_ms, first[i].time_ms);
+      EXPECT_EQ(b.pay(forms[i], 11), Code::payment_conflict) << forms[i];
+      EXPECT_EQ(must(b.book.lookup(payment_id(forms[i]))).position, first[i].position);
+    }
+    EXPECT_TRUE(b.is_replayed(uuid7(now, 1, false)));
+    EXPECT_TRUE(b.is_replayed(uuid7(now, 3)));
+    EXPECT_EQ(code_of(b.session.pay(overdraft)), Code::insufficient_available);
+  }
+  EXPECT_LT(b.ids.state().sound.size(), 8u);
+  EXPECT_FALSE(b.is_replayed(uuid7(now - 86'400'000, 4)));
+  EXPECT_EQ(b.available(b.shop), 1000 + 10 * static_cast<Amount>(forms.size() + 1));
+}
+
+TEST(SpilledIds, ThatRunOrHaveADateTakeNoRoomInTheFilter) {
+  Spilled b;
+  for (uint64_t round = 0; round < 20; ++round) {
+    for (uint64_t i = 1; i <= 70; ++i) {
+      const uint64_t number = 70 * (round / 2) + i;
+      ASSERT_EQ(b.pay(round % 2 ? uuid7(base::wall_clock_ms(), number) : std::to_string(number)),
+                kDone);
+    }
+    b.spill();
+  }
+  EXPECT_EQ(b.ids.state().published.ids, 1400u);
+  EXPECT_EQ(b.ids.state().published.inserted, 0u);
+  for (uint64_t number = 1; number <= 700; ++number)
+    ASSERT_TRUE(b.is_replayed(std::to_string(number)));
+  EXPECT_FALSE(b.is_replayed("701"));
+}
+
+TEST(SpilledIds, LeaveWithTheWindowButADatedOneIsNeverPaidAgain) {
+  Spilled b(std::chrono::hours(1));
+  const std::string dated = uuid7(base::wall_clock_ms(), 1);
+  ASSERT_EQ(b.pay(dated), kDone);
+  ASSERT_EQ(b.pay("plain"), kDone);
+  const PaymentInfo original = must(b.book.lookup(payment_id("plain")));
+  must(b.session.refund({.of = original.id, .amount = 3}, Payment(payment_id("back"))));
+  b.push_out();
+  const uint64_t horizon = b.ids.state().reach;
+  const uint64_t expired = b.ids.state().published.ids;
+  step_time(2 * 3'600'000);
+  b.push_out();
+  EXPECT_TRUE(b.is_replayed("plain"));
+  const uint64_t before = b.ids.state().published.ids;
+  b.tidy({horizon, base::wall_clock_ms(), 3'600'000});
+  EXPECT_EQ(b.ids.state().published.ids, before - expired);
+  EXPECT_EQ(b.pay(dated), Code::payment_too_old);
+  EXPECT_FALSE(b.is_replayed("plain"));
+  EXPECT_FALSE(b.is_replayed(uuid7(base::wall_clock_ms() - 60'000, 2)));
+  EXPECT_EQ(must(b.book.refunded(original))[0], 3);
+}
+
+TEST(SpilledIds, ThatExpiredBeforeTheFirstSpillStayTooOld) {
+  Spilled b(std::chrono::hours(1));
+  const std::string dated = uuid7(base::wall_clock_ms(), 1);
+  ASSERT_EQ(b.pay(dated), kDone);
+  for (uint64_t i = 0; b.book.lookup(payment_id(dated)); ++i) {
+    step_time(120'000);
+    ASSERT_EQ(b.pay("e" + std::to_string(i)), kDone);
+  }
+  ASSERT_EQ(b.pay(dated), Code::payment_too_old);
+  b.push_out();
+  EXPECT_EQ(b.pay(dated), Code::payment_too_old);
+}
+
+TEST(SpilledHolds, AndRefundsMakeRoomAndAreRemembered) {
+  Spilled b;
+  std::vector<PaymentInfo> captures;
+  for (int i = 0; i < 400; ++i) {
+    const std::string serial = std::to_string(i);
+    const PaymentId hold = payment_id("h" + serial);
+    must(b.session.hold(Payment(hold).debit(b.world, 10), std::chrono::hours(1)));
+    must(b.session.capture(hold, b.sale(payment_id("c" + serial))));
+    captures.push_back(must(b.book.lookup(payment_id("c" + serial))));
+    must(b.session.refund({.of = captures.back().id, .amount = 4},
+                          Payment(payment_id("r" + serial))));
+    if (i % 20 == 19) b.spill();
+  }
+  EXPECT_EQ(must(b.book.hold(payment_id("h0"))).state, HoldState::captured);
+  EXPECT_EQ(code_of(b.session.capture(payment_id("h0"), b.sale(payment_id("again")))),
+            Code::hold_ended);
+  EXPECT_EQ(code_of(b.session.void_hold(payment_id("h0"))), Code::hold_ended);
+  const auto refund = [&](const char* id, Amount amount) {
+    return code_of(
+        b.session.refund({.of = captures[0].id, .amount = amount, .original = captures[0]},
+                         Payment(payment_id(id))));
+  };
+  EXPECT_EQ(refund("much", 7), Code::refund_exceeded);
+  EXPECT_EQ(refund("rest", 6), kDone);
+  b.push_out();
+  EXPECT_EQ(refund("more", 1), Code::refund_exceeded);
+}
+
+TEST(SpilledIds, AreRefusedWhileTheirRunCannotBeRead) {
+  Spilled b;
+  ASSERT_EQ(b.pay("old"), kDone);
+  b.push_out();
+  const std::string path = b.first_run();
+  for (const std::streamoff at : {20, 4096 + 100}) {
+    flip_byte(path, at);
+    EXPECT_EQ(b.pay("old"), Code::backpressure);
+    EXPECT_EQ(code_of(b.book.lookup(payment_id("old"))), Code::backpressure);
+    const std::array list{b.sale(payment_id("new")), b.sale(payment_id("old"))};
+    EXPECT_EQ(code_of(b.session.pay_linked(list)), Code::backpressure);
+    EXPECT_EQ(code_of(spill::verify_runs(b.ids.directory())), Code::damaged);
+    flip_byte(path, at);
+  }
+  std::filesystem::rename(path, path + ".away");
+  must(b.ids.check(Spilled::never));
+  EXPECT_EQ(b.pay("old"), Code::backpressure);
+  EXPECT_EQ(b.pay("new"), kDone);
+  std::filesystem::rename(path + ".away", path);
+  EXPECT_TRUE(b.is_replayed("old"));
+}
+
+TEST(SpilledIds, NeedAFilter) {
+  for (const base::Mutant mutant : {base::Mutant::none, base::Mutant::spill_filter_optional}) {
+    Spilled b;
+    ASSERT_EQ(b.pay("old"), kDone);
+    b.push_out();
+    std::filesystem::remove(arena::id_filter_path(b.core->mapping->path()));
+    Book other = b.attach();
+    Session session = must(other.open_session());
+    base::probes.mutant = mutant;
+    EXPECT_EQ(code_of(session.pay(b.sale(payment_id("old")))),
+              mutant == base::Mutant::none ? Code::backpressure : kDone);
+    must(b.ids.check(Spilled::never));
+    EXPECT_TRUE(must(session.pay(b.sale(payment_id("old")))).replayed);
+  }
+}
+
+TEST(SpilledIds, OutgrowTheirFilter) {
+  Spilled b;
+  while (b.ids.state().published.ids < 8000) {
+    b.push_out();
+    b.tidy();
+  }
+  const auto filter = must(
+      book::FilterFile::open(b.core->mapping->path(),
+                             {Spilled::kJournalId, b.core->mapping->geometry().hash_seed}, false));
+  const uint64_t count = b.ids.state().published.ids;
+  EXPECT_GE(filter->bits(), 32 * count);
+  for (uint64_t i = 1; i <= count; ++i)
+    ASSERT_TRUE(b.book.lookup(payment_id("f" + std::to_string(i))));
+}
+
+TEST(IdRuns, FindEveryEntryAlsoIfOneHashFillsPages) {
+  const ScratchDirectory directory;
+  const auto storage = must(journal::DirectoryStorage::open(directory.path()));
+  spill::RunBuilder builder(5, {});
+  const auto form_of = [](uint64_t n) {
+    return book::IdForm{.words = {n < 300 ? 0 : n}, .kind = book::kUuidKind, .bytes = 16};
+  };
+  constexpr uint64_t kCount = 20'000;
+  for (uint64_t n = 0; n < kCount; ++n)
+    builder.add(book::SpillEntry(book::encode_spilled_id(form_of(n), {.position = n + 1}).data()));
+  must(builder.write(*storage, "test", {0, kCount}, -1));
+  const auto count_found = [&](SpillRange range, uint64_t n) {
+    uint64_t found = 0;
+    must(must(book::RunReader::open(directory.path(), range))
+             .find(book::hash_spilled_id(form_of(n), 5), [&](const auto&) { ++found; }));
+    return found;
+  };
+  EXPECT_EQ(count_found({0, kCount}, 0), 300u);
+  for (uint64_t n = 300; n < kCount + 100; ++n) ASSERT_EQ(count_found({0, kCount}, n), n < kCount);
+  must(spill::trim_runs(directory.path(), 1000));
+  EXPECT_EQ(count_found({0, 1000}, 999), 1u);
+  EXPECT_EQ(count_found({0, 1000}, 1000), 0u);
+  EXPECT_EQ(must(spill::verify_runs(directory.path())).ids, 1000u);
+}
+
+TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
+  Spilled b;
+  b.push_out();
+  const ScratchDirectory whole;
+  const ScratchDirectory part;
+  const uint64_t reach = b.ids.state().reach;
+  must(spill::copy_runs(b.directory.path(), whole.path(), reach));
+  EXPECT_EQ(must(spill::verify_runs(book::id_runs_path(whole.path()))).ids,
+            b.ids.state().published.ids);
+  EXPECT_EQ(code_of(spill::copy_runs(b.directory.path(), whole.path(), reach + 1)), Code::damaged);
+  flip_byte(b.ids.directory() + "/" + b.ids.state().sound[3].name(), 5000);
+  EXPECT_EQ(code_of(spill::copy_runs(b.directory.path(), part.path())), Code::damaged);
+  EXPECT_EQ(spill::find_gaps(must(spill::list_runs(book::id_runs_path(part.path()))), reach),
+            Ranges{b.ids.state().sound[3]});
+}
+
+TEST(IdRuns, FormAChainOfTheWidest) {
+  const Ranges files{{0, 5}, {0, 20}, {5, 20}, {10, 30}, {20, 25}, {40, 50}};
+  EXPECT_EQ(spill::choose_chain(files), (Ranges{{0, 20}, {10, 30}, {40, 50}}));
+  EXPECT_EQ(spill::find_gaps(files, 60), (Ranges{{30, 40}, {50, 60}}));
+  EXPECT_EQ(spill::find_gaps(files, 35), (Ranges{{30, 35}}));
+  EXPECT_TRUE(spill::is_covered({41, 50}, files));
+  EXPECT_FALSE(spill::is_covered({25, 45}, files));
+}
+
+TEST(NumberRanges, NeverLoseANumber) {
+  Random random(1);
+  book::NumberRanges ranges;
+  std::vector<book::IdNumber> added;
+  for (int i = 0; i < 200; ++i) {
+    added.push_back(book::IdNumber{random.below(1000)} << 60);
+    ranges.add(book::NumberSpan(added.back(), added.back() + 10));
+    for (const book::IdNumber number : added) ASSERT_TRUE(ranges.has(number + 10));
+  }
+  EXPECT_EQ(ranges.spans().size(), book::NumberRanges::kSpansMax);
+}
+
+}  // namespace
+}  // namespace casbook::test::spill_runs_test

@@ -47,4 +47,8 @@ AIMS = [
         make_own_ratio("catch-up", "restarted follower", "apply_rate", "write_rate"), 1),
     *(Aim(f"`{command}` with 100 times the history", Figure("history", "old book", name, ("young book", name)), 2, True)
       for command, name in (("payment show", "show_ms"), ("refund", "refund_ms"), ("statement", "statement_ms"))),
+    Aim("The rate with 100 million old random IDs to an empty book's",
+        make_own_ratio("old-ids", "random IDs", "last_rate", "first_rate"), 0.6),
+    Aim("The last fifth of 300 million UUIDv7 payments to the first",
+        make_own_ratio("old-ids", "UUIDv7", "last_rate", "first_rate"), 0.8),
 ]

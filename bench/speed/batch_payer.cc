@@ -1,6 +1,7 @@
 #include "speed/batch_payer.h"
 
 #include <optional>
+#include <thread>
 
 #include "base/assert.h"
 #include "durable/latencies.h"
@@ -16,10 +17,16 @@ struct BatchInFlight {
 
 double seconds_since(int64_t start_ns) { return static_cast<double>(now_ns() - start_ns) / 1e9; }
 
-void require_paid(const std::vector<Result<Receipt>>& results) {
-  for (const Result<Receipt>& result : results) {
-    if (!result) must(result);
-    CASBOOK_ASSERT(!result->replayed);
+// A payment that met backpressure is sent again, as a user would send it. The wait counts.
+void require_paid(Session& session, std::span<const Payment> payments,
+                  std::span<Result<Receipt>> results) {
+  for (size_t i = 0; i < results.size(); ++i) {
+    while (!results[i] && results[i].error().code == Code::backpressure) {
+      results[i] = session.pay(payments[i]);
+      if (!results[i]) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    if (!results[i]) must(results[i]);
+    CASBOOK_ASSERT(!results[i]->replayed);
   }
 }
 
@@ -54,10 +61,10 @@ BatchRun pay_in_batches(Book& book, const std::vector<Account>& accounts, const 
     const int64_t begun_ns = now_ns();
     maker.fill(payments);
     session.pay_batch(payments, results);
-    require_paid(results);
+    require_paid(session, payments, results);
     paid += load.batch;
     await_batch();
-    in_flight = {results.back()->position, begun_ns};
+    in_flight = {book.position(), begun_ns};
     if (load.is_pipelined) {
       // Tells the daemon that a caller wants this batch, without waiting for it.
       (void)book.wait(in_flight->last, load.level, std::chrono::milliseconds(0));

@@ -64,23 +64,14 @@ class BookWithHistory {
     const std::vector<Account> others(accounts.begin() + 1, accounts.end());
     const uint64_t distance = payments_ / kStatementLines;
     Random random(1);
+    uint64_t refused = 0;
     for (uint64_t number = 0; number < payments_; ++number) {
       Payment payment = transfer(others, random, 1, number + 1);
       if (number % distance == 0)
         payment = Payment(must(PaymentId::parse(name_sale(number / distance))))
                       .debit(others[0], 1)
                       .credit(accounts[0], 1);
-      pay_when_there_is_room(session, payment);
-    }
-    // The commands that follow need room for the IDs of their refunds.
-    std::this_thread::sleep_for(std::chrono::seconds(2));
-  }
-
-  static void pay_when_there_is_room(Session& session, const Payment& payment) {
-    for (uint64_t refused = 0;;) {
-      const auto receipt = pay_patiently(session, payment, refused);
-      if (receipt || receipt.error().code != Code::payment_window_full) return (void)must(receipt);
-      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+      must(pay_patiently(session, payment, refused));
     }
   }
 

@@ -31,6 +31,7 @@ constexpr Part kParts[] = {
     {"cluster-best-case", [](const Scale& scale) { measure_best_case(scale, 3); }},
     {"catch-up", measure_catch_up},
     {"history", measure_history},
+    {"old-ids", measure_old_ids},
 };
 
 int run_part(const Part& part, const Scale& scale) {

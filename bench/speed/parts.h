@@ -15,5 +15,6 @@ void measure_mutex(const Scale& scale);
 void measure_best_case(const Scale& scale, uint32_t host_count);
 void measure_catch_up(const Scale& scale);
 void measure_history(const Scale& scale);
+void measure_old_ids(const Scale& scale);
 
 }  // namespace casbook::bench

@@ -141,6 +141,7 @@ PARTS: dict[str, Measure] = {
     "tigerbeetle": measure_tigerbeetle,
     "catch-up": sample_part("catch-up"),
     "history": sample_part("history"),
+    "old-ids": sample_part("old-ids"),
     "bursts": measure_bursts,
     "cluster": with_root(measure_cluster),
 }

@@ -75,7 +75,7 @@ uint64_t read_wall_clock_ms() {
 }  // namespace
 
 bool is_accepted(IdStyle style) {
-  if (style == IdStyle::uuid || style == IdStyle::sequence) return true;
+  if (style <= IdStyle::sequence) return true;
   Random random(1);
   return static_cast<bool>(parse_new_id(style, random, read_wall_clock_ms()));
 }
@@ -103,6 +103,9 @@ Account PaymentMaker::make_account(uint64_t offset) const {
 PaymentId PaymentMaker::make_id(uint64_t now_ms) {
   ++made_;
   if (shape_.id == IdStyle::uuid) return make_series_id(series_, made_);
+  if (shape_.id == IdStyle::uuid7)
+    return {
+        ExternalId::of_uuid(now_ms << 16 | 0x7000 | (series_ & 0xfff), uint64_t{2} << 62 | made_)};
   if (shape_.id == IdStyle::sequence) return {ExternalId::of_number(series_, made_)};
   return must(parse_new_id(shape_.id, random_, now_ms));
 }

@@ -10,9 +10,10 @@
 
 namespace casbook::bench {
 
-// The first two forms are made from integers. The others are written as text and then parsed.
+// The first three forms are made from integers. The others are written as text and then parsed.
 enum class IdStyle : uint8_t {
   uuid,
+  uuid7,
   sequence,
   uuid_text,
   provider_text,  // "pi_" and 24 random characters

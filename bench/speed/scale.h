@@ -21,7 +21,10 @@ struct Scale {
   // The table has about five entries for each ID of its capacity, and evicts from full buckets
   // only. A book is in its steady state once that many entries have been written.
   uint64_t warm_entries_per_id = 5;
-  uint64_t young_history = 200'000;  // payments
+  uint64_t young_history = 200'000;        // payments
+  uint64_t lasting_table_ids = 4'000'000;  // of a book whose window is forever
+  uint64_t old_random_ids = 100'000'000;
+  uint64_t old_dated_ids = 300'000'000;
   double burst_seconds = 1.5;
   double steady_seconds = 4;
   double sustained_seconds = 60;
@@ -41,6 +44,9 @@ struct Scale {
             .ids_for_shapes = 600'000,
             .warm_entries_per_id = 0,
             .young_history = 100,
+            .lasting_table_ids = 2000,
+            .old_random_ids = 10'000,
+            .old_dated_ids = 10'000,
             .burst_seconds = 0.01,
             .steady_seconds = 0.02,
             .sustained_seconds = 0.05,

@@ -111,6 +111,14 @@ SECTIONS = {
         ["young book", "old book"],
         {"Payments": show("payments"), "`payment show`, ms": show("show_ms"), "`refund`, ms": show("refund_ms"),
          "`statement`, ms": show("statement_ms"), "Index bytes for each payment": show("index_bytes")}),
+    "old-ids": Section(
+        "Old IDs on disk",
+        "One caller pays durable batches into a book whose window is forever. With random IDs, the first rate is "
+        "that of the empty book. Otherwise each rate is that of a fifth of the payments. The start follows a reboot.",
+        ["random IDs", "UUIDv7"],
+        {"Payments": show("payments"), "First rate": show("first_rate"), "Last rate": show("last_rate"),
+         "Filter bytes for each ID": show("filter_bytes"), "Disk bytes for each ID": show("run_bytes"),
+         "Memory, GiB": show("memory_gib"), "Start, s": show("start_seconds")}),
     "bursts": Section(
         "Four callers on one host",
         "Each caller keeps 1,024 payments in flight among 100,000 accounts. The rates are the medians of seven "

@@ -135,7 +135,8 @@ struct BookActivity {
 // accounts and ledgers are looked up anew there.
 //
 // Where a cluster keeps the book, its host may have to build a new file of it when it stops
-// leading: book and sessions go there by themselves, at the first call for which they need it.
+// leading: book and sessions go there by themselves, at the first call for which they need it. They
+// do the same when a running daemon resizes the book. Handles of accounts and ledgers stay valid.
 // Until the new file is there, reads are answered from the old one and what would commit answers
 // not_leader. Log readers and followers stay, see <casbook/log.h>.
 class CASBOOK_EXPORT Book {

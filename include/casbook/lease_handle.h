@@ -38,7 +38,7 @@ class CASBOOK_EXPORT LeaseHandle {
   LeaseHandle& operator=(LeaseHandle&&) noexcept;
   ~LeaseHandle();
 
-  // Returns what guards a payment. Ask anew each time: a resize of a cluster moves the lease.
+  // Returns what guards a payment. Ask anew each time: a resize moves the lease.
   Lease lease() const;
   // Reads the book and the clock, never a cached flag. A state that has_ended() is final.
   LeaseState state() const;

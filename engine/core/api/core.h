@@ -15,6 +15,8 @@
 
 namespace casbook::api {
 
+constexpr uint64_t kGrowthOffered = 1;  // see live_resize.h
+
 struct Core {
   explicit Core(std::unique_ptr<arena::Mapping> mapped);
 
@@ -26,10 +28,17 @@ struct Core {
   bool has_moved() const { return has_retired() || !mapping->name().holds(base::wall_clock_ms()); }
   // As of now: for who was refused here.
   bool has_moved_by_now() const { return has_retired() || !mapping->name().holds(); }
-  // Has moved, and who had it open is not taken along: only in a cluster is what has the name now
-  // known to be the same book, with the same accounts under their handles.
+  // A single host's daemon has begun to resize the book out of this file or into it.
+  bool has_resize_announced() const {
+    return store.replication().resize_until_ns.load_relaxed() > kGrowthOffered;
+  }
+  // A daemon gives the name to the same book, with the same accounts under their handles.
+  bool has_successor() const {
+    return store.is_replicated() || (has_retired() && has_resize_announced());
+  }
+  // Has moved, and who had it open is not taken along.
   bool is_lost() const {
-    return (!store.is_replicated() || is_stranded.load_relaxed() != 0) && has_moved();
+    return has_moved() && (!has_successor() || is_stranded.load_relaxed() != 0);
   }
   // This book was found to be another than the cluster's.
   bool has_diverged() const { return store.replication().diverged.load_relaxed() != 0; }
@@ -41,7 +50,7 @@ struct Core {
   book::Accounts accounts;
   book::PaymentIds ids;                           // for look-ups; sessions have their own
   mutable base::AtomicU64 daemon_seen_ns{};       // monotonic; when its daemon was seen alive
-  // Not 0: the file that has the name now belongs to another cluster, or cannot be attached.
+  // Not 0: the file that has the name now is another book, or is not attached by this one.
   // Relaxed: each call tries to follow the name itself before it reads this.
   base::AtomicU64 is_stranded{};
   std::unique_ptr<arena::Attachment> attachment;  // null: read-only. Last: freed first.

@@ -11,6 +11,7 @@
 
 #include <casbook/book.h>
 
+#include "api/session_impl.h"
 #include "base/error.h"
 #include "base/random_word.h"
 #include "lease/layout.h"
@@ -141,6 +142,8 @@ void LeaseHandle::Impl::renew(int64_t now_ns) {
   // Under a revocation the deadline comes near, and renewing at once would not move it.
   const bool is_bounded =
       state_ == LeaseState::revoking && now_ns - confirmed_.at_ns < ttl_ns() / 4;
+  // The lease may end during a resize, and the holder has to learn that in time.
+  const Session::Impl::ResizeWait no_wait(*session_->impl_, {});
   if (!pending_ && is_due && !is_bounded)
     if (const auto grant = session_->renew(lease_, ttl_))
       pending_ = Renewed{grant->position, now_ns, after(now_ns, grant->remaining)};

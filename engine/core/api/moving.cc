@@ -4,42 +4,57 @@
 #include <time.h>
 
 #include "api/book_impl.h"
+#include "api/live_resize.h"
 #include "base/clock.h"
 
 namespace casbook {
 
-Book::Impl::Impl(std::shared_ptr<api::Core> shared) { set(std::move(shared)); }
+namespace {
 
-// Handed out as a pointer only where no cluster keeps the book as of now. If a cluster takes it
-// over later, view() stops using the pointer; calls that have it finish in the first file.
-void Book::Impl::set(std::shared_ptr<api::Core> core) {
-  const bool is_fast = !core->is_forked() && !core->store.is_replicated();
-  current_ = std::move(core);
-  if (is_fast) first_ = current_;
+// Returns the code by which callers learn that the book's next file is not there yet.
+Code code_of_move(const api::Core& core) {
+  return core.store.is_replicated() ? Code::not_leader : Code::book_closed;
+}
+
+bool is_same_book(const api::Core& old, const api::Core& next) {
+  if (!old.store.is_replicated()) return api::is_continuation(old, next);
+  // A daemon retires its file for one of its own; a file that was removed may be followed by any.
+  return old.has_retired() ||
+         (next.store.is_replicated() && next.store.replication().cluster.load_relaxed() ==
+                                            old.store.replication().cluster.load_relaxed());
+}
+
+}  // namespace
+
+// The view is handed out as a pointer only where no cluster keeps the book as of now. If the book
+// moves later, view() stops using the pointer; calls that have it finish in the first file.
+Book::Impl::Impl(std::shared_ptr<api::Core> shared, OnResize on_resize)
+    : on_resize_(on_resize),
+      first_incarnation_(shared->is_forked() ? 0 : shared->mapping->header().incarnation),
+      current_(std::move(shared)) {
+  if (!current_->is_forked() && !current_->store.is_replicated()) first_ = current_;
   // [moved] Release: whoever takes the pointer sees the view.
-  fast_.store_release(is_fast ? reinterpret_cast<uint64_t>(current_.get()) : 0);
+  fast_.store_release(reinterpret_cast<uint64_t>(first_.get()));
 }
 
 Result<void> Book::Impl::follow_the_name() {
   const arena::Mapping& mapping = *current_->mapping;
   if (current_->is_forked() || !current_->has_moved()) return {};
-  if (!current_->store.is_replicated()) return Code::book_moved;
-  if (mapping.name().holds())
-    return Error{Code::not_leader, false, 0, 0, "the daemon is rebuilding the book's file"};
+  if (!current_->has_successor() || !(current_->store.is_replicated() || follows_resizes()))
+    return Code::book_moved;
+  const auto rebuilding = [this] {
+    return Error{code_of_move(*current_), false, 0, 0, "the daemon is rebuilding the book's file"};
+  };
+  if (mapping.name().holds()) return rebuilding();
   const std::string& path = mapping.path();
   const auto* bytes = reinterpret_cast<const char*>(mapping.header().book_name);
   const std::string name(bytes, strnlen(bytes, kBookNameBytesMax));
   auto moved = api::open_core(path.substr(0, path.rfind('/')), name, mapping.access());
-  if (!moved && moved.error().code == Code::book_missing)
-    return Error{Code::not_leader, false, 0, 0, "the daemon is rebuilding the book's file"};
+  if (!moved && moved.error().code == Code::book_missing) return rebuilding();
   if (!moved) return moved.error();
-  // A daemon retires its file for one of its own; a file that was removed may be followed by any.
-  const auto cluster_of = [](const api::Core& core) {
-    return core.store.is_replicated() ? core.store.replication().cluster.load_relaxed() : 0;
-  };
-  if (!current_->has_retired() && cluster_of(**moved) != cluster_of(*current_))
-    return Code::book_moved;
-  set(std::move(*moved));
+  if (!is_same_book(*current_, **moved)) return Code::book_moved;
+  current_ = std::move(*moved);
+  fast_.store_relaxed(0);  // a stale pointer leads to a retired view, and so to the mutex
   return {};
 }
 
@@ -50,7 +65,8 @@ std::shared_ptr<api::Core> Book::Impl::share() {
   const Result<void> followed = follow_the_name();
   // While the daemon builds the next file, the old one is still read.
   if (!current_->is_forked())
-    current_->is_stranded.store_relaxed(!followed && followed.error().code != Code::not_leader);
+    current_->is_stranded.store_relaxed(!followed &&
+                                        followed.error().code != code_of_move(*current_));
   return current_;
 }
 

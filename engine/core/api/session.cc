@@ -15,28 +15,20 @@ Session::Session(Session&&) noexcept = default;
 Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() = default;
 
-Result<void> Session::Impl::arrive() {
-  if (!place->core->has_moved()) return {};
-  auto core = book->share_current();
-  if (!core) return core.error();
-  auto slot = (*core)->attachment->open_session();
-  if (!slot) return slot.error();
-  place.emplace(std::move(*core), *slot);
-  return {};
-}
-
 Result<LedgerInfo> Session::open_ledger(std::string_view name, uint32_t scale) {
-  return impl_->commit([&](Impl::Place& at) -> Result<LedgerInfo> {
+  const auto open = [&](Impl::Place& at) -> Result<LedgerInfo> {
     return api::once_covered(
         *at.core, at.core->accounts.open_ledger(at.writer, name, scale, base::wall_clock_ms()));
-  });
+  };
+  return impl_->commit_with_room(open);
 }
 
 Result<Account> Session::open_account(const AccountId& id, const AccountOptions& options) {
-  return impl_->commit([&](Impl::Place& at) -> Result<Account> {
+  const auto open = [&](Impl::Place& at) -> Result<Account> {
     return api::once_covered(*at.core,
                              at.core->accounts.open(at.writer, id, options, base::wall_clock_ms()));
-  });
+  };
+  return impl_->commit_with_room(open);
 }
 
 Result<void> Session::set_limits(Account account, const AccountLimits& limits) {
@@ -83,19 +75,25 @@ void Session::Impl::end_sample(int64_t begun_ns, const Result<Receipt>& answer) 
 }
 
 bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& answer) {
-  const bool has_moved = place->core->has_moved_by_now();
-  if (has_moved) {
-    if (auto arrived = arrive(); !arrived) {
-      answer = arrived.error();
-      return false;
-    }
+  const auto first = place->core;
+  const auto pay_again = [&] {
     answer = Receipt{};
     book::Payer::Key key;
     place->payer.prefetch(payment, key);
     pay(payment, key, answer);
+  };
+  if (place->core->has_moved_by_now()) {
+    if (auto arrived = arrive(); !arrived) {
+      answer = arrived.error();
+      return place->core != first;
+    }
+    pay_again();
   }
+  for (uint32_t i = 0; !answer && i < kResizesOutlastedMax && outlast_resize(answer.error().code);
+       ++i)
+    pay_again();
   if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
-  return has_moved;
+  return place->core != first;
 }
 
 [[gnu::noinline]] bool Session::Impl::handle_refusal(const Payment& payment,

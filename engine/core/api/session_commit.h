@@ -13,18 +13,32 @@ auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) 
   if (auto leading = api::check_leading(*place->core); !leading)
     return api::count_refusal(*place->core, leading.error());
   auto answer = work(*place);
+  for (uint32_t i = 0; !answer && i < kResizesOutlastedMax && outlast_resize(answer.error().code);
+       ++i)
+    answer = work(*place);
   if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
   if (!answer) api::count_refusal(*place->core, answer.error());
   return api::judged(*place->core, std::move(answer));
+}
+
+template <class Work>
+auto Session::Impl::commit_with_room(Work work) -> decltype(work(std::declval<Place&>())) {
+  auto answer = commit(work);
+  // Progress: each round is in a later file.
+  while (!answer && answer.error().code == Code::book_full && await_growth()) answer = commit(work);
+  return answer;
 }
 
 template <class Answer, class Work>
 Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Work work) {
   const auto [level, timeout] = until;
   if (is_forked()) return Code::forked;
+  const ResizeWait patience(*this, timeout);
   if (auto arrived = arrive(); !arrived) return arrived.error();
   // Nothing is done at a level that the book cannot give.
-  if (const auto given = api::check_level(*place->core, level); !given) {
+  auto given = api::check_level(*place->core, level);
+  if (!given && outlast_resize(Code::book_closed)) given = api::check_level(*place->core, level);
+  if (!given) {
     if (place->core->has_moved_by_now())
       if (auto arrived = arrive(); !arrived) return arrived.error();
     return api::count_refusal(*place->core, given.error());

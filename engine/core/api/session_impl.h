@@ -2,7 +2,9 @@
 // and how it gets another place where the book has moved.
 #pragma once
 
+#include <array>
 #include <optional>
+#include <utility>
 
 #include <casbook/session.h>
 
@@ -14,11 +16,12 @@ namespace casbook {
 
 struct Session::Impl {
   struct Place {
-    Place(std::shared_ptr<api::Core> shared, uint32_t slot)
+    Place(std::shared_ptr<api::Core> shared, uint32_t slot, bool is_later)
         : core(std::move(shared)),
           writer(core->store, slot),
           payer(writer, core->tables),
-          leases(core->store, core->attachment->ref(), &core->lives) {}
+          leases(core->store, core->attachment->ref(), &core->lives),
+          is_later_file(is_later) {}
     ~Place() {
       if (!core->is_forked()) core->attachment->close_session(writer.session());
     }
@@ -26,20 +29,47 @@ struct Session::Impl {
     Place& operator=(const Place&) = delete;
 
     // Composes book and lease: a guard is the lease's holder word, whose version is the token.
-    book::Guard guard_of(const Lease& lease) const {
-      return {leases.table().unit_of(lease), lease::kHolder, lease.token.value};
+    book::Guard guard_of(const Lease& lease) {
+      return {leases.table().unit_of(locate(lease)), lease::kHolder, lease.token.value};
     }
+    // Returns this file's handle for a lease that may have been granted in an earlier one, and so
+    // in an earlier term. Relaxed: a session has seen the term in which its file began.
+    Lease locate(const Lease& handle) {
+      if (!is_later_file) [[likely]]
+        return handle;
+      const uint64_t term = core->store.control().gate.load_relaxed() >> 1;
+      return handle.token.term() < term ? find_moved(handle) : handle;
+    }
+    // Reads the whole table of leases, unless it remembers the answer.
+    Lease find_moved(const Lease& handle);
 
     std::shared_ptr<api::Core> core;
     log::LogWriter writer;
     book::Payer payer;
     std::unique_ptr<book::CompoundPayer> compound;  // made at its first use
     lease::Leases leases;
+    const bool is_later_file;                                // than the first one of its Book
+    std::array<std::pair<Lease, Lease>, 17> found_leases{};  // handles, and find_moved() of them
+  };
+
+  // Limits how long the session's calls wait for a resize, while it lives.
+  class ResizeWait {
+   public:
+    ResizeWait(Impl& session, std::chrono::milliseconds wait)
+        : session_(session), before_(std::exchange(session.resize_wait, wait)) {}
+    ~ResizeWait() { session_.resize_wait = before_; }
+    ResizeWait(const ResizeWait&) = delete;
+    ResizeWait& operator=(const ResizeWait&) = delete;
+
+   private:
+    Impl& session_;
+    const std::chrono::milliseconds before_;
   };
 
   Impl(std::shared_ptr<Book::Impl> of, std::shared_ptr<api::Core> core, uint32_t slot)
       : book(std::move(of)) {
-    place.emplace(std::move(core), slot);
+    const bool is_later = book->is_later_file(*core);
+    place.emplace(std::move(core), slot, is_later);
   }
 
   bool is_forked() const { return place->core->is_forked(); }
@@ -50,19 +80,33 @@ struct Session::Impl {
   bool retry_after_move(const Payment& payment, Result<Receipt>& answer);
   // Does that if the book is shut, and counts what stays refused. Returns the same.
   bool handle_refusal(const Payment& payment, Result<Receipt>& answer);
-  // Where the book is. Errors: those of Book::Impl::share_current(), sessions_full.
+  // Goes to where the book is. Errors: those of Book::Impl::share_current(), sessions_full.
+  Result<void> follow_book();
+  // Does the same, and waits while the book is being resized. Also book_closed: it still is.
   Result<void> arrive();
+  // Returns whether a call that was refused with this code can be repeated now, because a single
+  // host's resize has ended. Waits for that.
+  bool outlast_resize(Code refusal);
+  // Waits until the daemon has enlarged a full table, if it offers that. Returns whether the
+  // session is in another file now.
+  bool await_growth();
   template <class Work>
   auto commit_dated(Work work);  // session_leases.cc
   // Runs what commits, or may, in the place where this session is by now.
   template <class Work>
   auto commit(Work work) -> decltype(work(std::declval<Place&>()));
+  // Does the same for an opening, which waits for a full table to grow.
+  template <class Work>
+  auto commit_with_room(Work work) -> decltype(work(std::declval<Place&>()));
   // Runs `work`, and waits for the position that its answer or its refusal shows.
   template <class Answer, class Work>
   Result<Answer> at_level(Until until, Position Answer::*shown, Work work);
   // Returns the first receipt; of a list `receipts` gets them all.
   Result<Receipt> pay_compound(const book::Compound& request, Until until,
                                std::span<Receipt> receipts = {});
+
+  // How often one call is repeated for resizes that follow each other.
+  static constexpr uint32_t kResizesOutlastedMax = 4;
 
   // How long payments take, of one in so many: a prime, so that no pattern of a caller keeps step.
   static constexpr uint32_t kSampledOneIn = 251;
@@ -78,6 +122,7 @@ struct Session::Impl {
   std::shared_ptr<Book::Impl> book;
   std::optional<Place> place;
   uint32_t until_sample = kSampledOneIn;
+  std::chrono::milliseconds resize_wait = std::chrono::milliseconds::max();
 };
 
 }  // namespace casbook

@@ -61,6 +61,26 @@ template <class Place>
   return grant;
 }
 
+// The options of an acquisition that a resize may interrupt: all its attempts share one wait.
+class RemainingWait {
+ public:
+  explicit RemainingWait(const AcquireOptions& options) : options_(options) {}
+
+  const AcquireOptions& as_of(int64_t date_ms) {
+    if (!begun_ms_) begun_ms_ = date_ms;
+    if (date_ms <= *begun_ms_ || options_.wait.count() <= 0) return options_;
+    const std::chrono::milliseconds passed(date_ms - *begun_ms_);
+    shortened_.emplace(options_).wait =
+        std::max(options_.wait - passed, std::chrono::milliseconds(1));
+    return *shortened_;
+  }
+
+ private:
+  const AcquireOptions& options_;
+  std::optional<int64_t> begun_ms_;
+  std::optional<AcquireOptions> shortened_;
+};
+
 }  // namespace
 
 // As commit(), for the calls that count nanoseconds: `work` gets the date, which is read once, and
@@ -71,11 +91,18 @@ auto Session::Impl::commit_dated(Work work) {
   const api::Core& core = *place->core;
   const bool is_direct = !is_forked() && !core.store.is_replicated() && !core.has_retired() &&
                          core.mapping->name().holds(date_ms);
-  auto answer =
-      is_direct ? work(*place, date_ms) : commit([&](Place& at) { return work(at, date_ms); });
+  const auto commit_later = [&] {
+    return commit([&](Place& at) { return work(at, base::wall_clock_ms()); });
+  };
+  auto answer = is_direct ? work(*place, date_ms) : commit_later();
   if (is_direct && !answer) [[unlikely]] {
-    if (api::is_shut(answer.error())) answer = api::why_shut(core, answer.error());
-    answer = api::at_its_position(core, api::count_refusal(core, answer.error()));
+    if (outlast_resize(answer.error().code)) {
+      answer = commit_later();
+    } else {
+      const api::Core& here = *place->core;
+      if (api::is_shut(answer.error())) answer = api::why_shut(here, answer.error());
+      answer = api::at_its_position(here, api::count_refusal(here, answer.error()));
+    }
   }
   return answer;
 }
@@ -87,10 +114,12 @@ Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions&
 }
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
+  RemainingWait remaining(options);
   return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+    const AcquireOptions& now = remaining.as_of(date_ms);
     if (is_slot_lock(*at.core, at.leases, lease)) [[unlikely]]
-      return wait_for_slot_lock(at, lease, options, date_ms);
-    return at.leases.acquire(at.writer, lease, options, date_ms);
+      return wait_for_slot_lock(at, lease, now, date_ms);
+    return at.leases.acquire(at.writer, lease, now, date_ms);
   });
 }
 
@@ -103,26 +132,26 @@ Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions
 
 Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) {
   return impl_->commit([&](Impl::Place& at) {
-    return at.leases.renew(at.writer, lease, ttl, base::wall_clock_ms());
+    return at.leases.renew(at.writer, at.locate(lease), ttl, base::wall_clock_ms());
   });
 }
 
 Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
   return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-    return at.leases.release(at.writer, lease, operation_id, date_ms);
+    return at.leases.release(at.writer, at.locate(lease), operation_id, date_ms);
   });
 }
 
 Result<Grant> Session::set_ttl(const Lease& lease, std::chrono::milliseconds ttl) {
   return impl_->commit([&](Impl::Place& at) {
-    return at.leases.renew(at.writer, lease, ttl, base::wall_clock_ms(),
+    return at.leases.renew(at.writer, at.locate(lease), ttl, base::wall_clock_ms(),
                            lease::Leases::Renewal::exactly);
   });
 }
 
 Result<Grant> Session::downgrade(const Lease& lease, uint32_t permits) {
   return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.downgrade(at.writer, lease, permits); });
+      [&](Impl::Place& at) { return at.leases.downgrade(at.writer, at.locate(lease), permits); });
 }
 
 Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) {
@@ -145,11 +174,12 @@ Result<Revoked> Session::revoke(std::string_view lease, const RevokeOptions& opt
 
 Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string_view> leases,
                                                      const AcquireOptions& options) {
+  RemainingWait remaining(options);
   return impl_->commit([&](Impl::Place& at) -> Result<std::vector<Grant>> {
     std::vector<std::string_view> awaited;
     for (const std::string_view name : leases)
       if (is_slot_lock(*at.core, at.leases, name)) awaited.push_back(name);
-    auto grants = at.leases.acquire_all(at.writer, leases, options);
+    auto grants = at.leases.acquire_all(at.writer, leases, remaining.as_of(base::wall_clock_ms()));
     if (!grants) return grants;
     if (auto stayed = check_awaited_locks(at, awaited, *grants); !stayed) return stayed.error();
     return grants;

@@ -267,7 +267,7 @@ struct ReplicationLines {
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
   base::AtomicU64 refused_disks;        // nodes met with another disk than their id had before
   base::AtomicU64 are_members_current;  // 1: every member is known to run a release after 0.2
-  base::AtomicU64 reserved_tail;
+  base::AtomicU64 resize_until_ns;      // of a single host, see api/live_resize.h
 };
 static_assert(std::is_standard_layout_v<ReplicationLines> &&
               std::has_unique_object_representations_v<ReplicationLines>);

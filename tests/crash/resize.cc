@@ -88,7 +88,6 @@ TEST_F(ResizeOfAJournalDies, AnywhereAndTheNextDaemonHasAllOfIt) {
   for (const char* account : {"bank", "alice"})
     ASSERT_EQ(run({"account", "open", "b", account, "--ledger", "CZK"}).exit_code, 0);
   ASSERT_EQ(pay("p0").exit_code, 0);
-  EXPECT_EQ(run({"resize", "b", "--accounts", "5000"}).exit_code, 3) << "it is served";
   int payments = 1;
   const std::pair<const char*, int> points[] = {
       {"checkpoint_before_rename", 64}, {"resize_after_checkpoint", 64},

@@ -7,6 +7,8 @@ endif()
 
 add_executable(stuck_subscriber stuck_subscriber.cc)
 target_link_libraries(stuck_subscriber PRIVATE casbook_shared)
+add_executable(resized_holder resized_holder.cc)
+target_link_libraries(resized_holder PRIVATE casbook_shared)
 
 set(modules ${PROJECT_SOURCE_DIR}/tests/support/python:${PROJECT_SOURCE_DIR}/engine/bindings/python)
 file(GLOB tests CONFIGURE_DEPENDS test_*.py)

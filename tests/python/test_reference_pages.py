@@ -69,8 +69,8 @@ def list_daemon_keys():
     header = DAEMON + "runtime/config.h"
     structs = {name: read_struct(header, name.title() + "Config")
                for name in ("journal", "checkpoint", "cluster", "metrics")}
-    structs["arena"] = read_struct("include/casbook/book.h", "CreateOptions")
     structs["top"] = structs["log"] = read_struct(header, "Config")
+    structs["arena"] = read_struct("include/casbook/book.h", "CreateOptions") + structs["top"]
     keys = {}
     calls = re.findall(r'(\w+)\.(\w+)\("(\w+)", [^;]*?(\w+)\);', read_source(DAEMON + "runtime/config.cc"))
     for section, reader, name, member in calls:

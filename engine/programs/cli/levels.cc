@@ -1,6 +1,6 @@
 #include "cli/levels.h"
 
-#include "api/core.h"
+#include "api/live_resize.h"
 #include "base/duration.h"
 #include "base/error.h"
 #include "shared/output.h"
@@ -33,9 +33,13 @@ void add_level_flags(CLI::App& command, LevelOptions& options) {
 
 Result<void> check_level(const std::string& book, const std::string& directory, Level level) {
   if (level == Level::memory) return {};
-  const auto core = api::open_core(directory, book, arena::Access::read_only);
-  if (!core) return core.error();
-  return api::check_level(**core, level);
+  // Bounded by the time for which a resize is announced.
+  for (;; api::nap_for_resize()) {
+    const auto core = api::open_core(directory, book, arena::Access::read_only);
+    if (!core) return core.error();
+    auto given = api::check_level(**core, level);
+    if (given || !api::is_being_resized(**core)) return given;
+  }
 }
 
 // Book::wait() does not end when the daemon is killed, because another one may resume its work.

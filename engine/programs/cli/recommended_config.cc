@@ -22,6 +22,7 @@ directory = )"
 accounts = 10000
 payments = 500000          # payment IDs in memory, at 191 bytes each; older ones move to disk
 window = "forever"         # how long a payment ID, the idempotency key, is remembered
+memory_max = "2GiB"        # accounts, ledgers, leases and holds grow while two copies fit in this
 )";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"

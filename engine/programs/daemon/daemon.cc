@@ -17,7 +17,8 @@ namespace {
 
 // `keys` outlive a life: the file may be wrong by now.
 Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& storage,
-                           std::optional<LiveKeys>& keys, Grown grown, const StopSignal& stop) {
+                           std::optional<LiveKeys>& keys, Legacy& legacy, const StopSignal& stop) {
+  Grown grown = std::exchange(legacy.grown, {});
   if (!keys) {
     auto read = LiveKeys::read(config.cluster.key_file);
     if (!read) return read.error();
@@ -33,7 +34,8 @@ Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& stor
   auto ground = find_ground(config, storage);
   if (!ground) return ground.error();
   grown.core.reset();
-  return ClusterNode(config, storage, std::move(*ground), std::move(*network), *keys).serve(stop);
+  return ClusterNode(config, storage, std::move(*ground), std::move(*network), *keys)
+      .serve(stop, legacy.table_growth);
 }
 
 }  // namespace
@@ -53,15 +55,15 @@ Result<void> serve(const Config& at_start) {
   const auto reporter = Reporter::start(config, [&history] { history.refresh(); });
   if (!reporter) return reporter.error();
   std::optional<LiveKeys> keys;
-  Grown grown;
+  Legacy legacy{TableGrowth(config)};
   // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {
     const auto left = config.cluster.is_set()
-                          ? serve_as_node(config, **storage, keys, std::exchange(grown, {}), stop)
-                          : serve_alone(config, **storage, stop, grown);
+                          ? serve_as_node(config, **storage, keys, legacy, stop)
+                          : serve_alone(config, **storage, stop, legacy);
     if (!left) return left.error();
     is_to_run = *left != Left::stopped;
-    if (grown.core) config.cluster = grown.cluster;
+    if (legacy.grown.core) config.cluster = legacy.grown.cluster;
     clear_troubles("no_next_segment");  // the next life finds out anew
   }
   forget_restarts();

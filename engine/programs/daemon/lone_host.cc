@@ -2,11 +2,15 @@
 
 #include <future>
 
+#include "api/live_resize.h"
 #include "base/error.h"
+#include "commit/executor.h"
 #include "daemon/cluster/growth.h"
+#include "daemon/serving/arena_room.h"
 #include "daemon/serving/build_arena.h"
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/keeper.h"
+#include "daemon/serving/resize_mailbox.h"
 #include "log/durable.h"
 #include "shared/event_log.h"
 #include "shared/service_manager.h"
@@ -19,20 +23,20 @@ constexpr long kLookNs = 20'000'000;
 
 class LoneHost {
  public:
-  LoneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened)
-      : config_(config), storage_(storage), opened_(std::move(opened)) {}
+  LoneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened, Legacy& legacy)
+      : config_(config), storage_(storage), opened_(std::move(opened)), legacy_(legacy) {}
 
-  Result<Left> run(const StopSignal& stop, Grown& grown) {
-    arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
-      checkpoints.begin_journal_at(opened_.adopted_lsn);
-    });
+  Result<Left> run(const StopSignal& stop) {
+    begin_service();
     open_control();
     keeper_.emplace(arena_, *opened_.appender, config_.journal);
     if (auto started = keeper_->start(); !started) return give_up(started.error());
+    announce_service();
     if (opened_.is_adopted)
       ask_for_checkpoint();
     else
       tell_ready();
+    tell_resized();
     // Nothing of a book of one host can be loaded anew.
     while (stop.wait(kLookNs) != Told::stop) {
       if (const auto failed = keeper_->failure()) return give_up(*failed);
@@ -40,7 +44,10 @@ class LoneHost {
       if (!opened_.is_adopted && !store_.mapping().name().holds()) return leave_lost_file(stop);
       if (auto kept = opened_.is_adopted ? keep_adopted() : keep_promise(); !kept)
         return give_up(kept.error());
-      if (const auto cluster = growth_asked()) return grow_into(*cluster, grown);
+      if (const auto cluster = growth_asked()) return grow_into(*cluster, legacy_.grown);
+      const auto has_retired = resize_if_due();
+      if (!has_retired) return give_up(has_retired.error());
+      if (*has_retired) return Left::to_reopen;
       const journal::AppenderCounts counts = opened_.appender->counts();
       arena_.look_after(counts.bytes, !opened_.is_adopted);
       arena_.keep_segments(counts.segments);
@@ -50,11 +57,22 @@ class LoneHost {
   }
 
  private:
+  void begin_service() {
+    arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
+      checkpoints.begin_journal_at(opened_.adopted_lsn);
+    });
+  }
+
+  void announce_service() const {
+    api::announce_service(store_, legacy_.table_growth.is_able(*arena_.core()));
+  }
+
   // A failure is logged and no more: payments do not depend on it.
   void open_control() {
     ControlCommands commands;
     for (const char* name : {"try_to_grow", "grow"})
       commands.add(name, std::bind_front(&LoneHost::handle_growth, this));
+    commands.add("resize", std::bind_front(&ResizeMailbox::handle_request, &resizes_));
     for (const char* name : {"add", "remove", "promote", "transfer", "move"})
       commands.add(name, [](const auto&...) -> Result<Json> {
         return base::error_of(Code::not_served,
@@ -113,6 +131,93 @@ class LoneHost {
       log_event(Severity::error, "group_not_founded", {{"error", founded.error().message()}});
     founded_.set_value(founded);
     return Left::to_reopen;
+  }
+
+  // Carries out a resize that was requested, or that a table needs. Returns whether the file has
+  // retired, which ends this life. Errors: the book cannot be served any more.
+  Result<bool> resize_if_due() {
+    if (opened_.is_adopted) return false;
+    if (const auto request = resizes_.take()) {
+      resizes_.answer(resize(*request));
+    } else if (const auto limits = legacy_.table_growth.look(*arena_.core())) {
+      legacy_.table_growth.note_outcome(resize({*limits}));
+    }
+    if (arena_.core()->has_retired()) return true;
+    if (!arena_.checkpoints()) {
+      begin_service();
+      if (auto reopened = reopen_gate(); !reopened) return reopened.error();
+    }
+    announce_service();
+    return false;
+  }
+
+  // A failure may leave the book shut and without checkpoints.
+  Result<void> resize(const HostResize& wanted) {
+    if (arena_.is_quarantined()) return Code::quarantined;
+    const auto request =
+        plan_next_file(store_.mapping(), config_.create.directory, config_.book, wanted.limits);
+    if (!request) return request.error();
+    // The pause then has few records to compare and to archive, and the disk is known to work.
+    if (auto taken = arena_.checkpoints()->take(); !taken) return taken;
+    arena_.end_checkpoints();
+    int64_t shut_ns = 0;
+    const auto shut_book = [&] {
+      shut_ns = base::monotonic_ns();
+      api::announce_resize(store_);
+      arena_.shut();
+      return keeper_->drain();
+    };
+    std::vector<std::unique_ptr<journal::File>> former_journal;
+    const auto leave_journal = [&] {
+      former_journal = open_journal_files();
+      keeper_.reset();
+      opened_.appender.reset();
+    };
+    auto resized = resize_served(arena_.core(), *request, storage_, wanted.history,
+                                 {shut_book, leave_journal});
+    if (!resized) {
+      log_event(Severity::warn, "resize_failed",
+                {{"book", config_.book}, {"error", resized.error().message()}});
+      return resized;
+    }
+    const auto next =
+        arena::attach(config_.create.directory, config_.book, arena::Access::read_only);
+    legacy_.resized = {next ? (*next)->header().incarnation : 0, shut_ns, arena_.core(),
+                       std::move(former_journal)};
+    return {};
+  }
+
+  // Opens as many as it can, but none if the next segments need their space.
+  std::vector<std::unique_ptr<journal::File>> open_journal_files() const {
+    constexpr size_t kFilesMax = 64;
+    std::vector<std::unique_ptr<journal::File>> files;
+    const auto names = storage_.list();
+    if (!names || !has_room(storage_.describe(), 4 * config_.journal.segment_bytes)) return files;
+    for (const std::string& name : *names) {
+      if (files.size() == kFilesMax) break;
+      if (!journal::segment_number(name) && !journal::checkpoint_position(name)) continue;
+      if (auto file = storage_.open(name, journal::Storage::Access::read))
+        files.push_back(std::move(*file));
+    }
+    return files;
+  }
+
+  // The next term was promised in advance (keep_promise()), so a full disk does not keep it shut.
+  Result<void> reopen_gate() {
+    if (arena_.is_open() || arena_.is_quarantined()) return {};
+    if (opened_.state.reserved_term <= arena_.term()) return open_gate(storage_, opened_);
+    commit::Executor(store_).open(arena_.term() + 1);
+    return {};
+  }
+
+  void tell_resized() {
+    const int64_t shut_ns = legacy_.resized.shut_ns;
+    if (shut_ns != 0)
+      log_event(Severity::info, "book_resized",
+                {{"book", config_.book},
+                 {"bytes", store_.mapping().header().file_bytes},
+                 {"ms", (base::monotonic_ns() - shut_ns) / base::kNsPerMs}});
+    legacy_.resized = {};
   }
 
   void tell_ready() {
@@ -210,22 +315,24 @@ class LoneHost {
   const Config& config_;
   journal::DirectoryStorage& storage_;
   Opened opened_;
+  Legacy& legacy_;
   ServedArena& arena_ = *opened_.arena;
   const commit::Store& store_ = arena_.store();
   std::optional<Keeper> keeper_;
   std::mutex mutex_;  // of the next
   std::optional<ClusterConfig> growth_;
   std::promise<Result<void>> founded_;
+  ResizeMailbox resizes_;
   std::unique_ptr<ControlSocket> control_;  // ends before what its threads use
 };
 
 }  // namespace
 
 Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
-                         const StopSignal& stop, Grown& grown) {
-  auto opened = open_alone(config, storage);
+                         const StopSignal& stop, Legacy& legacy) {
+  auto opened = open_alone(config, storage, legacy.resized.incarnation);
   if (!opened) return opened.error();
-  return LoneHost(config, storage, std::move(*opened)).run(stop, grown);
+  return LoneHost(config, storage, std::move(*opened), legacy).run(stop);
 }
 
 }  // namespace casbook::daemon

@@ -4,6 +4,7 @@
 #include "api/core.h"
 #include "daemon/runtime/config.h"
 #include "daemon/runtime/stop_signal.h"
+#include "daemon/serving/table_growth.h"
 #include "journal/directory_storage.h"
 
 namespace casbook::daemon {
@@ -14,9 +15,26 @@ struct Grown {
   std::shared_ptr<api::Core> core;  // while it is attached, sessions see that the daemon lives
 };
 
-// Opens the book and serves it until told to stop or to grow, or until its file is lost. The caller
-// holds the journal's lock. Errors: those of open_alone(), and what ended it.
+// What a life that resized the book leaves to the next.
+struct ResizedFile {
+  uint64_t incarnation = 0;
+  int64_t shut_ns = 0;  // when payments began to pause
+  // Freeing the old file and the old journal takes time, so they stay open until the pause is over.
+  std::shared_ptr<api::Core> former{};
+  std::vector<std::unique_ptr<journal::File>> former_journal{};
+};
+
+// What outlasts the lives of a daemon.
+struct Legacy {
+  TableGrowth table_growth;
+  Grown grown{};
+  ResizedFile resized{};
+};
+
+// Opens the book and serves it until told to stop or to grow into a cluster, until it is resized,
+// or until its file is lost. The caller holds the journal's lock. Errors: those of open_alone(),
+// and what ended it.
 Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
-                         const StopSignal& stop, Grown& grown);
+                         const StopSignal& stop, Legacy& legacy);
 
 }  // namespace casbook::daemon

@@ -4,6 +4,8 @@
 #include <numeric>
 #include <thread>
 
+#include "api/book_impl.h"
+#include "api/live_resize.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_accounts.h"
 #include "cli/apply/apply_check.h"
@@ -153,7 +155,10 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& co
   // A host that does not lead may have an empty book for now: that is no fault of the file.
   if (!leads_in_time(*book, arguments) && book->ledgers().empty())
     return other_host_leads(arguments, common);
-  auto plan = make_plan(arguments.file, arguments.plan, *book);
+  PlanOptions options = arguments.plan;
+  const auto core = BookAccess::core_of(*book);
+  options.may_book_grow = api::is_growth_offered(*core) || api::is_being_resized(*core);
+  auto plan = make_plan(arguments.file, options, *book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
   if (!plan->form.first_decoded.empty())

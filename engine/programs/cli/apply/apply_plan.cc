@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/limits.h"
 #include "base/quote.h"
 #include "cli/apply/account_names.h"
 #include "cli/apply/apply_rows.h"
@@ -139,7 +140,7 @@ class Planner {
         continue;
       if (!room_) {
         const BookStatus status = book_.status();
-        room_ = status.accounts_max - status.accounts;
+        room_ = (options_.may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
         if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
       }
       is_book_full_ |= plan_.new_accounts.size() == *room_;

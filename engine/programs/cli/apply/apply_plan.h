@@ -46,6 +46,7 @@ struct PlanOptions {
   FileOptions file;
   uint64_t workers = 1;
   bool opens_accounts = false, only_checks = false, ids_as_written = false;
+  bool may_book_grow = false;  // an opening waits for a full table of accounts to grow
 };
 
 // Rows are dealt by debit account, so that each payer's rows are sent in their order; rows of

@@ -52,15 +52,21 @@ struct LogArguments {
   bool follow = false, undurable = false, as_csv = false;
 };
 
+Result<LogReader> open_reader(const Book& book, Position from, bool reads_undurable) {
+  return reads_undurable ? book.read_log(from, Level::memory) : book.read_log(from);
+}
+
 // Prints records until the end, the wish to stop, or the reader's going away.
 class LogPrinter {
  public:
   LogPrinter(const Book& book, LogReader reader, const LogArguments& arguments,
              const Common& common)
-      : names_(book),
+      : book_(book),
+        names_(book),
         reader_(std::move(reader)),
         end_(book.position()),  // without --follow: others may write faster than we print
         follow_(arguments.follow),
+        reads_undurable_(arguments.undurable),
         common_(common) {
     if (arguments.as_csv) csv_.emplace(book, PaymentExport::Rows::all);
   }
@@ -69,10 +75,12 @@ class LogPrinter {
     for (uint32_t count = 1;; ++count) {
       auto record = reader_.next();
       if (!record && record.error().code == Code::overrun) {
-        skip();
+        warn_of_skipped(reader_.skip_to_oldest());
         continue;
       }
+      if (!record && record.error().code == Code::book_moved && follow_) record = read_next_file();
       if (!record) return refuse(common_, record.error());
+      if (*record) last_lsn_ = (*record)->position.lsn();
       if (*record && !put(**record)) return ExitCode::done;
       if (!*record && !follow_) return ExitCode::done;
       if (!*record && !flush_output()) return ExitCode::done;
@@ -83,6 +91,22 @@ class LogPrinter {
   }
 
  private:
+  // Goes on in the file that a single host's daemon has resized the book into. Returns the first
+  // record that is new, or none while that file has none.
+  Result<std::optional<LogRecord>> read_next_file() {
+    if (last_lsn_ == 0 || book_.activity().cluster.clustered) return Code::book_moved;
+    auto next = open_reader(book_, {}, reads_undurable_);
+    if (!next) return next.error();
+    auto record = next->next();
+    // Bounded by the ring.
+    while (record && *record && (*record)->position.lsn() <= last_lsn_) record = next->next();
+    if (!record || !*record) return std::optional<LogRecord>();
+    if (const uint64_t missed = (*record)->position.lsn() - last_lsn_ - 1; missed != 0)
+      warn_of_skipped(missed);
+    reader_ = std::move(*next);
+    return record;
+  }
+
   // False when nothing is to follow.
   bool put(const LogRecord& record) {
     const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
@@ -91,19 +115,20 @@ class LogPrinter {
                                                    : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);
   }
-  void skip() {
-    const uint64_t skipped = reader_.skip_to_oldest();
+  static void warn_of_skipped(uint64_t skipped) {
     print_error(std::to_string(skipped) +
                 " records were skipped, because they left the record ring before they were read");
   }
   bool is_stopped(milliseconds pause) { return signals_.wait(pause) == StopSignals::Woken::stop; }
 
+  const Book& book_;
   Names names_;
   std::optional<PaymentExport> csv_;
   LogReader reader_;
   StopSignals signals_;
   Position end_;
-  bool follow_;
+  uint64_t last_lsn_ = 0;  // that was read
+  bool follow_, reads_undurable_;
   const Common& common_;
 };
 
@@ -119,8 +144,7 @@ void warn_of_older_records(const Book& book, Position from) {
 ExitCode print_log(const LogArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  auto reader = arguments.undurable ? book->read_log(arguments.from, Level::memory)
-                                    : book->read_log(arguments.from);
+  auto reader = open_reader(*book, arguments.from, arguments.undurable);
   if (!reader) return refuse(common, reader.error());
   if (arguments.as_csv) warn_of_older_records(*book, arguments.from);
   return LogPrinter(*book, std::move(*reader), arguments, common).run();

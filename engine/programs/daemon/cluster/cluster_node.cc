@@ -157,7 +157,7 @@ Json ClusterNode::describe() const {
 
 // --- while it serves ---
 
-Result<Left> ClusterNode::serve(const StopSignal& stop) {
+Result<Left> ClusterNode::serve(const StopSignal& stop, TableGrowth& table_growth) {
   if (auto started = start(); !started) return started.error();
   notify_ready();
   notify_status("no leader is known yet");
@@ -169,6 +169,7 @@ Result<Left> ClusterNode::serve(const StopSignal& stop) {
     if (const auto failed = failure()) return give_up(*failed);
     if (has_heard_successor()) return give_up(mark_superseded(storage_));
     look_after();
+    grow_tables_if_due(table_growth);
     if (catch_up_->is_ready()) return install_copy();
     if (must_restart_.load_relaxed() == 0 && !arena_->has_lost_file()) continue;
     const auto closed = hand_over();
@@ -335,6 +336,7 @@ void ClusterNode::settle_disk() {
 
 void ClusterNode::stop_threads() {
   control_.reset();
+  growing_.join();
   catch_up_->stop();
   if (threads_.empty()) return;
   arena_->stop();

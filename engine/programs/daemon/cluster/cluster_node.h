@@ -25,11 +25,13 @@
 #include "daemon/cluster/network_watch.h"
 #include "daemon/cluster/node_events.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/runtime/background_job.h"
 #include "daemon/runtime/bell.h"
 #include "daemon/runtime/config.h"
 #include "daemon/runtime/control_socket.h"
 #include "daemon/runtime/fair_mutex.h"
 #include "daemon/runtime/stop_signal.h"
+#include "daemon/serving/table_growth.h"
 #include "transport/udp_network.h"
 
 namespace casbook::daemon {
@@ -42,7 +44,7 @@ class ClusterNode {
 
   // Serves until told to stop, or failed; to_reopen: it has installed a copy, lost the book's file,
   // or sealed its term for a resize. All of this node is closed then.
-  Result<Left> serve(const StopSignal& stop);
+  Result<Left> serve(const StopSignal& stop, TableGrowth& table_growth);
 
  private:
   Result<void> start();
@@ -86,8 +88,10 @@ class ClusterNode {
   // In a turn, after any event. An error ends the node.
   void settle(const Result<void>& done);
 
-  // --- cluster_node_resize.cc; all but the first under the mutex
+  // --- cluster_node_resize.cc; the last two under the mutex
   Result<Json> handle_resize_request(const Json& request);
+  void grow_tables_if_due(TableGrowth& table_growth);
+  Result<Position> order_resize(const NewLimits& limits);
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
 
@@ -134,6 +138,7 @@ class ClusterNode {
   NodeEvents events_{config_};
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;
+  BackgroundJob growing_{"table-growth", Haste::work};  // main thread
 };
 
 }  // namespace casbook::daemon

@@ -198,6 +198,7 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.number("ledgers", create.ledgers);
   arena.number("sessions", sessions);
   arena.number("records", create.records);
+  arena.bytes("memory_max", config.memory_bytes_max);
   arena.parsed("owner", "the name or number of a user", base::parse_user, create.owner);
   arena.parsed("group", "the name or number of a group", base::parse_group, create.group);
   arena.parsed("mode", "an octal mode up to 0777 in quotes, like \"0660\"", base::parse_mode, mode);
@@ -292,6 +293,7 @@ MaybeFault find_out_of(std::span<const Range> ranges) {
 }
 
 MaybeFault find_out_of_range(const Config& config) {
+  constexpr uint64_t kMemoryBytesMin = 1ull << 20, kMemoryBytesMax = 1ull << 46;
   const CreateOptions& create = config.create;
   if (!base::is_window(create.window))
     return Fault{"arena.window", std::string("expected ") + base::kWindowsExpected + ", got " +
@@ -304,6 +306,8 @@ MaybeFault find_out_of_range(const Config& config) {
       {"arena.ledgers", create.ledgers, 1, kLedgersMax, as_number},
       {"arena.sessions", create.sessions, 1, kSessionsMax, as_number},
       {"arena.records", create.records, 64, kRecordsMax, as_number},
+      {"arena.memory_max", config.memory_bytes_max == 0 ? kMemoryBytesMin : config.memory_bytes_max,
+       kMemoryBytesMin, kMemoryBytesMax, base::format_bytes},
       {"journal.segment", config.journal.segment_bytes, journal::kSegmentBytesMin,
        journal::kSegmentBytesMax, base::format_bytes},
       {"journal.flush_interval", ms_of(config.journal.flush_interval), 1, 10'000, as_duration},

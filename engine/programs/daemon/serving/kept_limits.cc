@@ -10,17 +10,20 @@ void tell_kept_limits(const Config& config, const arena::Geometry& kept) {
   const auto wanted = api::plan_arena(config.book, config.create, kept.hash_seed);
   const auto usual = api::plan_arena(config.book, {}, kept.hash_seed);
   if (!wanted || !usual) return;
-  const auto compare = [&](const char* key, uint64_t arena::Geometry::*limit) {
+  const bool may_grow = config.memory_bytes_max != 0;
+  const auto compare = [&](const char* key, uint64_t arena::Geometry::*limit, bool grows = false) {
     const uint64_t asked = wanted->geometry.*limit;
     if (asked == kept.*limit || asked == usual->geometry.*limit) return;
+    if (grows && asked < kept.*limit) return;
     log_event(Severity::warn, "limit_kept",
               {{"key", key}, {"configured", asked}, {"kept", kept.*limit}});
   };
-  compare("arena.accounts", &arena::Geometry::accounts);
+  compare("arena.accounts", &arena::Geometry::accounts, may_grow);
   compare("arena.payments", &arena::Geometry::payments);
-  compare("arena.leases", &arena::Geometry::leases);
-  compare("arena.ledgers", &arena::Geometry::ledgers);
+  compare("arena.leases", &arena::Geometry::leases, may_grow);
+  compare("arena.ledgers", &arena::Geometry::ledgers, may_grow);
   compare("arena.window", &arena::Geometry::window_ms);
+  if (may_grow && config.create.holds <= arena::holds_of(kept)) return;
   if (config.create.holds != 0 && wanted->geometry.hold_thousands != kept.hold_thousands)
     log_event(Severity::warn, "limit_kept",
               {{"key", "arena.holds"},

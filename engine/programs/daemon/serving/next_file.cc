@@ -52,6 +52,12 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
 Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
                                        Position last, const std::optional<book::CarryTime>& time) {
   commit::Store::format_cells(next);
+  return fill_formatted_file(old, next, last, time);
+}
+
+Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
+                                            Position last,
+                                            const std::optional<book::CarryTime>& time) {
   const commit::Store store(next);
   auto carried = book::carry_over(old, store, time);
   if (!carried) return carried;

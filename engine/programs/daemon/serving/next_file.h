@@ -24,6 +24,11 @@ Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping&
                                        Position last,
                                        const std::optional<book::CarryTime>& time = {});
 
+// Does the same where the cells of `next` are formatted already.
+Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
+                                            Position last,
+                                            const std::optional<book::CarryTime>& time = {});
+
 // Writes a checkpoint of a file that was just filled, and verifies it. `index`: of the journal's
 // entry that ends with `last`.
 Result<void> checkpoint_next_file(const commit::Store& next, journal::Storage& storage,

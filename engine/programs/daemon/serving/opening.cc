@@ -33,8 +33,8 @@ constexpr std::chrono::microseconds kPreparePause{500};
 
 class Opening {
  public:
-  Opening(const Config& config, journal::DirectoryStorage& storage)
-      : config_(config), storage_(storage) {}
+  Opening(const Config& config, journal::DirectoryStorage& storage, uint64_t own_file)
+      : config_(config), storage_(storage), own_file_(own_file) {}
 
   Result<Opened> run() {
     if (auto done = look_and_choose(); !done) return done.error();
@@ -150,7 +150,8 @@ class Opening {
     commit::check_log(store, findings);
     if (findings.list().empty()) commit::check_descriptors(store, findings);
     if (findings.list().empty()) log::check_records(store, findings);
-    if (findings.list().empty() && !served().is_open()) {
+    const bool is_own = store.mapping().header().incarnation == own_file_;
+    if (findings.list().empty() && !served().is_open() && !is_own) {
       const CheckReport report = BookAccess::wrap(served().core()).check();
       for (const std::string& problem : report.problems) findings.add(problem);
     }
@@ -333,6 +334,7 @@ class Opening {
 
   const Config& config_;
   journal::DirectoryStorage& storage_;
+  const uint64_t own_file_;
   bool has_journal_ = false, may_upgrade_ = true;
   std::optional<Error> rejected_;
   Opened opened_;
@@ -398,8 +400,9 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened) {
   return {};
 }
 
-Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage) {
-  return Opening(config, storage).run();
+Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage,
+                          uint64_t own_file) {
+  return Opening(config, storage, own_file).run();
 }
 
 }  // namespace casbook::daemon

@@ -53,6 +53,8 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened);
 // Opens the book of a host alone, for a caller that holds the journal's lock. Its gate is open
 // unless it is quarantined. Errors: already_served, foreign_journal, format_newer, format_older,
 // no_permission, those of the storage, of the journal and of creating a book.
-Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage);
+// `own_file`: the incarnation of a file that this daemon has just filled, and that needs no fsck.
+Result<Opened> open_alone(const Config& config, journal::DirectoryStorage& storage,
+                          uint64_t own_file = 0);
 
 }  // namespace casbook::daemon

@@ -1,9 +1,11 @@
 #include "daemon/serving/resize.h"
 
 #include "api/book_impl.h"
+#include "api/live_resize.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "commit/executor.h"
+#include "daemon/runtime/background_job.h"
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/memory_check.h"
 #include "daemon/serving/next_file.h"
@@ -26,19 +28,25 @@ using base::error_of;
 
 namespace {
 
+// How long a served book stays shut for attached subscribers to read its last records.
+constexpr std::chrono::milliseconds kSubscriberWait{1000};
+
 // The caller holds the lock of the book, and that of its journal.
 class Resize {
  public:
-  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request, History history)
+  Resize(std::shared_ptr<api::Core> core, arena::CreateRequest request, History history,
+         const ServiceSteps* service = nullptr)
       : core_(std::move(core)),
         old_(core_->store),
         request_(std::move(request)),
-        history_(history) {}
+        history_(history),
+        service_(service) {}
 
   Result<void> run(journal::Storage* storage) {
     if ((gate() >> 1) + 1 >= kTermMax)
       return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
-    if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
+    const Subscribers which = service_ ? Subscribers::absent : Subscribers::all;
+    if (auto read = expect_subscribers_caught_up(old_, which); !read) return read;
     if (!log::is_journaled(old_)) return resize_in_memory(storage);
     CASBOOK_ASSERT(storage != nullptr);
     return resize_journaled(*storage);
@@ -48,13 +56,13 @@ class Resize {
   // [gate] Only looked at.
   uint64_t gate() const { return old_.control().gate.load_acquire(); }
 
-  // Precondition: the book is shut.
+  // Archives what is durable, and all the rest if the book is shut.
   Result<void> archive_history(const std::string& directory) const {
     if (history_ == History::drop && !past::is_archive_active(directory)) return {};
     auto kept = past::ensure_archive(directory);
     if (kept && log::is_journaled(old_))
       kept = past::update_archive(directory, old_, log::durable_position(old_));
-    if (kept) kept = past::archive_ring(directory, old_, log::log_end(old_));
+    if (kept && !(gate() & 1)) kept = past::archive_ring(directory, old_, log::log_end(old_));
     if (kept || past::is_archive_active(directory)) return kept;
     return error_of(
         kept.error().code,
@@ -135,30 +143,81 @@ class Resize {
     return MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
   }
 
-  Result<void> resize_journaled(journal::Storage& storage) {
-    const uint64_t shut = gate();
-    if (auto equal = expect_file_equals_journal(storage); !equal) return equal;
+  Result<void> await_subscribers() const {
+    const auto until = std::chrono::steady_clock::now() + kSubscriberWait;
+    for (;; api::nap_for_resize()) {
+      auto read = expect_subscribers_caught_up(old_, Subscribers::all);
+      if (read || std::chrono::steady_clock::now() >= until) return read;
+    }
+  }
+
+  // Fills the formatted file `next` from the shut book, and writes a journal for it beside the old
+  // one. Returns the end of the old journal.
+  Result<journal::JournalEnd> copy_shut_book(arena::Mapping& next,
+                                             journal::Storage& storage) const {
     const Position last = log::durable_position(old_);
-    const auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
-    if (!end) return end.error();
-    if (auto archived = archive_history(storage.describe()); !archived) return archived;
-    const auto make = [&](arena::Mapping& mapping) -> Result<void> {
-      if (auto filled = fill_next_file(old_, mapping, last); !filled) return filled.error();
-      const commit::Store store(mapping);
-      if (auto written = write_next_journal(store, storage, *end); !written) return written;
-      base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
-      log::set_journal(store, log::journal_of(old_));
-      log::publish_durable(store, last);
-      introduce_daemon(mapping.journal(), storage.describe());
-      mapping.journal().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::stopped));
-      return keep_followers(store);
+    auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
+    if (!end) return end;
+    if (auto archived = archive_history(storage.describe()); !archived) return archived.error();
+    if (auto filled = fill_formatted_file(old_, next, last); !filled) return filled.error();
+    const commit::Store store(next);
+    if (auto written = write_next_journal(store, storage, *end); !written) return written.error();
+    base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
+    log::set_journal(store, log::journal_of(old_));
+    log::publish_durable(store, last);
+    introduce_daemon(next.journal(), storage.describe());
+    next.journal().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::stopped));
+    return end;
+  }
+
+  // Does the same for a book that takes payments until now. Instead of fsck, the book gets the much
+  // faster check of every checkpoint, in a second thread.
+  Result<journal::JournalEnd> copy_served_book(arena::Mapping& next,
+                                               journal::Storage& storage) const {
+    if (auto shut = service_->shut_book(); !shut) return shut.error();
+    if (gate() & 1 || log::last_position(old_) != log::durable_position(old_))
+      return Code::quarantined;  // one was set and lifted meanwhile
+    Result<void> equal;
+    const auto compare = [&] {
+      equal = MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
+    };
+    BackgroundJob comparing("resize-check", Haste::work);
+    if (!comparing.begin(compare)) compare();
+    auto end = copy_shut_book(next, storage);
+    comparing.join();
+    if (!equal) return equal.error();
+    if (!end) return end;
+    if (auto read = await_subscribers(); !read) return read.error();
+    // The new file would lift it.
+    if (old_.closed_code() == Code::quarantined) return Code::quarantined;
+    api::announce_resize(commit::Store(next));
+    return end;
+  }
+
+  Result<void> resize_journaled(journal::Storage& storage) {
+    // Where the gate is opened again meanwhile, retire() finds another one than this.
+    const uint64_t shut = gate() & ~uint64_t{1};
+    // A served book takes payments while most of its history is archived and the file is allocated.
+    auto prepared =
+        service_ ? archive_history(storage.describe()) : expect_file_equals_journal(storage);
+    if (!prepared) return prepared;
+    journal::JournalEnd end;
+    const auto make = [&](arena::Mapping& next) -> Result<void> {
+      commit::Store::format_cells(next);
+      const auto copied =
+          service_ ? copy_served_book(next, storage) : copy_shut_book(next, storage);
+      if (!copied) return copied.error();
+      end = *copied;
+      return keep_followers(commit::Store(next));
     };
     auto replaced = arena::replace(request_, make, [&]() -> Result<void> {
       if (auto retired = retire(shut); !retired) return retired;
+      if (service_) service_->leave_journal();
       base::fault_point(base::FaultPoint::resize_after_retire);  // Z4
-      return journal::install(storage, {.first_segment = end->segment + 1,
+      const Position last = log::durable_position(old_);
+      return journal::install(storage, {.first_segment = end.segment + 1,
                                         .checkpoint = last.value,
-                                        .last_index = end->index,
+                                        .last_index = end.index,
                                         .last_term = last.term()});
     });
     if (!replaced && !core_->has_retired()) (void)!journal::discard_copy(storage);
@@ -185,13 +244,12 @@ class Resize {
   const commit::Store& old_;
   const arena::CreateRequest request_;
   const History history_;
+  const ServiceSteps* const service_;  // null: no daemon serves the book
 };
 
 Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
                              const arena::CreateRequest& request, History history) {
   const auto book_lock = LockFile::hold(*core->mapping);
-  if (!book_lock && book_lock.error().code == Code::already_served)
-    return error_of(Code::already_served, "stop the daemon of " + request.name + " first");
   if (!book_lock) return book_lock.error();
   // The lock is taken by name. Another resize may have given that to its file since the attach.
   if (!core->mapping->name().holds()) return Code::book_moved;
@@ -226,6 +284,14 @@ Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
   return Resize(core, request, history).run(storage);
 }
 
+Result<void> resize_served(const std::shared_ptr<api::Core>& core,
+                           const arena::CreateRequest& request, journal::Storage& storage,
+                           History history, const ServiceSteps& steps) {
+  CASBOOK_ASSERT(log::is_journaled(core->store) && !core->store.is_replicated());
+  CASBOOK_ASSERT(steps.shut_book && steps.leave_journal);
+  return Resize(core, request, history, &steps).run(&storage);
+}
+
 Result<Resized> resize(const std::string& directory, const std::string& book,
                        const NewLimits& limits, History history) {
   base::arm_fault_from_environment();
@@ -236,9 +302,12 @@ Result<Resized> resize(const std::string& directory, const std::string& book,
   const auto request = plan_next_file(**mapping, directory, book, limits);
   if (!request) return request.error();
   auto core = std::make_shared<api::Core>(std::move(*mapping));
-  if (core->store.is_replicated()) core.reset();
-  const auto done = core ? lock_and_resize(core, *request, history)
-                         : ask_group_to_resize(directory, book, limits);
+  const bool is_replicated = core->store.is_replicated();
+  auto done = is_replicated ? Code::already_served : lock_and_resize(core, *request, history);
+  core.reset();
+  if (!done && done.error().code == Code::already_served)
+    done = is_replicated ? ask_group_to_resize(directory, book, limits)
+                         : ask_host_to_resize(directory, book, {limits, history});
   if (!done) return done.error();
   return resized;
 }

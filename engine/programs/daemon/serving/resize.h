@@ -6,10 +6,14 @@
 //   kept by a journal a checkpoint of the new file stands beside the journal --> the old file
 //                     retires --> the checkpoint takes the journal's place (journal::install())
 //                     --> the new file takes the name, shut until the next daemon resumes it
+//   served            the same, by the daemon, which shuts the book only when the new file is
+//                     allocated, and then serves that file (lone_host.cc)
 //   kept by a group   group_resize.h
 //
-// A process that has the book open is answered book_moved, and never a receipt for a commit that
-// comes after the copy. Crash windows:
+// A process that has the book open never gets a receipt for a commit that comes after the copy. It
+// follows a served book to the new file (api/live_resize.h), and is answered book_moved otherwise.
+// Crash windows:
+//   Z0 a served book is sealed, perhaps not journaled to its end: the next daemon resumes it
 //   Z1 the book is quarantined, nothing else: lift that, and resize again
 //   Z2 as C4 (arena/create.cc): resize again
 //   Z3 the checkpoint is not marked yet: the next daemon removes it, and serves the book as it was
@@ -18,6 +22,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -56,9 +61,9 @@ struct Resized {
 
 // Memory for both files is needed at one time. The ring of records begins anew: what followers have
 // not read would be missing. Errors, each leaving the book as it was: bad_argument: a limit, and
-// what it has to hold; already_served; quarantined; backpressure: a follower is behind;
-// book_closed: its daemon was killed; damaged; those of creating a book, of the journal and of
-// ask_group_to_resize().
+// what it has to hold; already_served: by an earlier release; quarantined; backpressure: a follower
+// is behind; book_closed: its daemon was killed; damaged; those of creating a book, of the journal
+// and of resize_request.h.
 Result<Resized> resize(const std::string& directory, const std::string& book,
                        const NewLimits& limits, History history = History::keep);
 // Resizes for a caller that holds the locks of the book and of `storage`. That is the book's
@@ -66,6 +71,20 @@ Result<Resized> resize(const std::string& directory, const std::string& book,
 Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
                            const arena::CreateRequest& request, journal::Storage* storage,
                            History history = History::keep);
+
+// The steps by which the daemon of a single host leaves the book to a resize.
+struct ServiceSteps {
+  // Seals the term and journals all of it.
+  std::function<Result<void>()> shut_book;
+  // Stops writing the journal, which is about to be replaced.
+  std::function<void()> leave_journal;
+};
+// Resizes for the daemon that serves the book, and that takes no checkpoint meanwhile. After an
+// error the book is as the steps that were called have left it, or it has retired (Z4, Z5).
+Result<void> resize_served(const std::shared_ptr<api::Core>& core,
+                           const arena::CreateRequest& request, journal::Storage& storage,
+                           History history, const ServiceSteps& steps);
+
 // Returns the format of the book's cells, and the one that upgrade() brings.
 Result<Resized> format_of(const std::string& directory, const std::string& book);
 // The same limits in the format of this release. Where the book has that, nothing is done.

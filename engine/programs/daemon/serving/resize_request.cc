@@ -2,7 +2,7 @@
 
 #include <thread>
 
-#include "api/core.h"
+#include "api/live_resize.h"
 #include "base/error.h"
 #include "log/durable.h"
 #include "log/terms.h"
@@ -50,22 +50,12 @@ Result<void> await_order(const std::string& directory, const std::string& book, 
                   "log and `casbook status`");
 }
 
-}  // namespace
-
-Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
-                                 const NewLimits& limits) {
+Json make_request(const NewLimits& limits) {
   Json request{{"command", "resize"}};
   for (const auto& [name, field] : kLimitFields)
     if (limits.*field) request[name] = *(limits.*field);
   if (limits.window) request["window_ms"] = limits.window->count();
-  const auto path = control_path(directory, book);
-  if (!path) return path.error();
-  const auto answer = ask_daemon(*path, request, kResizeTimeout.count());
-  if (answer) return await_order(directory, book, {answer->value("position", uint64_t{0})});
-  if (answer.error().code != Code::not_served) return answer.error();
-  return error_of(
-      Code::not_served,
-      "this book belongs to a cluster. Start its daemons, then run this command on the leader");
+  return request;
 }
 
 Result<NewLimits> read_new_limits(const Json& request) {
@@ -77,6 +67,32 @@ Result<NewLimits> read_new_limits(const Json& request) {
     if (request.contains(name)) limits.*field = request.value(name, uint64_t{0});
   if (request.contains("window_ms"))
     limits.window = std::chrono::milliseconds(request.value("window_ms", int64_t{0}));
+  return limits;
+}
+
+Result<Json> send_request(const std::string& directory, const std::string& book,
+                          const Json& request) {
+  const auto path = control_path(directory, book);
+  if (!path) return path.error();
+  return ask_daemon(*path, request, kResizeTimeout.count());
+}
+
+}  // namespace
+
+Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
+                                 const NewLimits& limits) {
+  const auto answer = send_request(directory, book, make_request(limits));
+  if (answer) return await_order(directory, book, {answer->value("position", uint64_t{0})});
+  if (answer.error().code != Code::not_served) return answer.error();
+  return error_of(
+      Code::not_served,
+      "this book belongs to a cluster. Start its daemons, then run this command on the leader");
+}
+
+Result<NewLimits> read_group_resize(const Json& request) {
+  auto read = read_new_limits(request);
+  if (!read) return read;
+  const NewLimits& limits = *read;
   if (limits.sessions && *limits.sessions < kGroupSessionsMin)
     return base::bad_argument("sessions: expected at least " + std::to_string(kGroupSessionsMin) +
                               " in a cluster, got " + std::to_string(*limits.sessions));
@@ -84,6 +100,36 @@ Result<NewLimits> read_new_limits(const Json& request) {
     return base::bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
                               " in a cluster, got " + std::to_string(*limits.records));
   return limits;
+}
+
+Result<void> ask_host_to_resize(const std::string& directory, const std::string& book,
+                                const HostResize& resize) {
+  Json request = make_request(resize.limits);
+  if (resize.history == History::drop) request["drop_history"] = 1u;
+  const auto answer = send_request(directory, book, request);
+  if (answer) {
+    // The daemon answers before it opens the new file.
+    const auto core = api::open_core(directory, book, arena::Access::read_only);
+    while (core && api::is_being_resized(**core)) api::nap_for_resize();
+    return {};
+  }
+  const Error& refusal = answer.error();
+  if (refusal.code == Code::outcome_unknown)
+    return error_of(refusal.code,
+                    "the daemon ended during the resize. Start it, and check the limits with "
+                    "`casbook status`");
+  if (refusal.code != Code::not_served && !refusal.detail.starts_with("command: ")) return refusal;
+  return error_of(Code::already_served,
+                  "another process holds " + book +
+                      " and takes no request for a resize. If it is a daemon of an earlier "
+                      "release, stop the daemon of " +
+                      book + " first");
+}
+
+Result<HostResize> read_host_resize(const Json& request) {
+  const auto limits = read_new_limits(request);
+  if (!limits) return limits.error();
+  return HostResize{*limits, request.contains("drop_history") ? History::drop : History::keep};
 }
 
 }  // namespace casbook::daemon

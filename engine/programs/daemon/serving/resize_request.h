@@ -1,4 +1,4 @@
-// The request by which the command asks the daemon of a cluster's leader for a resize.
+// The request by which the command asks a daemon for a resize.
 #pragma once
 
 #include "daemon/runtime/control_socket.h"
@@ -14,6 +14,17 @@ constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
 Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
                                  const NewLimits& limits);
 // Reads the request that ask_group_to_resize() sends. Errors: bad_argument.
-Result<NewLimits> read_new_limits(const Json& request);
+Result<NewLimits> read_group_resize(const Json& request);
+
+struct HostResize {
+  NewLimits limits;
+  History history = History::keep;
+};
+// Returns when the daemon of a single host serves the new file. Errors: already_served: what holds
+// the book takes no such request; outcome_unknown; the daemon's refusal.
+Result<void> ask_host_to_resize(const std::string& directory, const std::string& book,
+                                const HostResize& resize);
+// Reads the request that ask_host_to_resize() sends. Errors: bad_argument.
+Result<HostResize> read_host_resize(const Json& request);
 
 }  // namespace casbook::daemon

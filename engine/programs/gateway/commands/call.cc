@@ -1,5 +1,6 @@
 #include "gateway/commands/call.h"
 
+#include "api/live_resize.h"
 #include "api/refusal.h"
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
@@ -31,6 +32,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
   }
+  if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;

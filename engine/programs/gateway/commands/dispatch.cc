@@ -1,5 +1,6 @@
 #include "gateway/commands/dispatch.h"
 
+#include "api/live_resize.h"
 #include "gateway/commands/routing.h"
 #include "gateway/commands/steps.h"
 
@@ -7,10 +8,12 @@ namespace casbook::gateway {
 
 namespace {
 
-// A resize quarantines the book and then moves it: requests wait that out. Once it has lasted for a
-// time-out they are refused at once.
+// A resize quarantines or seals the book and then moves it: requests wait that out. Once it has
+// lasted for a time-out they are refused at once, unless the daemon still announces it.
 Error handle_shut_book(Call& call, const Error& refusal) {
   call.file = nullptr;  // nothing was done, and nothing of the book is shown
+  const BookFile* const file = call.service.file();
+  if (file && api::is_being_resized(file->core())) return call.postpone(refusal);
   if (refusal.code != Code::book_moved && refusal.code != Code::quarantined) return refusal;
   const uint64_t now_ms = call.service.loop.now_ms();
   std::optional<uint64_t>& since_ms = call.service.shut_since_ms;

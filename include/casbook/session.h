@@ -39,9 +39,9 @@ struct Until {
 // for an account, or a name in change_leases(), that this one does not serve; nothing was done, and
 // a payment id that has an answer here gets that.
 //
-// While the daemon of a single host resizes the book, every call that commits waits, for at most 10 s
-// or its timeout, and then answers book_closed. open_ledger() and open_account() also wait while the
-// daemon enlarges their full table.
+// While the daemon of a single host resizes the book, every call that commits waits, for at most 10
+// s or its timeout, and then answers book_closed. open_ledger() and open_account() also wait while
+// the daemon enlarges their full table.
 //
 // book_moved: the book's file was removed or replaced, which a session sees within 100 ms. Open the
 // book again. Where no daemon served it then, a receipt of level `memory` from those 100 ms may be

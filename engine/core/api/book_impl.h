@@ -52,8 +52,8 @@ struct Book::Impl {
   }
   // The same, to be kept. Moves first if it has to and can.
   std::shared_ptr<api::Core> share();
-  // For a call that writes. Errors: not_leader, on a single host book_closed: the book is on its way
-  // to another file; those of Book::attach().
+  // For a call that writes. Errors: not_leader, on a single host book_closed: the book is on its
+  // way to another file; those of Book::attach().
   Result<std::shared_ptr<api::Core>> share_current();
   // Book::wait(), in whatever file the book is by now.
   Result<void> wait(Position position, Level level, std::chrono::milliseconds timeout);

@@ -58,9 +58,8 @@ Result<void> serve(const Config& at_start) {
   Legacy legacy{TableGrowth(config)};
   // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {
-    const auto left = config.cluster.is_set()
-                          ? serve_as_node(config, **storage, keys, legacy, stop)
-                          : serve_alone(config, **storage, stop, legacy);
+    const auto left = config.cluster.is_set() ? serve_as_node(config, **storage, keys, legacy, stop)
+                                              : serve_alone(config, **storage, stop, legacy);
     if (!left) return left.error();
     is_to_run = *left != Left::stopped;
     if (legacy.grown.core) config.cluster = legacy.grown.cluster;

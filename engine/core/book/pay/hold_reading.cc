@@ -115,28 +115,20 @@ HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
   return counts;
 }
 
-uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables) {
+HoldFill estimate_hold_fill(const commit::Store& store, const Tables& tables, uint32_t cells_max) {
   const HoldTable table(store, tables);
-  if (table.count() <= 1) return 0;
+  if (table.count() <= 1) return {};
   const uint64_t horizon = Age(store, tables).peek_horizon();
-  const uint32_t sampled = std::min(table.count() - 1, 4096u);
-  uint64_t used = 0;
-  for (uint32_t i = 1; i <= sampled; ++i) used += !table.is_free(table.read(i), horizon);
-  return used * (table.count() - 1) / sampled;
-}
-
-double estimate_spillable_share(const commit::Store& store, const Tables& tables) {
-  const HoldTable table(store, tables);
-  if (table.count() <= 1) return 0;
-  const uint64_t horizon = Age(store, tables).peek_horizon();
-  const uint32_t sampled = std::min(table.count() - 1, 256u);
-  uint32_t spillable = 0;
+  const uint32_t sampled = std::min(table.count() - 1, cells_max);
+  HoldFill found;
   for (uint32_t i = 1; i <= sampled; ++i) {
     const HoldCell cell = table.read(i);
-    spillable += cell.is_spillable() && !table.is_free(cell, horizon);
+    if (table.is_free(cell, horizon)) continue;
+    ++found.used;
+    found.spillable += cell.is_spillable();
   }
-  const auto capacity = static_cast<double>(arena::holds_of(store.mapping().geometry()));
-  return static_cast<double>(spillable) / sampled * (table.count() - 1) / capacity;
+  return {found.used * (table.count() - 1) / sampled,
+          found.spillable * (table.count() - 1) / sampled};
 }
 
 Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,

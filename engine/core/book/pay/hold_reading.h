@@ -23,10 +23,13 @@ struct HoldCounts {
   uint64_t open = 0, used = 0;
 };
 HoldCounts count_holds(const commit::Store& store, const Tables& tables);
-// Returns HoldCounts::used by the first 4096 cells, which a hash fills as it does all.
-uint64_t estimate_holds_used(const commit::Store& store, const Tables& tables);
-// Returns the share of the table's capacity that a spill would free, from a small sample.
-double estimate_spillable_share(const commit::Store& store, const Tables& tables);
+struct HoldFill {
+  uint64_t used = 0;       // as in HoldCounts
+  uint64_t spillable = 0;  // among those
+};
+// Estimates from the first cells, which a hash fills as it does all.
+HoldFill estimate_hold_fill(const commit::Store& store, const Tables& tables,
+                            uint32_t cells_max = 4096);
 
 // Proves that at the position of `book` each account has held the sum of its open holds.
 // Errors: overrun, damaged.

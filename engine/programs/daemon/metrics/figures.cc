@@ -161,7 +161,8 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
   add_fill("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
   add_fill("leases", activity.leases_held, geometry.leases);
   add_fill("sessions", activity.sessions, geometry.sessions);
-  add_fill("holds", book::estimate_holds_used(core.store, core.tables), arena::holds_of(geometry));
+  add_fill("holds", book::estimate_hold_fill(core.store, core.tables).used,
+           arena::holds_of(geometry));
   for (const Code code : arena::kCountedDenials)
     figures.count(arena::find_denial_count(*core.mapping, code)->load_relaxed(),
                   "recorded_refusals_total",

@@ -48,7 +48,7 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity) {
       activity.payments_full_in ? Look(activity.payments_full_in->count()) : Look();
   add("accounts", core.accounts.accounts_opened(), geometry.accounts);
   add("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
-  add("holds", book::estimate_holds_used(core.store, core.tables), arena::holds_of(geometry));
+  add("holds", book::estimate_hold_fill(core.store, core.tables).used, arena::holds_of(geometry));
   add("leases", activity.leases_held, geometry.leases);
   add("sessions", activity.sessions, geometry.sessions);
   uint64_t unread = 0;

@@ -5,6 +5,7 @@
 #include "arena/header.h"
 #include "base/assert.h"
 #include "book/pay/hold_reading.h"
+#include "book/spill/spill_state.h"
 #include "daemon/serving/next_file.h"
 #include "lease/listing.h"
 
@@ -55,8 +56,10 @@ std::array<TableFill, 2> measure_hashed_tables(const api::Core& core) {
   const arena::Geometry& geometry = core.mapping->geometry();
   // A lease that has lapsed gives up its cell to the next one.
   const uint64_t leases = lease::Listing(core.store, core.lives).count().held;
-  return {{{"holds", &NewLimits::holds, book::estimate_holds_used(core.store, core.tables),
-            arena::holds_of(geometry), kHoldsMax},
+  const book::HoldFill holds = book::estimate_hold_fill(core.store, core.tables);
+  const uint64_t lasting_holds =
+      holds.used - (book::can_spill(core.store, core.tables) ? holds.spillable : 0);
+  return {{{"holds", &NewLimits::holds, lasting_holds, arena::holds_of(geometry), kHoldsMax},
            {"leases", &NewLimits::leases, leases, geometry.leases, kLeasesMax}}};
 }
 

@@ -35,6 +35,17 @@ spill::Expiry read_expiry(const api::Core& core) {
           .window_ms = static_cast<int64_t>(core.mapping->geometry().window_ms)};
 }
 
+// Returns what a spill would free, as a share of the room that the open holds leave. A table that
+// is nearly full of open holds would otherwise be spilled for each hold that ends.
+double estimate_hold_share(const api::Core& core) {
+  constexpr uint32_t kSampledCells = 256;
+  const book::HoldFill fill = book::estimate_hold_fill(core.store, core.tables, kSampledCells);
+  const auto capacity = static_cast<double>(arena::holds_of(core.mapping->geometry()));
+  const auto spillable = static_cast<double>(fill.spillable);
+  const double lasting = static_cast<double>(fill.used) - spillable;
+  return spillable / std::max(capacity - lasting, capacity / 8);
+}
+
 void report_unreadable(const std::string& reason) {
   raise_trouble({.name = "ids_unreadable",
                  .text = reason + ". Payments whose IDs may be on disk are refused. The daemon "
@@ -68,8 +79,8 @@ bool Spilling::is_spill_due(const book::SpillState& state) {
   const uint64_t end = log::log_end(store);
   if (std::exchange(sampled_end_, end) == end) return false;
   const double share = state.begun == 0 ? kFirstSpillShare : kSpillShare;
-  const bool is_due = book::estimate_window_share(store) >= share ||
-                      book::estimate_spillable_share(store, core_->tables) >= share;
+  const bool is_due =
+      book::estimate_window_share(store) >= share || estimate_hold_share(*core_) >= share;
   if (is_due) sampled_end_ = 0;  // The commit may fail.
   return is_due;
 }

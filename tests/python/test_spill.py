@@ -112,6 +112,7 @@ class Spill(Scene):
                 return error
 
     def test_ids_outlast_reboots_a_resize_and_a_restore(self):
+        self.folder = self.make_folder("/var/tmp")  # a real disk, which has direct I/O
         host = self.serve()
         self.pay_more(host)
         backup = self.folder / "backup"
@@ -121,10 +122,9 @@ class Spill(Scene):
         self.expect_all_remembered(host.reboot())
         self.assertEqual(host.ask("status till")[0]["window"], "forever")
         self.assertRegex(host.get("/metrics"), r"casbook_id_run_ids\S* \d{4}")
-        host.daemon.stop()
-        self.assertGreater(host.ask(f"journal verify {host.journal}")[0]["id_runs"]["ids"], 9 * TABLE)
         host.run(f"resize till --payments {2 * TABLE}")
-        self.pay_more(host.start())
+        self.pay_more(host)
+        self.assertGreater(host.ask(f"journal verify {host.journal}")[0]["id_runs"]["ids"], 9 * TABLE)
         self.expect_all_remembered(host)
         copy = SmallHost(self)
         copy.run(f"restore {backup} --dir {copy.journal}")
@@ -241,6 +241,40 @@ class Spill(Scene):
         kept.rename(lost)
         host.await_trouble("ids_unreadable", False)
         self.expect_all_remembered(host)
+
+    def test_runs_of_a_restored_copy_are_set_aside(self):
+        host = self.serve()
+        self.pay_more(host, 2 * TABLE)
+        host.run(f"backup till {self.folder}/early")
+        early = dict(self.positions)
+        self.pay_more(host)
+        own, self.positions = self.positions, early
+        drill = SmallHost(self)
+        drill.run(f"restore {self.folder}/early --dir {drill.journal}")
+        self.pay_more(drill.start(), 2 * TABLE)
+        drill.daemon.stop()
+        self.positions = own
+        for loses_memory in False, True:
+            host.daemon.stop()
+            shutil.copytree(drill.runs, host.runs, dirs_exist_ok=True)
+            if loses_memory:
+                host.clear_shm()
+            host.start().daemon.await_words("event=ids_set_aside")
+            self.expect_all_remembered(host)
+
+    def test_a_backup_without_its_runs_is_restored_only_if_the_archive_has_them(self):
+        for archive in False, True:
+            self.positions = {}
+            host = self.serve(archive=archive)
+            self.pay_more(host)
+            backup = self.folder / f"backup-{archive}"
+            host.run(f"backup till {backup}")
+            shutil.rmtree(backup / "ids")
+            copy = SmallHost(self)
+            restored = copy.run(f"restore {backup} --dir {copy.journal}", 0 if archive else 3)
+            self.assertIn(".ids is missing", restored.stderr)
+        self.assertIn(".ids is missing", copy.run(f"journal verify {copy.journal}", 3).stderr)
+        self.expect_all_remembered(copy.start())
 
     def test_a_full_disk_means_backpressure_and_an_alert(self):
         if self.ran_in_namespaces():

@@ -30,7 +30,7 @@ class SpilledBook : public SmallBook {
     book::begin_spill(writer_, core->tables);
     log::publish_durable(core->store, log::last_position(core->store));
   }
-  void write() { must(ids.spill(core->store, never)); }
+  void write() { must(ids.spill(never)); }
   void end() { book::end_spill(writer_, core->tables, ids.state().published.covered); }
   void spill() {
     begin();
@@ -55,8 +55,7 @@ class SpilledBook : public SmallBook {
 
   const std::shared_ptr<const api::Core> core = BookAccess::core_of(book);
   const Account shop = open("shop");
-  spill::IdStore ids{
-      spill::IdStorePlace::of(core->store, core->mapping->path(), directory.path(), kJournalId)};
+  spill::IdStore ids{core->store, core->mapping->path(), directory.path(), kJournalId};
 
  private:
   bool has_ids_up_to(uint64_t position) const {

@@ -86,6 +86,9 @@ bool has_resized_checkpoint(const Storage& storage);
 Result<CheckpointInfo> verify_checkpoint(const Storage& storage, const std::string& name);
 // Checks it in the same way, and returns the sum of its values (value_sum.h).
 Result<uint64_t> sum_checkpoint(const Storage& storage, const std::string& name);
+// Checks it in the same way, and returns one word as its cell was copied, before the records.
+Result<uint64_t> read_checkpoint_word(const Storage& storage, const std::string& name,
+                                      commit::Unit unit, uint32_t word);
 // Puts its cells, and the records behind them, into a freshly formatted store of the same shape
 // that nobody else sees. Its records are compared as in replay(). After an error the store is
 // unusable.

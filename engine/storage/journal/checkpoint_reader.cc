@@ -5,6 +5,7 @@
 #include <array>
 #include <cstring>
 
+#include "base/assert.h"
 #include "journal/cell_item.h"
 #include "journal/checkpoint_format.h"
 #include "journal/pipeline.h"
@@ -76,8 +77,9 @@ class CheckpointReader {
         cells_(cells),
         next_lsn_(header.start_lsn) {}
 
-  // Adds what it reads to `sum`, if that is given.
-  Result<CheckpointInfo> read(ValueSum* sum = nullptr);
+  // Shows `visit` each chunk in order, after it has been checked.
+  using Visit = std::function<void(const Chunk&)>;
+  Result<CheckpointInfo> read(const Visit& visit = {});
 
  private:
   void fail(Chunk& chunk, uint64_t in_chunk, const std::string& what);
@@ -119,13 +121,13 @@ void CheckpointReader::fail(Chunk& chunk, uint64_t in_chunk, const std::string& 
                               " of the chunk: " + what));
 }
 
-Result<CheckpointInfo> CheckpointReader::read(ValueSum* sum) {
+Result<CheckpointInfo> CheckpointReader::read(const Visit& visit) {
   const auto check = [this](Chunk& chunk) {
     take(chunk);
     return !chunk.is_damaged;
   };
-  const auto finish = [this, sum](const Chunk& chunk) {
-    if (sum) add_to_sum(chunk, *sum);
+  const auto finish = [this, &visit](const Chunk& chunk) {
+    if (visit) visit(chunk);
     return apply_records(chunk);
   };
   const auto run = pipeline_.run(
@@ -317,8 +319,26 @@ Result<uint64_t> sum_checkpoint(const Storage& storage, const std::string& name)
   if (!opened) return opened.error();
   ValueSum sum(opened->header.start_lsn);
   CheckpointReader reader(storage, name, opened->header, std::move(opened->file), nullptr);
-  if (const auto read = reader.read(&sum); !read) return read.error();
+  const auto read = reader.read([&sum](const Chunk& chunk) { add_to_sum(chunk, sum); });
+  if (!read) return read.error();
   return sum.value();
+}
+
+Result<uint64_t> read_checkpoint_word(const Storage& storage, const std::string& name,
+                                      commit::Unit unit, uint32_t word) {
+  CASBOOK_ASSERT(word < kCellWordsMax);
+  auto opened = open_checkpoint(storage, name);
+  if (!opened) return opened.error();
+  uint64_t value = 0;
+  CheckpointReader reader(storage, name, opened->header, std::move(opened->file), nullptr);
+  const auto read = reader.read([&](const Chunk& chunk) {
+    if (static_cast<ChunkKind>(chunk.header.kind) != ChunkKind::cells) return;
+    std::span<const uint64_t> rest = chunk.words();
+    for (CellItem item; parse_cell(rest, item); rest = rest.subspan(item.words()))
+      if (item.unit == unit && item.written >> word & 1)
+        value = item.values[static_cast<size_t>(std::popcount(item.written % (1u << word)))];
+  });
+  return read ? Result<uint64_t>(value) : read.error();
 }
 
 Result<CheckpointInfo> load_checkpoint(const Storage& storage, const std::string& name,

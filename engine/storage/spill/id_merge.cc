@@ -27,6 +27,13 @@ int64_t slice_of(const RunHeader& run, const Expiry& expiry) {
   return run.expirable == 0 ? 0 : run.newest_ms / (expiry.window_ms / kSlicesInWindow);
 }
 
+// A book that is rebuilt from the checkpoint of a restore knows no later incarnation yet, and would
+// take a run that spans both for another book's.
+bool may_merge(const RunHeader& earlier, const RunHeader& later) {
+  return earlier.summary.range.until >= later.summary.range.after &&
+         earlier.incarnation == later.incarnation;
+}
+
 // One input, from the position on that the previous input does not cover.
 struct IdMergeInput {
   book::RunCursor cursor;
@@ -64,7 +71,7 @@ std::span<const RunHeader> choose_runs_to_merge(std::span<const RunHeader> runs,
     const RunHeader& run = runs[i];
     if (run.expirable != 0 && run.summary.range.until <= expiry.horizon) return runs.subspan(i, 1);
     const bool is_apart =
-        i == 0 || runs[i - 1].summary.range.until < run.summary.range.after ||
+        i == 0 || !may_merge(runs[i - 1], run) ||
         (runs.size() <= kSlicedRunsMax && slice_of(runs[i - 1], expiry) != slice_of(run, expiry));
     const uint64_t first = (i == 0 ? 0 : sizes.back().last) + (is_apart ? 2 : 1);
     sizes.push_back({first, first + run.entries});
@@ -91,7 +98,8 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, journal
     numbers.add(run.header().numbers);
     forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
   }
-  IdRunWriter writer(storage, "merge", {range, hash_seed, salt, expiry.horizon});
+  IdRunWriter writer(storage, "merge",
+                     {range, hash_seed, inputs.back().header().incarnation, salt, expiry.horizon});
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);

@@ -41,6 +41,16 @@ std::vector<RunHeader> keep_chain(std::vector<RunHeader> runs) {
   return runs;
 }
 
+// A run that was shortened may have been written by a later incarnation than its end belongs to.
+bool is_of_history(const commit::Store& store, const RunHeader& run) {
+  const log::Ancestry ancestry(store);
+  const Position end{run.summary.range.until};
+  const std::vector<Incarnation> all = ancestry.list();
+  const auto at_end = std::ranges::find(all, ancestry.incarnation_of(end), &Incarnation::id);
+  return !ancestry.has_dropped(end) &&
+         std::ranges::find(at_end, all.end(), run.incarnation, &Incarnation::id) != all.end();
+}
+
 // A merge must not take the room that the journal needs.
 Result<void> expect_room_to_merge(const std::string& directory, std::span<const RunHeader> runs) {
   uint64_t bytes = 0;
@@ -53,13 +63,12 @@ Result<void> expect_room_to_merge(const std::string& directory, std::span<const 
 
 }  // namespace
 
-IdStorePlace IdStorePlace::of(const commit::Store& store, const std::string& book_path,
-                              const std::string& journal_directory, uint64_t journal_id) {
-  const arena::Geometry& geometry = store.mapping().geometry();
-  return {book_path,
-          {journal_id, geometry.hash_seed, book::id_runs_path(journal_directory)},
-          geometry.payments};
-}
+IdStore::IdStore(const commit::Store& store, std::string book_path,
+                 const std::string& journal_directory, uint64_t journal_id)
+    : store_(store),
+      book_path_(std::move(book_path)),
+      owner_{journal_id, store.mapping().geometry().hash_seed,
+             book::id_runs_path(journal_directory)} {}
 
 IdStoreState IdStore::state() const {
   const std::lock_guard lock(state_mutex_);
@@ -80,8 +89,9 @@ void IdStore::note_damage(SpillRange range, const Error& error) {
 
 Result<book::RunReader> IdStore::open_run(SpillRange range) const {
   auto run = book::RunReader::open(directory(), range);
-  if (!run || run->header().hash_seed == place_.owner.hash_seed) return run;
-  return base::error_of(Code::damaged, directory() + "/" + range.name() + " is of another book");
+  if (!run || (run->header().hash_seed == owner_.hash_seed && is_of_history(store_, run->header())))
+    return run;
+  return base::error_of(Code::foreign_journal, directory() + "/" + range.name());
 }
 
 Result<void> IdStore::insert_run(Filter& filter, const RunHeader& run,
@@ -99,15 +109,16 @@ Result<void> IdStore::insert_run(Filter& filter, const RunHeader& run,
 }
 
 Result<IdStore::Filter> IdStore::create_filter(uint64_t entries) const {
-  const uint64_t planned = std::max({entries, 2 * place_.table_ids, kFilterEntriesMin});
-  auto file = book::FilterFile::create(place_.book_path, place_.owner, planned * kFreshFilterBits);
+  const uint64_t planned =
+      std::max({entries, 2 * store_.mapping().geometry().payments, kFilterEntriesMin});
+  auto file = book::FilterFile::create(book_path_, owner_, planned * kFreshFilterBits);
   if (!file) return file.error();
   return Filter{std::move(*file)};
 }
 
 // The filter of the last daemon is used again, so that a restart or a failover reads no run.
 Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
-  const auto former = book::FilterFile::open(place_.book_path, place_.owner, true);
+  const auto former = book::FilterFile::open(book_path_, owner_, true);
   if (former && (*former)->runs_directory() == directory()) {
     const book::Catalog catalog = (*former)->read_catalog();
     filter_ = {.file = *former, .inserted = catalog.head.inserted};
@@ -124,14 +135,19 @@ Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
 // added to `listed_`, because their sound pages still answer.
 Result<std::vector<RunHeader>> IdStore::read_headers(std::vector<SpillRange>& listed,
                                                      std::string& damage) {
-  auto ranges = list_runs(directory());
+  const auto ranges = list_runs(directory());
   if (!ranges) return ranges.error();
-  listed = std::move(*ranges);
   std::vector<RunHeader> runs;
-  for (const SpillRange& range : listed) {
+  for (const SpillRange& range : *ranges) {
     const auto known = damaged_.find(range.name());
     const bool is_damaged = known != damaged_.end() && known->second.stamp == stamp_of(range);
     const auto run = open_run(range);
+    if (!run && run.error().code == Code::foreign_journal) {
+      const std::string& path = run.error().detail;
+      set_aside_ += rename(path.c_str(), (path + ".foreign").c_str()) == 0;
+      continue;
+    }
+    listed.push_back(range);
     if (damage.empty() && (is_damaged || !run))
       damage = run ? known->second.reason : run.error().message();
     if (run && !is_damaged) runs.push_back(run->header());
@@ -185,7 +201,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   base::fault_point(base::FaultPoint::spill_before_publish);
   const book::Catalog catalog = make_catalog();
   filter_.file->publish(catalog);
-  arena::share_like_book(filter_.file->path(), place_.book_path);
+  arena::share_like_book(filter_.file->path(), book_path_);
   if (auto named = filter_.file->take_name(); !named) return named;
   base::fault_point(base::FaultPoint::spill_after_publish);
   uint64_t reach = 0;
@@ -197,7 +213,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
     damaged_.erase(range.name());
   }
   const std::lock_guard lock(state_mutex_);
-  state_ = {reach, catalog.head, sound, damage};
+  state_ = {reach, catalog.head, sound, damage, set_aside_};
   return {};
 }
 
@@ -206,11 +222,12 @@ Result<void> IdStore::publish(const MustStop& must_stop) {
   return publish_locked(must_stop);
 }
 
-Result<void> IdStore::spill(const commit::Store& store, const MustStop& must_stop) {
+Result<void> IdStore::spill(const MustStop& must_stop) {
   const IdStoreState before = state();
   if (before.sound.size() >= book::kIdRunsMax)
     return base::error_of(Code::backpressure, directory() + " has too many runs to add another");
-  if (auto written = write_spill(store, directory(), before.published.numbers, must_stop); !written)
+  if (auto written = write_spill(store_, directory(), before.published.numbers, must_stop);
+      !written)
     return written;
   return publish(must_stop);
 }

@@ -16,20 +16,12 @@
 
 namespace casbook::spill {
 
-struct IdStorePlace {
-  std::string book_path;
-  book::FilterOwner owner;
-  uint64_t table_ids = 0;  // for which the book's table was sized
-
-  static IdStorePlace of(const commit::Store& store, const std::string& book_path,
-                         const std::string& journal_directory, uint64_t journal_id);
-};
-
 struct IdStoreState {
   uint64_t reach = 0;  // the end of the last run
   book::CatalogHead published{};
   std::vector<SpillRange> sound{};
-  std::string damage{};  // the first reason why a run is not sound
+  std::string damage{};    // the first reason why a run is not sound
+  uint64_t set_aside = 0;  // files of another book or history, so far
 };
 
 // One thread may spill while another tidies. state() never waits for the disk.
@@ -37,9 +29,11 @@ class IdStore {
  public:
   using MustStop = std::function<bool()>;
 
-  explicit IdStore(IdStorePlace place) : place_(std::move(place)) {}
+  // Precondition: `store` outlives this.
+  IdStore(const commit::Store& store, std::string book_path, const std::string& journal_directory,
+          uint64_t journal_id);
 
-  const std::string& directory() const { return place_.owner.runs_directory; }
+  const std::string& directory() const { return owner_.runs_directory; }
   IdStoreState state() const;
 
   // Reads the directory, enters new runs into the filter, and publishes the catalog. A run that is
@@ -47,7 +41,7 @@ class IdStore {
   // disk.
   Result<void> publish(const MustStop& must_stop);
   // As write_spill(), and then publishes. Errors also: backpressure if there are too many runs.
-  Result<void> spill(const commit::Store& store, const MustStop& must_stop);
+  Result<void> spill(const MustStop& must_stop);
   // Verifies suspect runs, replaces a filter that has lost its name, and publishes.
   Result<void> check(const MustStop& must_stop);
   // Replaces a filter that is too full, or merges some runs. Returns whether it did either.
@@ -93,8 +87,11 @@ class IdStore {
   void note_damage(SpillRange range, const Error& error);
   book::Catalog make_catalog() const;
 
-  const IdStorePlace place_;
-  std::mutex changing_;  // of the next four
+  const commit::Store& store_;
+  const std::string book_path_;
+  const book::FilterOwner owner_;
+  std::mutex changing_;  // of the next five
+  uint64_t set_aside_ = 0;
   Filter filter_;
   std::vector<book::RunHeader> sound_;   // a chain
   std::vector<book::RunHeader> listed_;  // those, and the damaged or lost runs between them

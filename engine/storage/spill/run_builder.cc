@@ -91,7 +91,8 @@ Result<void> RunBuilder::write(journal::Storage& storage, const std::string& pur
   sort();
   const std::vector<Place> places = std::exchange(places_, {});
   std::vector<uint64_t> words = std::exchange(words_, {});
-  IdRunWriter writer(storage, purpose, {range, hash_seed_});
+  IdRunWriter writer(storage, purpose,
+                     {range, hash_seed_, ancestry_.incarnation_of({range.until})});
   for (size_t i = 0; i < places.size(); ++i) {
     base::prefetch(&words[places[std::min(i + kPrefetchDistance, places.size() - 1)].offset]);
     uint64_t* const entry = &words[places[i].offset];
@@ -114,7 +115,7 @@ Result<void> write_spill(const commit::Store& store, const std::string& director
   if (range.after >= range.until) return {};
   const auto storage = journal::DirectoryStorage::open(directory);
   if (!storage) return storage.error();
-  RunBuilder builder(store.mapping().geometry().hash_seed, known_numbers);
+  RunBuilder builder(store, known_numbers);
   const auto gone_ms = book::scan_tables(store, range, [&](const SpillEntry& entry) {
     builder.add(entry);
     const bool is_cancelled = builder.size() % kAddsBetweenLooks == 0 && must_stop && must_stop();

@@ -1,7 +1,7 @@
 // Collects entries in any order, decides which of them need the filter, and writes them as a run.
 #pragma once
 
-#include "commit/store.h"
+#include "log/incarnations.h"
 #include "spill/run_writer.h"
 
 namespace casbook::spill {
@@ -9,8 +9,10 @@ namespace casbook::spill {
 class RunBuilder {
  public:
   // `known_numbers` are those of the other runs.
-  RunBuilder(uint64_t hash_seed, const book::NumberRanges& known_numbers)
-      : hash_seed_(hash_seed), known_numbers_(known_numbers) {}
+  RunBuilder(const commit::Store& store, const book::NumberRanges& known_numbers)
+      : hash_seed_(store.mapping().geometry().hash_seed),
+        ancestry_(store),
+        known_numbers_(known_numbers) {}
 
   void add(const book::SpillEntry& entry);
   size_t size() const { return places_.size(); }
@@ -28,6 +30,7 @@ class RunBuilder {
   void sort();
 
   const uint64_t hash_seed_;
+  const log::Ancestry ancestry_;
   book::NumberRanges known_numbers_;
   std::vector<uint64_t> words_;
   std::vector<Place> places_;

@@ -6,6 +6,8 @@
 #include <fcntl.h>
 
 #include "base/error.h"
+#include "book/accounts/hold_table.h"
+#include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "spill/run_writer.h"
 
@@ -98,11 +100,13 @@ Result<void> trim_runs(const std::string& directory, uint64_t spilled) {
   if (!names) return names.error();
   for (const std::string& name : *names) {
     const auto range = SpillRange::parse(name);
+    const bool is_too_long = range && range->until > spilled;
+    const std::string shorter = range ? SpillRange{range->after, spilled}.name() : "";
     Result<void> done;
-    if (name.ends_with(kUnfinishedSuffix) || (range && range->after >= spilled))
+    if (is_too_long && range->after < spilled && std::ranges::count(*names, shorter) == 0)
+      done = (*storage)->rename(name, shorter);
+    else if (is_too_long || name.ends_with(kUnfinishedSuffix))
       done = (*storage)->remove(name);
-    else if (range && range->until > spilled)
-      done = (*storage)->rename(name, SpillRange{range->after, spilled}.name());
     if (!done) return done;
   }
   return (*storage)->sync_directory();
@@ -121,7 +125,7 @@ bool is_suspect(const std::string& directory, SpillRange range) {
   return access(suspect_path(directory, range).c_str(), F_OK) == 0;
 }
 
-Result<RunTotals> verify_runs(const std::string& directory) {
+Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled) {
   const auto chain = open_chain(directory);
   if (!chain) return chain.error();
   if (!chain->first_error) return chain->first_error.error();
@@ -130,11 +134,19 @@ Result<RunTotals> verify_runs(const std::string& directory) {
     const auto count = [&](const book::SpillEntry& entry) { totals.ids += entry.is_id(); };
     if (auto scanned = run.scan(count); !scanned) return scanned.error();
     totals.bytes += run.header().file_bytes();
+    spilled = std::max(spilled, run.range().until);
   }
-  const auto gaps =
-      find_gaps(chain->ranges(), chain->runs.empty() ? 0 : chain->runs.back().range().until);
+  const auto gaps = find_gaps(chain->ranges(), spilled);
   if (gaps.empty()) return totals;
   return base::error_of(Code::damaged, directory + "/" + gaps.front().name() + " is missing");
+}
+
+Result<uint64_t> read_spilled_position(const journal::Storage& storage,
+                                       const std::string& checkpoint) {
+  const auto header = journal::read_checkpoint_header(storage, checkpoint);
+  if (!header) return header.error();
+  const auto holds = arena::extent_of(header->shape.header, arena::CellTable::holds);
+  return journal::read_checkpoint_word(storage, checkpoint, holds.first_unit, book::kSpilled);
 }
 
 }  // namespace casbook::spill

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "book/spill/run_reader.h"
+#include "journal/storage.h"
 
 namespace casbook::spill {
 
@@ -42,7 +43,12 @@ struct RunTotals {
   uint64_t ids = 0;
   uint64_t bytes = 0;
 };
-// Reads every page. Errors: damaged, also for a gap between runs; those of the disk.
-Result<RunTotals> verify_runs(const std::string& directory);
+// Reads every page. Errors: damaged, also if the runs leave a gap or end before `spilled`; those of
+// the disk.
+Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled = 0);
+
+// Returns the position up to which the book in a checkpoint needs runs.
+Result<uint64_t> read_spilled_position(const journal::Storage& storage,
+                                       const std::string& checkpoint);
 
 }  // namespace casbook::spill

@@ -136,7 +136,7 @@ Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
   const auto storage = journal::DirectoryStorage::open(book::id_runs_path(timeline.directory()));
   if (!storage) return storage.error();
   const api::Core& core = timeline.core();
-  RunBuilder builder(core.mapping->geometry().hash_seed, {});
+  RunBuilder builder(core.store, {});
   RecordEntries entries(core, builder);
   Result<void> done;
   uint64_t written = gap.after;

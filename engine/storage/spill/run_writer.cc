@@ -45,6 +45,7 @@ IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, 
     : file_(storage, purpose), expired_until_(run.expired_until) {
   CASBOOK_ASSERT(run.range.after < run.range.until);
   header_.hash_seed = run.hash_seed;
+  header_.incarnation = run.incarnation;
   header_.summary.range = run.range;
   header_.summary.salt = run.salt;
 }

@@ -34,6 +34,7 @@ class UnfinishedRun {
 struct NewRun {
   book::SpillRange range{};
   uint64_t hash_seed = 0;
+  uint64_t incarnation = 0;
   uint64_t salt = base::random_word();
   uint64_t expired_until = 0;  // entries up to this position do not count as expirable
 };

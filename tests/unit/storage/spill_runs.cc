@@ -219,9 +219,11 @@ TEST(SpilledIds, OutgrowTheirFilter) {
 }
 
 TEST(IdRuns, FindEveryEntryAlsoIfOneHashFillsPages) {
+  const Spilled b;
+  const uint64_t seed = b.core->mapping->geometry().hash_seed;
   const ScratchDirectory directory;
   const auto storage = must(journal::DirectoryStorage::open(directory.path()));
-  spill::RunBuilder builder(5, {});
+  spill::RunBuilder builder(b.core->store, {});
   const auto form_of = [](uint64_t n) {
     return book::IdForm{.words = {n < 300 ? 0 : n}, .kind = book::kUuidKind, .bytes = 16};
   };
@@ -232,7 +234,7 @@ TEST(IdRuns, FindEveryEntryAlsoIfOneHashFillsPages) {
   const auto count_found = [&](SpillRange range, uint64_t n) {
     uint64_t found = 0;
     must(must(book::RunReader::open(directory.path(), range))
-             .find(book::hash_spilled_id(form_of(n), 5), [&](const auto&) { ++found; }));
+             .find(book::hash_spilled_id(form_of(n), seed), [&](const auto&) { ++found; }));
     return found;
   };
   EXPECT_EQ(count_found({0, kCount}, 0), 300u);

@@ -90,6 +90,7 @@ struct RunHeader {
   uint64_t magic = kIdRunMagic;
   uint64_t format = kIdRunFormat;
   uint64_t hash_seed = 0;
+  uint64_t incarnation = 0;  // of the book, at the last position that the run was written for
   uint64_t pages = 0;
   uint64_t entries = 0;
   uint64_t ids = 0;
@@ -104,7 +105,8 @@ struct RunHeader {
   uint64_t file_bytes() const { return (pages + 1) * kRunPageWords * sizeof(uint64_t); }
 };
 
-struct RunPage {
+// It is aligned for direct I/O.
+struct alignas(4096) RunPage {
   uint64_t checksum = 0;
   uint64_t first_hash = 0;
   uint64_t last_hash = 0;
@@ -119,7 +121,7 @@ struct RunPage {
     for (size_t at = 0; at < used; at += SpillEntry(body + at).size()) visit(SpillEntry(body + at));
   }
 };
-static_assert(sizeof(RunPage) == 4096 && sizeof(RunHeader) == 680);
+static_assert(sizeof(RunPage) == 4096 && sizeof(RunHeader) == 688);
 static_assert(std::has_unique_object_representations_v<RunHeader>);
 
 // Returns the header in a file's first page, with the range of the file's name.

@@ -189,7 +189,8 @@ CatalogHead read_spill_figures(const commit::Store& store) {
 
 Error spill_unreadable() {
   return base::error_of(Code::backpressure,
-                        "the payment IDs on disk cannot be read. casbook status shows the reason");
+                        "the payment IDs on disk cannot be read. The daemon repairs them while it "
+                        "runs, and casbook status then shows the reason");
 }
 
 }  // namespace casbook::book

@@ -6,6 +6,7 @@
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
+#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_accounts.h"
 #include "cli/apply/apply_check.h"
@@ -271,7 +272,8 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
   const BookStatus status = book->status();
   const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
                                           std::max(0.0, 1 - status.payments_fill));
-  if (summary.executed > room)
+  const auto core = BookAccess::core_of(*book);
+  if (summary.executed > room && !book::can_spill(core->store, core->tables))
     print_error("the book has space for only about " + std::to_string(room) +
                 " more payment IDs in its window. Enlarge it with casbook resize --payments");
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()

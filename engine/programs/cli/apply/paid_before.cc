@@ -61,6 +61,7 @@ class PaidBeforeCheck {
       // An ID that has left the window may be evicted at any moment. A refusal may be that of a
       // late duplicate, and the user would then send the row again under a new ID.
       const auto answer = core_.ids.find(id);
+      if (book::is_unreadable(answer)) return true;  // The book refuses it too.
       return answer && answer->position > horizon_ &&
              (answer->code == 0 || answer->code == book::kCrossing);
     });

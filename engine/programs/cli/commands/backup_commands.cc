@@ -147,17 +147,26 @@ Result<void> back_up_id_runs(const Book& book, const std::string& directory,
                             " lacks old payment IDs, and is incomplete: " + copied.error().detail);
 }
 
-Result<void> restore_id_runs(const std::string& from, const std::string& to) {
-  const auto copied = spill::copy_runs(from, to);
-  if (copied) return {};
-  if (copied.error().code != Code::damaged)
-    return base::error_of(copied.error().code, "the journal in " + to +
-                                                   " lacks old payment IDs, and is incomplete: " +
-                                                   copied.error().detail);
-  print_error("warning: " + copied.error().detail +
-              ". The book refuses payments until its daemon has rebuilt those payment IDs from the "
-              "archive");
-  return {};
+// Precondition: the checkpoint and the archive have been restored.
+Result<void> restore_id_runs(const std::string& from, const journal::Storage& to,
+                             const journal::CheckpointInfo& checkpoint) {
+  const auto spilled = spill::read_spilled_position(to, checkpoint.name);
+  if (!spilled) return spilled.error();
+  const auto copied = spill::copy_runs(from, to.describe(), *spilled);
+  if (copied || *spilled == 0) return {};
+  if (copied.error().code == Code::damaged && past::has_archive(to.describe())) {
+    const auto archive = past::verify_archive(to.describe(), checkpoint.position);
+    if (archive && archive->gaps.empty() && archive->records >= Position{*spilled}.lsn()) {
+      print_error("warning: " + copied.error().detail +
+                  ". The book refuses payments until its daemon has rebuilt those payment IDs "
+                  "from the archive");
+      return {};
+    }
+  }
+  return base::error_of(
+      copied.error().code,
+      "the journal in " + to.describe() +
+          " lacks old payment IDs, so its book would refuse payments: " + copied.error().detail);
 }
 
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
@@ -275,8 +284,9 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
                                         .checkpoint = is_file ? path.filename().string() : "",
                                         .on_note_failure = warn_of_missing_note};
   const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
-    auto kept = restore_id_runs((*from)->describe(), arguments.directory);
-    if (kept) kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
+    auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
+    // A book without its archive can still be served, but not one without its runs.
+    if (auto runs = restore_id_runs((*from)->describe(), **to, checkpoint); !runs) kept = runs;
     return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
   };
   const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;

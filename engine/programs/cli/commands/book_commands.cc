@@ -134,7 +134,7 @@ void add_create(Menu& menu) {
   add_book(command, arguments->book);
   add_limit("--accounts", options.accounts, "Maximum number of accounts");
   CLI::Option* payments = add_limit("--payments", options.payments,
-                                    "Maximum payments in the window, with IDs of up to 16 bytes");
+                                    "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   add_whole_number(command, "--payments-per-day", options.payments_per_day,
                    "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);

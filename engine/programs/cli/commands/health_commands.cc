@@ -74,8 +74,8 @@ void judge_table(const TableRoom& table, Health& health) {
 void judge_room(const BookStatus& status, Health& health) {
   if (status.payments_fill >= 1)
     health.problems.emplace_back(
-        "the window of payment IDs is full, so new payments can be refused. Enlarge it with "
-        "casbook resize");
+        "the window of payment IDs is full, so new payments can be refused. Unless the daemon "
+        "reports that it cannot move IDs to disk, enlarge it with casbook resize");
   else if (status.payments_fill >= kNearlyFull)
     health.warnings.emplace_back(
         "the window of payment IDs is nearly full. Enlarge it with casbook resize");

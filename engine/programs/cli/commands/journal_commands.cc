@@ -125,6 +125,15 @@ Result<uint64_t> verify_checkpoints(const Storage& storage) {
   return uint64_t{names->size()};
 }
 
+Result<spill::RunTotals> verify_id_runs(const Storage& storage) {
+  const auto names = journal::list_checkpoints(storage);
+  if (!names) return names.error();
+  const auto spilled =
+      names->empty() ? uint64_t{0} : spill::read_spilled_position(storage, names->front());
+  if (!spilled) return spilled.error();
+  return spill::verify_runs(book::id_runs_path(storage.describe()), *spilled);
+}
+
 ExitCode verify(const JournalArguments& arguments, const Common& common) {
   auto storage = DirectoryStorage::observe(arguments.directory);
   if (!storage) return refuse(common, storage.error());
@@ -149,7 +158,7 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
                  {"position", position_value(walked->end.position())},
                  {"torn_tail", walked->was_torn},
                  {"checkpoints", *checkpoints}};
-  const auto runs = spill::verify_runs(book::id_runs_path(arguments.directory));
+  const auto runs = verify_id_runs(**storage);
   if (!runs) return refuse(common, runs.error());
   if (runs->files != 0)
     object["id_runs"] = {{"files", runs->files}, {"ids", runs->ids}, {"bytes", runs->bytes}};

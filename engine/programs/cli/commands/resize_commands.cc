@@ -115,7 +115,7 @@ void add_resize_commands(Menu& menu) {
   add_whole_number(command, "--accounts", limits.accounts, "Maximum number of accounts");
   CLI::Option* payments =
       add_whole_number(command, "--payments", limits.payments,
-                       "Maximum payments in the window, with IDs of up to 16 bytes");
+                       "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   add_whole_number(command, "--payments-per-day", limits.payments_per_day,
                    "Maximum payments per day, with IDs of any kind")
       ->excludes(payments);

@@ -138,7 +138,7 @@ void add_serve_command(Menu& menu) {
           ->default_str("/dev/shm"));
   add_limit("--accounts", create.accounts, "Maximum number of accounts");
   add_limit("--payments", create.payments,
-            "Maximum payments in the window, with IDs of up to 16 bytes");
+            "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   CLI::Option* window = add_window(command, create.window);
   window->default_str("24h");
   add(window);

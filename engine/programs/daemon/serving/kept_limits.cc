@@ -1,6 +1,7 @@
 #include "daemon/serving/kept_limits.h"
 
 #include "api/plan.h"
+#include "base/window.h"
 #include "shared/event_log.h"
 
 namespace casbook::daemon {
@@ -22,7 +23,15 @@ void tell_kept_limits(const Config& config, const arena::Geometry& kept) {
   compare("arena.payments", &arena::Geometry::payments);
   compare("arena.leases", &arena::Geometry::leases, may_grow);
   compare("arena.ledgers", &arena::Geometry::ledgers, may_grow);
-  compare("arena.window", &arena::Geometry::window_ms);
+  const std::chrono::milliseconds window(kept.window_ms);
+  if (window != config.create.window && config.create.window != CreateOptions{}.window &&
+      std::max(window, config.create.window) == kWindowForever)
+    log_event(Severity::warn, "limit_kept",
+              {{"key", "arena.window"},
+               {"configured", base::format_window(config.create.window)},
+               {"kept", base::format_window(window)}});
+  else
+    compare("arena.window", &arena::Geometry::window_ms);
   if (may_grow && config.create.holds <= arena::holds_of(kept)) return;
   if (config.create.holds != 0 && wanted->geometry.hold_thousands != kept.hold_thousands)
     log_event(Severity::warn, "limit_kept",

@@ -46,6 +46,13 @@ double estimate_hold_share(const api::Core& core) {
   return spillable / std::max(capacity - lasting, capacity / 8);
 }
 
+void report_set_aside(uint64_t files) {
+  if (files == 0) return;
+  log_event(Severity::warn, "ids_set_aside",
+            {{"files", files},
+             {"hint", "they are of another book or incarnation, and now end with .foreign"}});
+}
+
 void report_unreadable(const std::string& reason) {
   raise_trouble({.name = "ids_unreadable",
                  .text = reason + ". Payments whose IDs may be on disk are refused. The daemon "
@@ -57,8 +64,7 @@ void report_unreadable(const std::string& reason) {
 Spilling::Spilling(std::shared_ptr<api::Core> core, const std::string& journal_directory,
                    uint64_t journal_id)
     : core_(std::move(core)),
-      ids_(spill::IdStorePlace::of(core_->store, core_->mapping->path(), journal_directory,
-                                   journal_id)) {}
+      ids_(core_->store, core_->mapping->path(), journal_directory, journal_id) {}
 
 void Spilling::stop() {
   const std::lock_guard lock(mutex_);
@@ -124,7 +130,7 @@ bool Spilling::may_apply(std::span<const std::byte> body) {
 }
 
 void Spilling::write_run() {
-  const auto done = ids_.spill(core_->store, [this] { return writer_.must_stop(); });
+  const auto done = ids_.spill([this] { return writer_.must_stop(); });
   next_write_ns_ = done ? 0 : base::monotonic_ns() + kSpillRetryNs;
   if (!is_failure(done)) {
     clear_trouble("ids_not_spilled");
@@ -195,6 +201,8 @@ void Spilling::look_after_runs(const FetchRuns& fetch) {
   next_tidy_ns_ = base::monotonic_ns() + kTidyRestNs;
   if (is_failure(checked)) report_unreadable(checked.error().message());
   if (!checked) return;
+  const uint64_t set_aside = ids_.state().set_aside;
+  report_set_aside(set_aside - std::exchange(reported_set_aside_, set_aside));
   repair_gaps(fetch);
   tidy();
 }
@@ -215,9 +223,10 @@ Result<void> BuiltBookRuns::settle(const commit::Store& store,
   if (state.begun == 0) return {};
   const auto path = arena::book_path(book.directory, book.name);
   if (!path) return path.error();
-  spill::IdStore ids(spill::IdStorePlace::of(store, *path, journal_directory_, journal_id_));
+  spill::IdStore ids(store, *path, journal_directory_, journal_id_);
   // The book is served without a filter too. The daemon then reports that, and retries.
   (void)!ids.publish([] { return false; });
+  report_set_aside(ids.state().set_aside);
   return {};
 }
 

@@ -51,7 +51,11 @@ Result<void> serve(const Config& at_start) {
   if (!storage) return storage.error();
   const auto lock = LockFile::hold((*storage)->describe());
   if (!lock) return lock.error();
+  // The service may have to wait for a thread, before the reporter exists that would say so.
+  std::optional<PublishedTroubles> early_troubles(std::in_place, config.create.directory,
+                                                  config.book);
   HistoryService history(config);
+  early_troubles.reset();
   const auto reporter = Reporter::start(config, [&history] { history.refresh(); });
   if (!reporter) return reporter.error();
   std::optional<LiveKeys> keys;

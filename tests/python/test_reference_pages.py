@@ -77,7 +77,8 @@ def list_daemon_keys():
         table = "cluster" if section == "section" else section
         key = name if table == "top" else f"{table}.{name}"
         keys[key] = (TYPE_OF_READER[reader], evaluate_member(structs[table], member))
-    # These three are stored in another form than the file has.
+    # These four are stored in another form than the file has.
+    keys["arena.window"] = ("duration", keys["arena.window"][1])
     keys["arena.mode"] = ("string", f"{keys['arena.mode'][1]:04}")
     keys["cluster.mode"] = ("string", "multicast" if keys["cluster.mode"][1] else "unicast")
     keys["cluster.node"] = ("integer", keys["cluster.node"][1] or None)

@@ -58,7 +58,7 @@ class Incarnations(Scene):
                         book.pay(Payment(f"f{next(self.fillers)}").debit("bank", 1).credit("bob", 1),
                                  level=casbook.Level.MEMORY)
                     except casbook.Error as error:
-                        self.assertIn("payment_window_full", str(error))
+                        self.assertEqual(error.code, "backpressure")
             return all(self.host.run(f"payment show till {id} --recent", None).returncode for id in ids)
         until(are_gone)
 

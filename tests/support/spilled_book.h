@@ -42,12 +42,15 @@ class SpilledBook : public SmallBook {
     constexpr int kRounds = 12;
     constexpr int kInRound = 60;
     const uint64_t last = book.position().value;
-    for (int round = 0; round < kRounds || has_ids_up_to(last); ++round) {
+    for (int round = 0; round < kRounds; ++round) {
       spill();
-      for (int i = 0; i < kInRound; ++i)
-        must(session.pay(Payment(payment_id("f" + std::to_string(++fillers_)))
-                             .debit(world, 1)
-                             .credit(sink_, 1)));
+      for (int i = 0; i < kInRound; ++i) must(pay_filler());
+    }
+    // Some entries are evicted only from a table that has no others to give.
+    while (has_ids_up_to(last)) {
+      spill();
+      for (int refused = 0; refused < kInRound;) refused += !pay_filler();
+      finish_spill();
     }
   }
 
@@ -58,6 +61,18 @@ class SpilledBook : public SmallBook {
   spill::IdStore ids{core->store, core->mapping->path(), directory.path(), kJournalId};
 
  private:
+  Result<Receipt> pay_filler() {
+    const PaymentId id = payment_id("f" + std::to_string(fillers_ + 1));
+    auto receipt = session.pay(Payment(id).debit(world, 1).credit(sink_, 1));
+    fillers_ += static_cast<bool>(receipt);
+    return receipt;
+  }
+  // The payer that was refused has begun a spill, after which it may have paid more.
+  void finish_spill() {
+    spill();
+    spill();
+  }
+
   bool has_ids_up_to(uint64_t position) const {
     bool has_some = false;
     must(book::scan_tables(core->store, {0, position}, [&](const book::SpillEntry& entry) {

@@ -37,7 +37,7 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"create", "x", "--accounts", "-1"}, {"--accounts", "whole number"});
   expect_usage({"create", "x", "--accounts", "0"}, {"accounts 0", "expected 1 to"});
   expect_usage({"create", "x", "--window", "24"}, {"--window", "90m", "\"24\""});
-  expect_usage({"create", "x", "--window", "367d"}, {"window", "expected 1000 to"});
+  expect_usage({"create", "x", "--window", "999ms"}, {"window", "expected 1s to"});
   expect_usage({"create", "x", "--mode", "rw"}, {"--mode", "octal", "\"rw\""});
   expect_usage({"create", "x", "--owner", "no such user"}, {"--owner", "user"});
   expect_usage({"create", "x/y"}, {"name"});

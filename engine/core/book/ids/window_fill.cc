@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/window.h"
 #include "book/ids/payment_ids.h"
 #include "book/spill/spill_state.h"
 
@@ -88,7 +89,12 @@ WindowFill estimate_window_fill(const commit::Store& store) {
   const double share_of_one = sample_ids(store, kSampledBuckets, found);
   const arena::Geometry& geometry = store.mapping().geometry();
   WindowFill fill{.share = share_of_one * static_cast<double>(weight_of(found))};
-  if (can_spill(store, Tables(store))) return fill;
+  // A book that spills, or whose window leaves it no other choice, does not get full.
+  const Tables tables(store);
+  const bool has_long_window =
+      std::chrono::milliseconds(geometry.window_ms) > base::kShortWindowMax;
+  if (read_spill_state(store, tables).begun != 0 || (has_long_window && can_spill(store, tables)))
+    return fill;
   const double per_ms = share_of_one * recent_weight_per_ms(std::move(found));
   if (per_ms * static_cast<double>(geometry.window_ms) > 1)
     fill.full_in = rounded(std::max(1 - fill.share, 0.0) / per_ms);

@@ -38,7 +38,7 @@ class LastingBook {
     return run.rate();
   }
 
-  // Ends with a reboot, whose start it times.
+  // Ends with two reboots: one at once, and one after a checkpoint.
   void report(const char* subject, double first_rate, double last_rate) {
     const std::string path = served_.book().status().path;
     const double filter_bytes = read_size(arena::id_filter_path(path));
@@ -47,21 +47,29 @@ class LastingBook {
     std::error_code has_none;
     for (const auto& file : fs::directory_iterator(place_.path() + "/journal/ids", has_none))
       run_bytes += file.path().extension() == ".ids" ? read_size(file.path()) : 0;
-    served_.lose_arena();
-    const int64_t begun_ns = now_ns();
-    serve();
+    const double start_seconds = time_start();
+    served_.attach();
+    must(served_.book().request_checkpoint(std::chrono::minutes(10)));
     print_sample(subject, {{"payments", paid_},
                            {"first_rate", first_rate},
                            {"last_rate", last_rate},
                            {"filter_bytes", filter_bytes / paid_},
                            {"run_bytes", run_bytes / paid_},
                            {"memory_gib", memory_bytes / (1 << 30)},
-                           {"start_seconds", static_cast<double>(now_ns() - begun_ns) / 1e9}});
+                           {"start_seconds", start_seconds},
+                           {"rested_start_seconds", time_start()}});
   }
 
  private:
   void serve() {
     if (const std::string why = served_.serve(); !why.empty()) throw std::runtime_error(why);
+  }
+
+  double time_start() {
+    served_.lose_arena();
+    const int64_t begun_ns = now_ns();
+    serve();
+    return static_cast<double>(now_ns() - begun_ns) / 1e9;
   }
 
   static double read_size(const fs::path& path) {

@@ -118,7 +118,8 @@ SECTIONS = {
         ["random IDs", "UUIDv7"],
         {"Payments": show("payments"), "First rate": show("first_rate"), "Last rate": show("last_rate"),
          "Filter bytes for each ID": show("filter_bytes"), "Disk bytes for each ID": show("run_bytes"),
-         "Memory, GiB": show("memory_gib"), "Start, s": show("start_seconds")}),
+         "Memory, GiB": show("memory_gib"), "Start, s": show("start_seconds"),
+         "Start after a checkpoint, s": show("rested_start_seconds")}),
     "bursts": Section(
         "Four callers on one host",
         "Each caller keeps 1,024 payments in flight among 100,000 accounts. The rates are the medians of seven "

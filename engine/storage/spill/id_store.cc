@@ -288,14 +288,25 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
   }
   // The filter has the result's entries already, because it has those of the inputs.
   const uint64_t salt = base::random_word();
-  std::unique_lock lock(changing_);
-  filter_.reaches[salt] = runs.back().summary.range.until;
-  lock.unlock();
-  const auto merged = merge_id_runs(inputs, **storage, expiry, salt, must_stop);
+  const auto note_result = [&] {
+    const std::lock_guard lock(changing_);
+    if (std::ranges::all_of(runs, std::bind_front(&Filter::has, &filter_)))
+      filter_.reaches[salt] = runs.back().summary.range.until;
+  };
+  note_result();
+  // A long merge must not delay a larger filter. A failure is reported by the next tidy().
+  bool may_grow = true;
+  const auto merged = merge_id_runs(inputs, **storage, expiry, salt, [&] {
+    if (may_grow && is_filter_too_full()) {
+      may_grow = static_cast<bool>(replace_filter(must_stop));
+      note_result();
+    }
+    return must_stop();
+  });
   if (!merged && merged.error().code == Code::damaged)
     for (const RunHeader& run : runs) mark_suspect(directory(), run.summary.range);
   if (!merged) return merged.error();
-  lock.lock();
+  const std::lock_guard lock(changing_);
   for (const RunHeader& run : runs) filter_.reaches.erase(run.summary.salt);
   return publish_locked(must_stop);
 }
@@ -309,12 +320,17 @@ Result<void> IdStore::check(const MustStop& must_stop) {
   return replace_filter(must_stop);
 }
 
-Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
-  std::unique_lock lock(changing_);
+bool IdStore::is_filter_too_full() {
+  const std::lock_guard lock(changing_);
   CASBOOK_ASSERT(filter_.file != nullptr);
+  return filter_.inserted * kFullFilterBits > filter_.file->bits() &&
+         listed_.size() == sound_.size();
+}
+
+Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
+  const bool needs_filter = is_filter_too_full();
+  std::unique_lock lock(changing_);
   const std::vector<RunHeader> runs = sound_;
-  const bool needs_filter =
-      filter_.inserted * kFullFilterBits > filter_.file->bits() && listed_.size() == sound_.size();
   lock.unlock();
   const auto chosen = choose_runs_to_merge(runs, expiry);
   if (!needs_filter && chosen.empty()) return false;

@@ -75,6 +75,7 @@ class IdStore {
                           const MustStop& must_stop) const;
   Result<Filter> create_filter(uint64_t entries) const;
   Result<void> verify_suspects(const MustStop& must_stop);
+  bool is_filter_too_full();
   Result<void> replace_filter(const MustStop& must_stop);
   Result<void> merge(std::span<const book::RunHeader> runs, const Expiry& expiry,
                      const MustStop& must_stop);

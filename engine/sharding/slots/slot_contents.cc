@@ -178,7 +178,7 @@ Result<bool> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms,
   // They are older than what the tables have, and later contents overwrite earlier ones.
   std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
   contents.ids.insert(contents.ids.begin(), spilled.ids.begin(), spilled.ids.end());
-  for (auto& [position, hold] : holds) spilled.holds.push_back(std::move(hold));
+  for (const auto& [position, hold] : holds) spilled.holds.push_back(hold);
   contents.holds.insert(contents.holds.begin(), spilled.holds.begin(), spilled.holds.end());
   return knows_all;
 }

@@ -185,7 +185,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   if (!filter_.file)
     if (auto attached = attach_filter(chain); !attached) return attached;
   for (const RunHeader& run : chain) {
-    const auto inserted = insert_run(filter_, run, must_stop);
+    auto inserted = insert_run(filter_, run, must_stop);
     if (inserted) continue;
     if (inserted.error().code == Code::wait_cancelled) return inserted;
     note_damage(run.summary.range, inserted.error());
@@ -243,7 +243,7 @@ Result<void> IdStore::verify_suspects(const MustStop& must_stop) {
     if (known == damaged_.end() && !is_suspected) continue;
     lock.unlock();
     const auto run = open_run(range);
-    const auto scanned = run ? run->scan([](const auto&) {}, must_stop) : run.error();
+    auto scanned = run ? run->scan([](const auto&) {}, must_stop) : run.error();
     if (!scanned && scanned.error().code == Code::wait_cancelled) return scanned;
     lock.lock();
     if (scanned) {

@@ -259,7 +259,9 @@ class Spill(Scene):
             shutil.copytree(drill.runs, host.runs, dirs_exist_ok=True)
             if loses_memory:
                 host.clear_shm()
-            host.start().daemon.await_words("event=ids_set_aside")
+            daemon = host.start().daemon
+            if not loses_memory:  # A rebuilt book drops the runs after its own last spill instead.
+                daemon.await_words("event=ids_set_aside")
             self.expect_all_remembered(host)
 
     def test_a_backup_without_its_runs_is_restored_only_if_the_archive_has_them(self):

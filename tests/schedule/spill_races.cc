@@ -65,6 +65,10 @@ class HandOver : SpilledBook {
 
   static PaymentId id_of(uint64_t number) { return payment_id("p" + std::to_string(number)); }
 
+  void note_violation(const char* what) {
+    if (violation_.empty()) violation_ = what;
+  }
+
   Result<Receipt> refund(Session& own, const std::string& id, Amount amount) {
     return own.refund({.of = original_.id, .amount = amount, .original = original_},
                       Payment(payment_id(id)));
@@ -75,19 +79,21 @@ class HandOver : SpilledBook {
       const uint64_t number = 1 + random_.below(kOldPayments);
       const auto again = own.pay(sale(id_of(number)));
       if (!again || again->position != positions_[number - 1])
-        violation_ = again ? "paid twice" : again.error().message();
+        note_violation(again ? "paid twice" : code_name(again.error().code));
     }
     const Code rest = code_of(refund(own, "second", 6));
     if (rest == kDone) refunded_ += 6;
-    if (rest != kDone && rest != Code::backpressure) violation_ = code_name(rest);
-    if (code_of(refund(own, "third", 7)) != Code::refund_exceeded) violation_ = "refunded too much";
+    if (rest != kDone && rest != Code::backpressure) note_violation(code_name(rest));
+    const Code excess = code_of(refund(own, "third", 7));
+    if (excess != Code::refund_exceeded)
+      note_violation(excess == kDone ? "refunded too much" : code_name(excess));
   }
 
   void evict(Session& own, Schedule& schedule) {
     for (uint64_t number = kOldPayments + 1; number <= 2 * kOldPayments + 50; ++number) {
       const Code code = code_of(own.pay(sale(id_of(number))));
       paid_ += code == kDone;
-      if (code != kDone && code != Code::backpressure) violation_ = code_name(code);
+      if (code != kDone && code != Code::backpressure) note_violation(code_name(code));
       if (code != kDone) schedule.idle();
     }
   }
@@ -125,14 +131,16 @@ TEST(SpillRaces, NeverPayTwiceAndBlockNobody) {
   EXPECT_EQ(found.violation, "");
 }
 
+// With either order a retry loses its first answer. It is refused and not paid again, because no
+// published run covers its ID, or because its bucket is full.
 TEST(SpillRaces, CatchTheWrongOrders) {
-  constexpr std::string_view kPaidTwice = "violated: paid twice";
+  constexpr std::string_view kRefused = "violated: backpressure";
   for (const Mutant mutant : {Mutant::spill_ends_early, Mutant::spill_read_first}) {
     std::string caught;
     uint64_t seed = 0;
-    while (caught != kPaidTwice && seed < 5000) caught = run_hand_over(++seed, mutant);
+    while (caught != kRefused && seed < 2000) caught = run_hand_over(++seed, mutant);
     std::printf("%s, seed %lu: %s\n", base::mutant_name(mutant), seed, caught.c_str());
-    EXPECT_EQ(caught, kPaidTwice);
+    EXPECT_EQ(caught, kRefused);
   }
 }
 

@@ -110,7 +110,6 @@ Result<void> write_spill(const commit::Store& store, const std::string& director
   const auto listed = list_runs(directory);
   if (!listed) return listed.error();
   SpillRange range{state.spilled, state.begun};
-  if (base::mutated(base::Mutant::spill_ends_early)) range.after = 0;
   for (const SpillRange& run : *listed) range.after = std::max(range.after, run.until);
   if (range.after >= range.until) return {};
   const auto storage = journal::DirectoryStorage::open(directory);

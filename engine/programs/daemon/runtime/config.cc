@@ -232,6 +232,8 @@ void read_cluster(const toml::table& file, ClusterConfig& cluster, MaybeFault& f
   section.bytes("lag_soft_bytes", cluster.lag_soft_bytes);
   section.bytes("lag_hard_bytes", cluster.lag_hard_bytes);
   section.bytes("digest_bytes_per_second", cluster.digest_bytes_per_second);
+  section.flag("forward", cluster.forwards);
+  section.number("preferred_leader", cluster.preferred_leader);
   section.refuse_others();
 }
 

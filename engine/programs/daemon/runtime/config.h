@@ -56,6 +56,8 @@ struct ClusterConfig {
   uint64_t lag_soft_bytes = 16ull << 20, lag_hard_bytes = 256ull << 20;
   // Of cells that are compared with the other nodes' while this one leads. Up to 1 GiB; 0: none are.
   uint64_t digest_bytes_per_second = 8ull << 20;
+  bool forwards = false;          // the leader carries out the calls of this host's processes
+  uint64_t preferred_leader = 0;  // the node to which this one hands the lead; 0: none
 
   bool is_set() const { return !id.empty(); }
 };

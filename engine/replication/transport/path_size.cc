@@ -10,8 +10,8 @@ namespace casbook::transport {
 namespace {
 
 // UDP's share of what paths carry: jumbo frames of two kinds, Ethernet, PPPoE, tunnels, the least
-// of IPv6, the least that is configured.
-constexpr std::array<uint32_t, 8> kSizes{8972, 4324, 2020, 1472, 1452, 1372, 1252, 548};
+// of IPv6 under each of the two IP headers, the least that is configured.
+constexpr std::array<uint32_t, 9> kSizes{8972, 4324, 2020, 1472, 1452, 1372, 1252, 1232, 548};
 
 }  // namespace
 

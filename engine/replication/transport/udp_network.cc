@@ -24,6 +24,7 @@ using base::bad_argument;
 namespace {
 
 constexpr uint32_t kIpAndUdpBytes = 28;
+constexpr uint32_t kIpv6AndUdpBytes = 48;
 constexpr uint32_t kMtuMin = 576, kMtuMax = 65'535;
 constexpr int kTimeToLive = 1;  // a group of one network segment: routers do not pass it on
 
@@ -34,18 +35,15 @@ Result<void> set_option(const OsFile& socket, int level, int option, const T& va
   return arena::os_error(errno, "set", what);
 }
 
-OsFile new_socket() {
-  return OsFile(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-}
-
-Result<void> bind_to(const OsFile& socket, const sockaddr_in& address) {
-  if (bind(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
-    return {};
+Result<void> bind_to(const OsFile& socket, const SocketAddress& address) {
+  if (bind(socket.fd(), address.raw(), address.bytes()) == 0) return {};
   const int failure = errno;
-  Error error = arena::os_error(failure, "bind UDP", text_of(address));
+  Error error = arena::os_error(failure, "bind UDP", address.text());
   if (failure == EADDRINUSE) error.detail += ". Another daemon or program is using this port";
   if (failure == EADDRNOTAVAIL)
-    error.detail += ". This host does not have that address: check cluster.node and cluster.nodes";
+    error.detail +=
+        ". This host does not have that address: check cluster.node and cluster.nodes. "
+        "Behind NAT, set cluster.bind to an address of this host";
   return error;
 }
 
@@ -72,10 +70,6 @@ void tell_joined(msghdr& header, UdpControl& room, uint16_t datagram_bytes) {
   control->cmsg_type = UDP_SEGMENT;
   control->cmsg_len = CMSG_LEN(sizeof datagram_bytes);
   std::memcpy(CMSG_DATA(control), &datagram_bytes, sizeof datagram_bytes);
-}
-
-bool is_same_address(const sockaddr_in& one, const sockaddr_in& other) {
-  return one.sin_addr.s_addr == other.sin_addr.s_addr && one.sin_port == other.sin_port;
 }
 
 }  // namespace
@@ -117,26 +111,32 @@ Result<std::unique_ptr<UdpNetwork>> UdpNetwork::open(const UdpOptions& options) 
     return bad_argument("mtu " + std::to_string(options.mtu) + ": expected " +
                         std::to_string(kMtuMin) + " to " + std::to_string(kMtuMax));
   network->limits_ = options.limits;
-  network->datagram_bytes_ = options.mtu - kIpAndUdpBytes;
-  auto address = parse_udp_address("address", options.address);
+  auto address = parse_ip_address("address", options.address);
   if (!address) return address.error();
+  if (options.is_multicast && address->is_v6())
+    return bad_argument("address " + options.address + ": expected IPv4 for multicast");
+  network->bound_ = *address;
+  network->datagram_bytes_ = options.mtu - (address->is_v6() ? kIpv6AndUdpBytes : kIpAndUdpBytes);
+  network->received_bytes_max_ = options.mtu - kIpAndUdpBytes;
   for (const UdpPeer& peer : options.peers) {
-    auto parsed = parse_udp_address("address of node " + std::to_string(peer.node), peer.address);
+    auto parsed =
+        parse_member_address("address of node " + std::to_string(peer.node), peer.address);
     if (!parsed) return parsed.error();
-    if (!network->peers_.emplace(peer.node, *parsed).second)
+    if (network->peers_.contains(peer.node) || network->named_peers_.contains(peer.node))
       return bad_argument("node " + std::to_string(peer.node) + " is named twice");
+    network->set_peer(peer.node, peer.address);
   }
-  if (auto opened = network->open_unicast(*address); !opened) return opened.error();
+  if (auto opened = network->open_unicast(); !opened) return opened.error();
   if (options.is_multicast)
-    if (auto opened = network->open_group(options, *address); !opened) return opened.error();
+    if (auto opened = network->open_group(options); !opened) return opened.error();
   network->waker_ = OsFile(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!network->waker_.is_open()) return arena::os_error(errno, "open", "eventfd");
   network->prepare_queue();
   return network;
 }
 
-Result<void> UdpNetwork::open_unicast(const sockaddr_in& address) {
-  unicast_ = new_socket();
+Result<void> UdpNetwork::open_unicast() {
+  unicast_ = open_socket_for(bound_, SOCK_DGRAM);
   if (!unicast_.is_open()) return arena::os_error(errno, "open", "a UDP socket");
   if (auto set = prepare_socket(unicast_); !set) return set;
   // Don't fragment, and believe no stranger's word about the path: a datagram that is too large is
@@ -145,22 +145,27 @@ Result<void> UdpNetwork::open_unicast(const sockaddr_in& address) {
                             "IP_MTU_DISCOVER");
       !set)
     return set;
-  return bind_to(unicast_, address);
+  if (bound_.is_v6())
+    if (auto set = set_option(unicast_, IPPROTO_IPV6, IPV6_MTU_DISCOVER, int{IPV6_PMTUDISC_PROBE},
+                              "IPV6_MTU_DISCOVER");
+        !set)
+      return set;
+  return bind_to(unicast_, bound_);
 }
 
-Result<void> UdpNetwork::open_group(const UdpOptions& options, const sockaddr_in& address) {
+Result<void> UdpNetwork::open_group(const UdpOptions& options) {
   auto group = parse_group_address("group", options.group);
   if (!group) return group.error();
   ip_mreqn membership{};
   membership.imr_multiaddr = group->sin_addr;
-  membership.imr_address = address.sin_addr;
+  membership.imr_address = bound_.v4().sin_addr;
   const bool is_named = inet_pton(AF_INET, options.interface.c_str(), &membership.imr_address) != 1;
   if (is_named && !options.interface.empty()) {
     membership.imr_ifindex = static_cast<int>(if_nametoindex(options.interface.c_str()));
     if (membership.imr_ifindex == 0)
       return bad_argument("interface \"" + options.interface + "\": there is no such interface");
   }
-  group_ = new_socket();
+  group_ = open_socket_for(bound_, SOCK_DGRAM);
   if (!group_.is_open()) return arena::os_error(errno, "open", "a UDP socket");
   const int looped = options.is_looped;
   const std::string where = "group " + options.group;
@@ -173,12 +178,19 @@ Result<void> UdpNetwork::open_group(const UdpOptions& options, const sockaddr_in
       set_option(group_, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR"),
       // Only what this socket joined, not what another program of this host did.
       set_option(group_, IPPROTO_IP, IP_MULTICAST_ALL, 0, "IP_MULTICAST_ALL"),
-      bind_to(group_, *group),
+      bind_to(group_, SocketAddress(*group)),
       set_option(group_, IPPROTO_IP, IP_ADD_MEMBERSHIP, membership, "membership of " + where),
   };
-  for (const Result<void>& step : steps)
-    if (!step) return step.error();
-  group_address_ = *group, has_group_ = true;
+  for (const Result<void>& step : steps) {
+    if (step) continue;
+    Error error = step.error();
+    // With a wildcard the kernel chooses the interface by its routes, and there may be none.
+    if (bound_.is_wildcard() && options.interface.empty())
+      error.detail += ". Set cluster.interface, or set mode = \"unicast\" on all hosts";
+    return error;
+  }
+  group_address_ = SocketAddress(*group);
+  has_group_ = true;
   return {};
 }
 
@@ -218,11 +230,27 @@ void UdpNetwork::unicast(uint64_t node, std::span<const std::byte> datagram) {
 }
 
 void UdpNetwork::set_peer(uint64_t node, std::string_view address) {
-  if (const auto parsed = parse_udp_address("address", std::string(address)); parsed)
-    peers_.insert_or_assign(node, *parsed);
+  const auto parsed = parse_member_address("address", address);
+  if (!parsed) return;
+  if (parsed->ip && bound_.can_reach(*parsed->ip)) {
+    named_peers_.erase(node);
+    locate_peer(node, *parsed->ip);
+  } else {
+    named_peers_.insert_or_assign(node, *parsed);
+  }
 }
 
-void UdpNetwork::enqueue(const sockaddr_in& to, std::span<const std::byte> datagram) {
+void UdpNetwork::remove_peer(uint64_t node) {
+  peers_.erase(node);
+  named_peers_.erase(node);
+}
+
+void UdpNetwork::locate_peer(uint64_t node, const SocketAddress& address) {
+  CASBOOK_ASSERT(bound_.can_reach(address));
+  peers_.insert_or_assign(node, bound_.is_v6() ? address.to_v6() : address);
+}
+
+void UdpNetwork::enqueue(const SocketAddress& to, std::span<const std::byte> datagram) {
   CASBOOK_ASSERT(datagram.size() <= datagram_bytes_);
   if (queued_ == kQueued) flush();
   std::memcpy(pieces_[queued_].iov_base, datagram.data(), datagram.size());
@@ -235,11 +263,11 @@ void UdpNetwork::enqueue(const sockaddr_in& to, std::span<const std::byte> datag
 // takes them as one run. Each peer still gets its datagrams in order: none passes a multicast.
 void UdpNetwork::move_to_its_run(uint32_t last) {
   const auto is_multicast = [this](uint32_t i) {
-    return has_group_ && is_same_address(destinations_[i], group_address_);
+    return has_group_ && destinations_[i] == group_address_;
   };
   if (is_multicast(last)) return;
   for (uint32_t place = last; place > 0 && !is_multicast(place - 1); --place) {
-    if (!is_same_address(destinations_[place - 1], destinations_[last])) continue;
+    if (destinations_[place - 1] != destinations_[last]) continue;
     std::rotate(pieces_.data() + place, pieces_.data() + last, pieces_.data() + last + 1);
     std::rotate(destinations_.data() + place, destinations_.data() + last,
                 destinations_.data() + last + 1);
@@ -252,7 +280,7 @@ void UdpNetwork::move_to_its_run(uint32_t last) {
 uint32_t UdpNetwork::make_message(uint32_t message, uint32_t first) {
   const size_t each = pieces_[first].iov_len;
   const auto is_alike = [&](uint32_t i) {
-    return is_same_address(destinations_[i], destinations_[first]) && pieces_[i].iov_len <= each;
+    return destinations_[i] == destinations_[first] && pieces_[i].iov_len <= each;
   };
   uint32_t end = first + 1;
   while (joins_ && end < queued_ && end - first < kJoinedMax && is_alike(end) &&
@@ -260,8 +288,8 @@ uint32_t UdpNetwork::make_message(uint32_t message, uint32_t first) {
     ++end;
   msghdr& header = headers_[message].msg_hdr;
   header = {};
-  header.msg_name = &destinations_[first];
-  header.msg_namelen = sizeof destinations_[first];
+  header.msg_name = destinations_[first].raw();
+  header.msg_namelen = destinations_[first].bytes();
   header.msg_iov = &pieces_[first];
   header.msg_iovlen = end - first;
   if (end - first > 1) tell_joined(header, controls_[message], static_cast<uint16_t>(each));

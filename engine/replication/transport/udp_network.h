@@ -1,12 +1,13 @@
-// Real datagrams: UDP over IPv4. Everything is sent from one socket, which also takes what comes by
-// unicast; a second one is joined to the group.
+// Real datagrams: UDP over IPv4 or IPv6. Everything is sent from one socket, which also takes what
+// comes by unicast; a second one is joined to the group. Multicast needs IPv4.
 //
 // Datagrams of one length and destination that follow one another pass the kernel as one
 // (UDP_SEGMENT, UDP_GRO): its way through bridges and queues, most of the cost of a datagram, is
 // gone once for all of them. On the wire they are what they were.
 //
-// Sending (multicast, unicast, flush) and naming peers is for one thread at a time. receive() may run in another
-// thread meanwhile: it shares nothing with sending; wake() may be called from anywhere.
+// Sending (multicast, unicast, flush) and naming peers is for one thread at a time. receive() may
+// run in another thread meanwhile: it shares nothing with sending; wake() may be called from
+// anywhere.
 #pragma once
 
 #include <array>
@@ -22,6 +23,7 @@
 
 #include "arena/os_file.h"
 #include "base/host_limits.h"
+#include "transport/member_address.h"
 #include "transport/network.h"
 
 namespace casbook::transport {
@@ -32,7 +34,7 @@ struct UdpPeer {
 };
 
 struct UdpOptions {
-  std::string address;  // of this node, "10.0.0.1:7400": bound to, and sent from
+  std::string address;  // bound to and sent from: an IP address or a wildcard, with a port
   std::vector<UdpPeer> peers;
   bool is_multicast = true;
   std::string group;  // "239.192.7.1:7401"
@@ -78,9 +80,15 @@ class UdpNetwork final : public Network {
   static Result<std::unique_ptr<UdpNetwork>> open(const UdpOptions& options);
 
   void multicast(std::span<const std::byte> datagram) override;
-  // An address that is none changes nothing.
+  // An address that is none changes nothing. After a name, datagrams go where they went before
+  // until locate_peer() is called.
   void set_peer(uint64_t node, std::string_view address) override;
-  void remove_peer(uint64_t node) override { peers_.erase(node); }
+  void remove_peer(uint64_t node) override;
+  // Returns the peers that need locate_peer(): those with a name, and those with an IP address
+  // that this socket cannot reach.
+  const std::unordered_map<uint64_t, MemberAddress>& named_peers() const { return named_peers_; }
+  // Sends that peer's datagrams to `address`. Precondition: the bound address can reach it.
+  void locate_peer(uint64_t node, const SocketAddress& address);
   void unicast(uint64_t node, std::span<const std::byte> datagram) override;
   void flush() override;
   uint32_t datagram_bytes() const override { return datagram_bytes_; }
@@ -89,7 +97,7 @@ class UdpNetwork final : public Network {
   // What is there; if nothing is, waits for it until the timeout or wake(). Returns how many, 0 of
   // those that woke for another reason. Datagrams that are larger than ours can be are skipped.
   Result<uint32_t> receive(UdpBatch& batch, int64_t timeout_ns);
-  UdpBatch make_batch() const { return UdpBatch(datagram_bytes_); }
+  UdpBatch make_batch() const { return UdpBatch(received_bytes_max_); }
   void wake();
 
   // What the kernel granted of kReceiveBufferBytes, in the smaller of both sockets: below it bursts
@@ -104,12 +112,12 @@ class UdpNetwork final : public Network {
   static constexpr uint32_t kQueued = 64;
 
   UdpNetwork() = default;
-  Result<void> open_unicast(const sockaddr_in& address);
-  Result<void> open_group(const UdpOptions& options, const sockaddr_in& address);
+  Result<void> open_unicast();
+  Result<void> open_group(const UdpOptions& options);
   Result<void> prepare_socket(const arena::OsFile& socket);
   void prepare_queue();
   void note_refused(uint32_t bytes);
-  void enqueue(const sockaddr_in& to, std::span<const std::byte> datagram);
+  void enqueue(const SocketAddress& to, std::span<const std::byte> datagram);
   void move_to_its_run(uint32_t last);
   uint32_t make_message(uint32_t message, uint32_t first);
   void take_all(UdpBatch& batch) const;
@@ -117,9 +125,11 @@ class UdpNetwork final : public Network {
 
   arena::OsFile unicast_, group_, waker_;
   bool has_group_ = false;
-  sockaddr_in group_address_{};
-  std::unordered_map<uint64_t, sockaddr_in> peers_;
+  SocketAddress bound_, group_address_;
+  std::unordered_map<uint64_t, SocketAddress> peers_;
+  std::unordered_map<uint64_t, MemberAddress> named_peers_;
   uint32_t datagram_bytes_ = 0;
+  uint32_t received_bytes_max_ = 0;  // a peer on IPv4 sends more than an IPv6 socket does
   uint32_t receive_buffer_bytes_ = 0;
   base::HostLimits limits_;
   // Of the receiving thread: datagrams that found a buffer full, and when that was last seen to
@@ -129,7 +139,7 @@ class UdpNetwork final : public Network {
 
   bool joins_ = true;             // the kernel takes several as one
   std::vector<std::byte> bytes_;  // of what is queued
-  std::array<sockaddr_in, kQueued> destinations_{};
+  std::array<SocketAddress, kQueued> destinations_{};
   std::array<iovec, kQueued> pieces_{};
   uint32_t queued_ = 0;
   // What is handed to the kernel, each of one datagram or several.

@@ -11,6 +11,7 @@
 #include "arena/life_lock.h"
 #include "arena/local_socket.h"
 #include "arena/mapping_access.h"
+#include "arena/members_path.h"
 #include "arena/trouble_file.h"
 #include "base/clock.h"
 #include "base/error.h"
@@ -149,6 +150,7 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
     std::error_code ignored;
     for (const std::string& socket : {*path + ".control", history_socket_path(*path)})
       if (std::filesystem::is_socket(socket, ignored)) unlink(socket.c_str());
+    unlink(members_path(directory, name).c_str());
   }
   if (Result<void> looked = look_at(*path); !looked) return looked;
   if (unlink(path->c_str()) == 0) {

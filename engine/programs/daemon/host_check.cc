@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/runtime/bind_address.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/journal_place.h"
@@ -146,8 +147,7 @@ std::vector<Error> check_host(const Config& config) {
   if (!config.cluster.is_set()) return problems;
   const auto network = open_network(config.cluster);
   note(network);
-  for (const raft::Server& server : config.cluster.nodes)
-    if (network && server.id == config.cluster.node) note(listen_at(server.address));  // for copies
+  if (network) note(listen_at(find_bind_address(config.cluster)->text()));  // for copies
   return problems;
 }
 

@@ -288,12 +288,16 @@ TEST_F(DaemonConfig, NodesAreThreeOrFiveThatDiffer) {
       {list_of_nodes({{1, one}, {2, two}, {3, two}}),
        "each node needs its own ID and address, but node 3 at \"10.0.0.2:7400\" repeats"},
       {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3"}}),
-       "expected an IPv4 address with a port, like \"10.0.0.1:7400\", got \"10.0.0.3\""},
-      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3:0"}}), "expected an IPv4 address"},
-      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3:65536"}}), "expected an IPv4 address"},
-      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.256:7400"}}), "expected an IPv4 address"},
-      {list_of_nodes({{1, one}, {2, two}, {3, "host-3:7400"}}), "expected an IPv4 address"},
-      {list_of_nodes({{1, one}, {2, two}, {3, "[::1]:7400"}}), "expected an IPv4 address"},
+       "expected a host name or an IP address with a port, like \"pay-1.example:7400\", "
+       "\"10.0.0.1:7400\" or \"[fd00::1]:7400\", got \"10.0.0.3\""},
+      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3:0"}}), "expected a host name"},
+      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.3:65536"}}), "expected a host name"},
+      {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.256:7400"}}), "expected a host name"},
+      {list_of_nodes({{1, one}, {2, two}, {3, "host 3:7400"}}), "expected a host name"},
+      {list_of_nodes({{1, one}, {2, two}, {3, "[::1]:7400"}}),
+       "[::1]:7400 is an IPv6 address, but multicast works over IPv4 only. Set mode = \"unicast\""},
+      {list_of_nodes({{1, one}, {2, "host:7400"}, {3, "HOST:7400"}}),
+       "each node needs its own ID and address, but node 3"},
   };
   for (const auto& [line, expected] : wrong)
     EXPECT_THAT(refusal(cluster_with(line)), HasSubstr(path() + ":7: cluster.nodes: " + expected))

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "daemon/cluster/run_transfer.h"
+#include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
 #include "shared/event_log.h"
@@ -115,8 +116,7 @@ Result<void> CatchUp::serve(CatchUpSupply supply) {
                                .node = config_.node,
                                .shape = node_.shape_digest,
                                .bytes_per_second = config_.catch_up_bytes_per_second};
-  for (const raft::Server& server : config_.nodes)
-    if (server.id == config_.node) options.address = server.address;
+  options.address = find_bind_address(config_)->text();
   auto server = CatchUpServer::open(options, keys_, supply);
   if (!server) return server.error();
   server_ = std::move(*server);

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "transport/udp_address.h"
+#include "daemon/cluster/name_lookup.h"
 
 namespace casbook::daemon {
 
@@ -87,12 +87,26 @@ Waiting waiting(const OsFile& socket, const ChannelOptions& options,
           options.must_stop};
 }
 
-Result<OsFile> open_connection(const std::string& address, const ChannelOptions& options) {
-  const auto parsed = transport::parse_udp_address("catch-up server", address);
-  if (!parsed) return parsed.error();
-  OsFile opened(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+// Falls back on the last known addresses if the lookup fails. The resolver's own timeouts bound
+// the wait if there are none.
+FoundAddresses find_server(const transport::MemberAddress& address, const ChannelOptions& options) {
+  const auto earlier = recall_addresses(address);
+  const auto until = std::chrono::steady_clock::now() + options.handshake_time;
+  auto lookup = begin_lookup(address);
+  while (lookup.wait_for(std::chrono::milliseconds(kPollMs)) != std::future_status::ready) {
+    if (options.must_stop()) return Code::wait_cancelled;
+    if (!earlier.empty() && std::chrono::steady_clock::now() > until) return earlier;
+  }
+  FoundAddresses found = lookup.get();
+  if (!found && !earlier.empty()) return earlier;
+  return found;
+}
+
+Result<OsFile> connect_to_ip(const transport::SocketAddress& address,
+                             const ChannelOptions& options) {
+  OsFile opened = transport::open_socket_for(address, SOCK_STREAM);
   if (!opened.is_open()) return broken("socket", errno);
-  if (connect(opened.fd(), reinterpret_cast<const sockaddr*>(&*parsed), sizeof *parsed) != 0) {
+  if (connect(opened.fd(), address.raw(), address.bytes()) != 0) {
     if (errno != EINPROGRESS) return broken("connect", errno);
     if (auto waited = waiting(opened, options, options.handshake_time).wait(POLLOUT); !waited)
       return waited.error();
@@ -100,6 +114,19 @@ Result<OsFile> open_connection(const std::string& address, const ChannelOptions&
     socklen_t bytes = sizeof error;
     if (getsockopt(opened.fd(), SOL_SOCKET, SO_ERROR, &error, &bytes) != 0) error = errno;
     if (error != 0) return broken("connect", error);
+  }
+  return opened;
+}
+
+Result<OsFile> open_connection(const std::string& address, const ChannelOptions& options) {
+  const auto parsed = transport::parse_member_address("catch-up server", address);
+  if (!parsed) return parsed.error();
+  const FoundAddresses found = find_server(*parsed, options);
+  if (!found) return found.error();
+  Result<OsFile> opened = Code::io_error;
+  for (const transport::SocketAddress& each : *found) {
+    opened = connect_to_ip(each, options);
+    if (opened || opened.error().code == Code::wait_cancelled) break;
   }
   return opened;
 }

@@ -25,7 +25,8 @@ struct ChannelOptions {
 class CatchUpChannel {
  public:
   // Errors: io_error: nobody answers, or the connection breaks; no_permission: who answers does not
-  // know the keys, is another node, or speaks another version; wait_cancelled.
+  // know the keys, is another node, or speaks another version; wait_cancelled; those of
+  // FoundAddresses (name_lookup.h), because each connection resolves a name anew.
   static Result<CatchUpChannel> connect(const std::string& address,
                                         const transport::ClusterKeys& keys,
                                         const transport::StreamName& name,

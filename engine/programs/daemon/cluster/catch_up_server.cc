@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "daemon/cluster/run_transfer.h"
 #include "shared/event_log.h"
-#include "transport/udp_address.h"
+#include "transport/member_address.h"
 
 namespace casbook::daemon {
 
@@ -60,13 +60,13 @@ Error cannot_listen(const std::string& address, const char* call) {
 Result<std::unique_ptr<CatchUpServer>> CatchUpServer::open(const CatchUpServerOptions& options,
                                                            const transport::ClusterKeys& keys,
                                                            const CatchUpSupply& supply) {
-  const auto address = transport::parse_udp_address("catch-up server", options.address);
+  const auto address = transport::parse_ip_address("catch-up server", options.address);
   if (!address) return address.error();
-  OsFile listening(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  OsFile listening = transport::open_socket_for(*address, SOCK_STREAM);
   if (!listening.is_open()) return cannot_listen(options.address, "socket");
   const int yes = 1;
   (void)setsockopt(listening.fd(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-  if (bind(listening.fd(), reinterpret_cast<const sockaddr*>(&*address), sizeof *address) != 0)
+  if (bind(listening.fd(), address->raw(), address->bytes()) != 0)
     return cannot_listen(options.address, "bind");
   if (listen(listening.fd(), 16) != 0) return cannot_listen(options.address, "listen");
   auto server = std::unique_ptr<CatchUpServer>(new CatchUpServer(options, keys, supply));

@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/runtime/bind_address.h"
 #include "daemon/serving/build_arena.h"
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/resize_request.h"
@@ -40,8 +41,8 @@ Result<void> try_key_and_addresses(const ClusterConfig& cluster) {
   if (!keys) return keys.error();
   if (auto network = open_network(cluster); !network) return network.error();
   // Under no cluster's number, so that it gives no copy.
-  const auto server = CatchUpServer::open(
-      {.address = raft::Configuration{cluster.nodes}.find(cluster.node)->address}, *keys, {});
+  const auto server =
+      CatchUpServer::open({.address = find_bind_address(cluster)->text()}, *keys, {});
   return server ? Result<void>() : server.error();
 }
 

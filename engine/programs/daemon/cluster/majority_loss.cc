@@ -71,8 +71,11 @@ MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
   if (server.id == own.state.node) return {server, own.end.term, own.end.index};
   // A daemon that stands still, or hangs up because it is busy, is not gone: it may have more.
   const ChannelOptions channel{.handshake_time = kMemberPatience};
+  // Nor does a failure of the name service show that a host is gone.
   if (auto reached = CatchUpChannel::reach(server.address, channel); !reached)
-    return {.server = server, .error = reached.error(), .is_gone = true};
+    return {.server = server,
+            .error = reached.error(),
+            .is_gone = reached.error().code != Code::wait_timeout};
   const auto offer = peek_at_copy(
       keys, {.address = server.address,
              .name = {.cluster = own.state.cluster, .client = own.state.node, .server = server.id},
@@ -86,6 +89,9 @@ std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk&
   uint32_t voters = 0;
   MemberLog most{.term = own.end.term, .index = own.end.index};
   for (const MemberLog& member : members) {
+    if (member.error && member.error->code == Code::wait_timeout)
+      return "node " + std::to_string(member.server.id) + " may be running (" +
+             member.error->detail + "). Repair the name service, or add the name to /etc/hosts";
     if (member.error && !member.is_gone)
       return "node " + std::to_string(member.server.id) +
              " is running but did not report its log (" + member.error->detail +

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/cluster/founding.h"
+#include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/opening.h"
@@ -108,12 +109,9 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
 
 Result<std::unique_ptr<transport::UdpNetwork>> open_network(const ClusterConfig& cluster) {
   transport::UdpOptions options;
-  for (const raft::Server& server : cluster.nodes) {
-    if (server.id == cluster.node)
-      options.address = server.address;
-    else
-      options.peers.push_back({server.id, server.address});
-  }
+  options.address = find_bind_address(cluster)->text();
+  for (const raft::Server& server : cluster.nodes)
+    if (server.id != cluster.node) options.peers.push_back({server.id, server.address});
   options.is_multicast = cluster.is_multicast;
   options.group = cluster.group;
   options.interface = cluster.interface;

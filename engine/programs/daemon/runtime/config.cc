@@ -17,6 +17,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "base/window.h"
+#include "daemon/runtime/bind_address.h"
 #include "journal/format.h"
 #include "shared/listen_address.h"
 #include "transport/udp_address.h"
@@ -219,6 +220,7 @@ void read_cluster(const toml::table& file, ClusterConfig& cluster, MaybeFault& f
   section.text("id", cluster.id);
   section.number("node", cluster.node);
   section.servers("nodes", cluster.nodes);
+  section.text("bind", cluster.bind);
   section.text("interface", cluster.interface);
   section.text("group", cluster.group);
   section.parsed("mode", "\"multicast\" or \"unicast\"", parse_mode_of_sending,
@@ -328,15 +330,17 @@ MaybeFault find_fault_of_nodes(const ClusterConfig& cluster) {
     return Fault{"cluster.nodes",
                  "expected three or five nodes, got " + std::to_string(cluster.nodes.size())};
   bool is_there = false;
+  std::vector<std::string> addresses;
   for (size_t i = 0; i < cluster.nodes.size(); ++i) {
     const raft::Server& one = cluster.nodes[i];
     is_there |= one.id == cluster.node;
-    if (!transport::parse_udp_address("", one.address))
-      return Fault{"cluster.nodes",
-                   "expected an IPv4 address with a port, like \"10.0.0.1:7400\", got " +
-                       base::quoted(one.address)};
+    const auto address = transport::parse_member_address("", one.address);
+    if (!address)
+      return Fault{"cluster.nodes", std::string("expected ") + transport::kMemberAddressExpected +
+                                        ", got " + base::quoted(one.address)};
+    addresses.push_back(address->canonical_text());
     for (size_t j = 0; j < i; ++j)
-      if (cluster.nodes[j].id == one.id || cluster.nodes[j].address == one.address)
+      if (cluster.nodes[j].id == one.id || addresses[j] == addresses[i])
         return Fault{"cluster.nodes", "each node needs its own ID and address, but node " +
                                           std::to_string(one.id) + " at " +
                                           base::quoted(one.address) +
@@ -345,6 +349,30 @@ MaybeFault find_fault_of_nodes(const ClusterConfig& cluster) {
   if (!is_there)
     return Fault{"cluster.node", "expected the ID of one of the nodes in cluster.nodes, got " +
                                      std::to_string(cluster.node)};
+  return std::nullopt;
+}
+
+// Precondition: cluster.nodes has no fault.
+MaybeFault find_fault_of_binding(const ClusterConfig& cluster) {
+  const auto bound = find_bind_address(cluster);
+  if (!bound || !(bound->is_wildcard() || bound->is_of_one_host()))
+    return Fault{"cluster.bind",
+                 "expected an IP address of this host or a wildcard, with an optional port, like "
+                 "\"10.0.0.1:7400\", \"0.0.0.0\" or \"[::]:7400\", got " +
+                     base::quoted(cluster.bind)};
+  if (const std::string why = explain_unreachable(cluster, *bound); !why.empty())
+    return Fault{cluster.bind.empty() ? "cluster.nodes" : "cluster.bind", why};
+  const auto group = transport::parse_member_address("", cluster.group);
+  if (cluster.is_multicast && group &&
+      *bound == transport::SocketAddress::parse("0.0.0.0", group->port))
+    return Fault{"cluster.group", "expected another port than " + std::to_string(group->port) +
+                                      ", on which this node listens at all of its addresses"};
+  for (const raft::Server& server : cluster.nodes) {
+    const auto ip = transport::parse_ip_address("", server.address);
+    if (!ip || server.id == cluster.node) continue;
+    if (const std::string why = explain_unreachable(cluster, *ip); !why.empty())
+      return Fault{"cluster.nodes", why};
+  }
   return std::nullopt;
 }
 
@@ -360,6 +388,7 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
   if (cluster.id.size() > 64)
     return Fault{"cluster.id", "expected up to 64 bytes, got " + std::to_string(cluster.id.size())};
   if (auto fault = find_fault_of_nodes(cluster)) return fault;
+  if (auto fault = find_fault_of_binding(cluster)) return fault;
   if (cluster.key_file.empty())
     return Fault{"cluster.key_file",
                  "expected the path of a key file. Create one with `casbook cluster keygen FILE`"};

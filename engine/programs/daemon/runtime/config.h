@@ -33,12 +33,14 @@ struct CheckpointConfig {
   bool is_proportional = true;  // `every_bytes` was not configured, and grows with the book
 };
 
-// Hosts that keep one book together. The same on all of them but `node` and `interface`.
+// Hosts that keep one book together. The same on all of them but `node`, `bind` and
+// `interface`.
 struct ClusterConfig {
   std::string id{};                        // 1 to 64 bytes; empty: no cluster
   uint64_t node = 0;                       // this one, among `nodes`
   // Three or five; addresses "10.0.0.1:7400". Of an empty directory only: later the log says it.
   std::vector<raft::Server> nodes{};
+  std::string bind{};                      // for UDP and TCP; empty: see bind_address.h
   std::string interface {};                // its address, for multicast; empty: that of the node
   std::string group = "239.192.7.1:7401";
   bool is_multicast = true;

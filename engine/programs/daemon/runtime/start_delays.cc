@@ -5,6 +5,7 @@
 
 #include <unistd.h>
 
+#include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/troubles.h"
 #include "shared/listen_address.h"
 #include "shared/service_manager.h"
@@ -50,18 +51,15 @@ uint64_t count_start(const char* path) {
 }  // namespace
 
 bool await_own_address(const ClusterConfig& cluster, const StopSignal& stop) {
-  for (const raft::Server& server : cluster.nodes) {
-    if (server.id != cluster.node) continue;
-    const Trouble missing{
-        .name = "address_missing",
-        .text = "waiting for " + server.address +
-                ", which is not an address of this host yet. If the address is wrong, correct "
-                "cluster.node or cluster.nodes and restart the daemon"};
-    // A node is ready without a leader too. Otherwise the boot would wait as long as the daemon.
-    return wait_with_trouble(missing, true, stop,
-                             [&] { return is_missing_address(server.address); });
-  }
-  return true;
+  const std::string address = find_bind_address(cluster)->text();
+  const Trouble missing{
+      .name = "address_missing",
+      .text = "waiting for " + address +
+              ", which is not an address of this host yet. If the address is wrong, correct "
+              "cluster.node, cluster.nodes or cluster.bind and restart the daemon. Behind NAT, set "
+              "cluster.bind to an address of this host"};
+  // A node is ready without a leader too. Otherwise the boot would wait as long as the daemon.
+  return wait_with_trouble(missing, true, stop, [&] { return is_missing_address(address); });
 }
 
 bool pace_restarts(const StopSignal& stop) {

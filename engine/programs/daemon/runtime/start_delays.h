@@ -6,7 +6,7 @@
 
 namespace casbook::daemon {
 
-// Waits until this host has the node's address, which may come late at boot.
+// Waits until this host has the address to bind, which may come late at boot.
 bool await_own_address(const ClusterConfig& cluster, const StopSignal& stop);
 
 // Slows down a daemon that fails again and again. Its unit restarts it without a limit, and each

@@ -264,7 +264,7 @@ TEST_F(ClusterMembers, RefuseWhatCannotBe) {
   EXPECT_NE(refusal({"promote", "9"}).find("ID 9: expected a member"), std::string::npos);
   EXPECT_NE(refusal({"add", "1", "10.0.0.9:7400"}).find("node 1 is already a member at"),
             std::string::npos);
-  EXPECT_NE(refusal({"add", "9", "nowhere"}).find("ADDRESS: expected an IPv4 address"),
+  EXPECT_NE(refusal({"add", "9", "nowhere"}).find("ADDRESS: expected a host name"),
             std::string::npos);
   EXPECT_EQ(ask({"remove", "3"}).exit_code, 0);
   EXPECT_NE(refusal({"remove", "2"}).find("at least 2 voters"), std::string::npos);

@@ -118,7 +118,9 @@ void add_member_commands(Menu& menu, CLI::App& group) {
   CLI::App* command = nullptr;
   const Shared add = add_command(menu, group, kAddText, command);
   add_whole_number(*command, "ID", add->id, "ID of the new node")->required()->type_name("");
-  command->add_option("ADDRESS", add->address, "IPv4 address and port of the new node")
+  command
+      ->add_option("ADDRESS", add->address,
+                   "Host name or IP address of the new node, with its port")
       ->required()
       ->type_name("");
   command->add_flag("--standby", add->is_standby,

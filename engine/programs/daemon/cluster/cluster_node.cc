@@ -137,7 +137,8 @@ Result<void> ClusterNode::open_control() {
                                        const std::lock_guard lock(mutex_);
                                        return node_->take_answer(ticket);
                                      },
-                                 .describe = [this] { return describe(); }});
+                                 .describe = [this] { return describe(); },
+                                 .cluster = config_.cluster});
   commands.add("resize", [this](const Json& request, const ControlCommands::MustStop&) {
     return handle_resize_request(request);
   });
@@ -192,7 +193,11 @@ void ClusterNode::look_after() {
                                         static_cast<uint64_t>(arena::ReplicaRole::sealed);
   if (is_settled && room_looks_++ % kTicksBetweenRoomLooks == 0)
     report_room_for_second(served->mapping(), config_.create.directory);
+  peer_names_.resolve(base::monotonic_ns());
+  published_members_.publish(base::monotonic_ns());
   const Turn turn(*this);
+  peer_names_.look(*network_, node_->transport());
+  published_members_.look(*node_);
   publish_figures(*node_, *log_, arena_->lines());
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);

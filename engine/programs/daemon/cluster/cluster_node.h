@@ -25,6 +25,8 @@
 #include "daemon/cluster/network_watch.h"
 #include "daemon/cluster/node_events.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/cluster/peer_names.h"
+#include "daemon/cluster/published_members.h"
 #include "daemon/runtime/background_job.h"
 #include "daemon/runtime/bell.h"
 #include "daemon/runtime/config.h"
@@ -135,6 +137,8 @@ class ClusterNode {
   Bell worker_;
   Diagnosis diagnosis_{config_, settings_};
   NetworkWatch network_watch_;
+  PeerNames peer_names_{config_.cluster};
+  PublishedMembers published_members_{config_};
   NodeEvents events_{config_};
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "transport/udp_address.h"
+#include "daemon/runtime/bind_address.h"
 
 namespace casbook::daemon {
 
@@ -30,7 +30,7 @@ std::optional<uint64_t> number_in(const Json& request, const char* field, uint64
   return found->get<uint64_t>();
 }
 
-Result<MemberRequest> request_of(Kind kind, const Json& request) {
+Result<MemberRequest> request_of(Kind kind, const Json& request, const ClusterConfig& cluster) {
   MemberRequest asked{.kind = kind};
   const auto id = number_in(request, "id", 0);
   if (!id || (*id == 0 && kind != Kind::transfer))
@@ -45,9 +45,13 @@ Result<MemberRequest> request_of(Kind kind, const Json& request) {
   if (address == request.end() || !address->is_string())
     return bad_argument("address: expected an address like \"10.0.0.4:7400\"");
   asked.address = address->get<std::string>();
-  if (!transport::parse_udp_address("", asked.address))
-    return bad_argument("ADDRESS: expected an IPv4 address with a port, like 10.0.0.4:7400, got " +
-                        base::quoted(asked.address));
+  const auto parsed = transport::parse_member_address("", asked.address);
+  if (!parsed)
+    return bad_argument(std::string("ADDRESS: expected ") + transport::kMemberAddressExpected +
+                        ", got " + base::quoted(asked.address));
+  if (parsed->ip)
+    if (const std::string why = explain_unreachable(cluster, *parsed->ip); !why.empty())
+      return bad_argument("ADDRESS: " + why);
   if (const auto standby = request.find("standby"); standby != request.end())
     asked.stays_standby = *standby == Json(true);
   return asked;
@@ -55,7 +59,7 @@ Result<MemberRequest> request_of(Kind kind, const Json& request) {
 
 Result<Json> carry_out(Kind kind, const Json& request, const MemberDoor& door,
                        const ControlCommands::MustStop& must_stop) {
-  const auto asked = request_of(kind, request);
+  const auto asked = request_of(kind, request, door.cluster);
   if (!asked) return asked.error();
   const auto ticket = door.ask(*asked);
   if (!ticket) return ticket.error();

@@ -8,6 +8,7 @@
 // "leader": 2, "members": [{"id": 1, "address": "...", "role": "voter"}, ...]}.
 #pragma once
 
+#include "daemon/runtime/config.h"
 #include "daemon/runtime/control_socket.h"
 #include "node/membership.h"
 
@@ -18,6 +19,7 @@ struct MemberDoor {
   std::function<Result<uint64_t>(const replicate::MemberRequest& request)> ask;
   std::function<std::optional<Result<void>>(uint64_t ticket)> take_answer;
   std::function<Json()> describe;  // what comes with a good answer
+  const ClusterConfig& cluster;
 };
 
 void add_member_commands(ControlCommands& commands, const MemberDoor& door);

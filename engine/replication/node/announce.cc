@@ -34,6 +34,8 @@ void announce_leader(const commit::Store& store, const KnownLeader& leader) {
   base::release_fence();  // [leader] The address changes only when nobody is named.
   char text[sizeof lines.leader_address] = {};
   leader.address.copy(text, sizeof text);
+  // The dots keep a cut address from passing for one with a shorter port.
+  if (leader.address.size() > sizeof text) std::memset(std::end(text) - 3, '.', 3);
   for (size_t i = 0; i < std::size(lines.leader_address); ++i) {
     uint64_t word;
     std::memcpy(&word, text + 8 * i, 8);

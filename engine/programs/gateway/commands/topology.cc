@@ -1,5 +1,7 @@
 #include "gateway/commands/topology.h"
 
+#include "daemon/runtime/members_file.h"
+
 namespace casbook::gateway {
 
 void Topology::observe(const BookFile* file, uint64_t now_ms) {
@@ -7,14 +9,27 @@ void Topology::observe(const BookFile* file, uint64_t now_ms) {
   if (file) status_ = api::read_cluster_status(file->core());
   is_cut_off_ = false;
   if (!is_group()) return;
+  learn_addresses(now_ms);
   const bool has_daemon = file && file->has_daemon();
   const bool is_current = has_daemon && (status_.leader != status_.node || file->leads());
   leader_ = is_current ? status_.leader : 0;
   if (leader_ != 0) {
     last_led_ms_ = now_ms;
-    daemons_[leader_] = status_.leader_address;
+    // The arena has the newest address, but cuts a long one.
+    const size_t bytes = status_.leader_address.size();
+    if (bytes != 0 && bytes < sizeof(arena::ReplicationLines::leader_address))
+      daemons_[leader_] = status_.leader_address;
   }
   is_cut_off_ = !has_daemon || now_ms - last_led_ms_ > kElectionMs;
+}
+
+// What the daemon lists wins over cluster.nodes. Without its file, the last addresses stay.
+void Topology::learn_addresses(uint64_t now_ms) {
+  constexpr uint64_t kLearningPauseMs = 100;
+  if (now_ms < next_learning_ms_) return;
+  next_learning_ms_ = now_ms + kLearningPauseMs;
+  if (const auto members = daemon::read_members_file(directory_, book_))
+    for (const auto& [node, address] : *members) daemons_[node] = address;
 }
 
 bool Topology::is_in_doubt(uint64_t span_ms) const {

@@ -16,13 +16,18 @@ struct Peer {
 // `here` is the address by which the asking client has reached this gateway.
 class Topology {
  public:
-  explicit Topology(const GatewayConfig& config) : peers_(config.peers), daemons_(config.daemons) {}
+  explicit Topology(const GatewayConfig& config)
+      : directory_(config.directory),
+        book_(config.book),
+        peers_(config.peers),
+        daemons_(config.daemons) {}
 
-  // Reads who leads. Null: the book is between two files.
+  // Reads who leads, and now and then the members' addresses. Null: the book is between two files.
   void observe(const BookFile* file, uint64_t now_ms);
   bool is_group() const { return status_.clustered; }
   bool has_leader() const { return !is_group() || leader_ != 0; }
   bool leads() const { return !is_group() || leader_ == own_node(); }
+  bool knows_peers() const { return !peers_.empty() || daemons_.size() > 1; }
   uint64_t own_node() const { return status_.node; }
   uint64_t term() const { return status_.leader_term; }
 
@@ -40,12 +45,15 @@ class Topology {
   std::vector<Peer> list_peers(const Endpoint& here);
 
  private:
+  void learn_addresses(uint64_t now_ms);
   std::optional<Endpoint> find_gateway(uint64_t node, const Endpoint& here) const;
 
+  const std::string directory_, book_;
   const std::map<uint64_t, Endpoint> peers_;
   std::map<uint64_t, std::string> daemons_;
   ClusterStatus status_;
   uint64_t leader_ = 0, last_led_ms_ = 0, guesses_ = 0;
+  uint64_t next_learning_ms_ = 0;
   bool is_cut_off_ = false;
 };
 

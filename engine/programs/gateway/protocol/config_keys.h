@@ -16,7 +16,7 @@ constexpr ConfigKey kConfigKeys[] = {
     {"listen", "ADDRESS:PORT", "TCP address to listen on, or none (default: 127.0.0.1:7379)", true},
     {"socket", "PATH", "Path of the Unix socket, or none (default: DIR/casbook-gateway.BOOK.sock)"},
     {"peers", "NODE=HOST:PORT",
-     "Address at which clients reach a node's gateway (default: the node's host in cluster.nodes, "
+     "Address at which clients reach a node's gateway (default: the host in the node's address, "
      "with this gateway's port)",
      true},
     {"users", "FILE|book",

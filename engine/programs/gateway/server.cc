@@ -93,7 +93,7 @@ Result<void> GatewayServer::start() {
   peer_access_ = std::move(*peer_access);
   attach();
   if (!service_.attached) return service_.attached.error();
-  if (service_.topology.is_group() && config().peers.empty() && config().daemons.empty())
+  if (service_.topology.is_group() && !service_.topology.knows_peers())
     log_event(Severity::warn, "peers_unknown",
               {{"advice",
                 "start the gateway with the daemon's configuration file or with --peers. Otherwise "

@@ -63,7 +63,7 @@ class FirstHour(Scene):
                                   ("init shop --nodes 10.0.0.1,10.0.0.2,10.0.0.1:7400", 2, "twice"),
                                   ("init shop --nodes 10.0.0.1,10.0.0.2,0.0.0.0", 2, "address of one host"),
                                   ("init shop --dir /proc/new", 3, "io_error"),
-                                  ("init shop --nodes 10.0.0.1,10.0.0.2,host3", 2, "host3")]:
+                                  ("init shop --nodes 10.0.0.1,10.0.0.2,host/3", 2, "host/3")]:
             with self.subTest(line):
                 self.assertIn(words, machine.type(f"casbook {line}", user="ann", code=code).stderr)
                 self.assertEqual(machine.type("find . /dev/shm -mindepth 1", user="ann").stdout, "./taken.password\n")

@@ -15,7 +15,7 @@
 #include "gateway/protocol/passwords.h"
 #include "shared/listen_address.h"
 #include "transport/key_file.h"
-#include "transport/udp_address.h"
+#include "transport/member_address.h"
 
 namespace casbook::cli {
 
@@ -41,7 +41,7 @@ constexpr CommandText kInitText{
 
 constexpr const char* kServiceFiles = "/etc/casbook/";
 constexpr const char* kServiceJournals = "/var/lib/casbook/";
-constexpr const char* kClusterPort = ":7400";
+constexpr uint16_t kClusterPort = 7400;
 constexpr uint16_t kPortsTried = 100;
 
 struct InitArguments {
@@ -190,13 +190,18 @@ Result<std::vector<std::string>> parse_nodes(const std::vector<std::string>& tex
     return base::bad_argument("--nodes: expected three or five addresses, got " +
                               std::to_string(texts.size()));
   std::vector<std::string> nodes;
+  std::optional<transport::SocketAddress> last_ip;
   for (const std::string& text : texts) {
-    const std::string address = text.find(':') == std::string::npos ? text + kClusterPort : text;
-    const auto parsed = transport::parse_udp_address("--nodes", address);
+    const auto parsed =
+        transport::parse_member_address("--nodes", transport::add_default_port(text, kClusterPort));
     if (!parsed) return parsed.error();
-    if (const uint32_t ip = ntohl(parsed->sin_addr.s_addr);
-        ip == INADDR_ANY || ip >= INADDR_UNSPEC_GROUP)
+    if (parsed->ip && !parsed->ip->is_of_one_host())
       return base::bad_argument("--nodes: expected the address of one host, got " + text);
+    if (parsed->ip && last_ip && !last_ip->can_reach(*parsed->ip))
+      return base::bad_argument("--nodes: expected addresses of one IP version, got " +
+                                last_ip->text() + " and " + parsed->ip->text());
+    if (parsed->ip) last_ip = parsed->ip;
+    const std::string address = parsed->canonical_text();
     if (std::ranges::count(nodes, address) != 0)
       return base::bad_argument("--nodes: expected different addresses, got " + address + " twice");
     nodes.push_back(address);
@@ -282,7 +287,7 @@ void add_init_command(Menu& menu) {
       ->type_name("DIR");
   command
       .add_option("--nodes", arguments->nodes,
-                  "IPv4 addresses of three or five hosts (default port: 7400)")
+                  "Names or IP addresses of three or five hosts (default port: 7400)")
       ->type_name("A,B,C")
       ->delimiter(',')
       ->allow_extra_args(false);

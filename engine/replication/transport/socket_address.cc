@@ -14,12 +14,12 @@ constexpr size_t kMappedV4Offset = 12;  // of the IPv4 address within ::ffff:a.b
 }  // namespace
 
 SocketAddress::SocketAddress(const sockaddr_in& address) {
-  std::memcpy(&v6_, &address, offsetof(sockaddr_in, sin_zero));
+  std::memcpy(&storage_, &address, offsetof(sockaddr_in, sin_zero));
 }
 
 SocketAddress::SocketAddress(const sockaddr_in6& address) {
   if (!IN6_IS_ADDR_V4MAPPED(&address.sin6_addr)) {
-    v6_ = address;
+    storage_ = address;
     return;
   }
   sockaddr_in plain{.sin_family = AF_INET, .sin_port = address.sin6_port};
@@ -37,13 +37,14 @@ std::optional<SocketAddress> SocketAddress::parse(const std::string& ip, uint16_
 }
 
 bool SocketAddress::is_wildcard() const {
-  return is_v6() ? IN6_IS_ADDR_UNSPECIFIED(&v6_.sin6_addr) : v4_.sin_addr.s_addr == INADDR_ANY;
+  return is_v6() ? IN6_IS_ADDR_UNSPECIFIED(&storage_.sin6_addr)
+                 : v4().sin_addr.s_addr == INADDR_ANY;
 }
 
 bool SocketAddress::is_of_one_host() const {
   if (is_wildcard()) return false;
-  if (is_v6()) return !IN6_IS_ADDR_MULTICAST(&v6_.sin6_addr);
-  return ntohl(v4_.sin_addr.s_addr) < INADDR_UNSPEC_GROUP;
+  if (is_v6()) return !IN6_IS_ADDR_MULTICAST(&storage_.sin6_addr);
+  return ntohl(v4().sin_addr.s_addr) < INADDR_UNSPEC_GROUP;
 }
 
 bool SocketAddress::can_reach(const SocketAddress& peer) const {
@@ -52,25 +53,28 @@ bool SocketAddress::can_reach(const SocketAddress& peer) const {
 
 SocketAddress SocketAddress::to_v6() const {
   if (is_v6()) return *this;
+  const sockaddr_in plain = v4();
   SocketAddress mapped;
-  mapped.v6_.sin6_family = AF_INET6;
-  mapped.v6_.sin6_port = v4_.sin_port;
-  uint8_t* const ip = mapped.v6_.sin6_addr.s6_addr;
+  mapped.storage_.sin6_family = AF_INET6;
+  mapped.storage_.sin6_port = plain.sin_port;
+  uint8_t* const ip = mapped.storage_.sin6_addr.s6_addr;
   std::memset(ip + kMappedV4Offset - 2, 0xff, 2);
-  std::memcpy(ip + kMappedV4Offset, &v4_.sin_addr, sizeof v4_.sin_addr);
+  std::memcpy(ip + kMappedV4Offset, &plain.sin_addr, sizeof plain.sin_addr);
   return mapped;
 }
 
-const sockaddr_in& SocketAddress::v4() const {
+sockaddr_in SocketAddress::v4() const {
   CASBOOK_ASSERT(!is_v6());
-  return v4_;
+  sockaddr_in address{};
+  std::memcpy(&address, &storage_, sizeof address);
+  return address;
 }
 
 std::string SocketAddress::text() const {
-  if (!is_v6()) return text_of(v4_);
+  if (!is_v6()) return text_of(v4());
   char ip[INET6_ADDRSTRLEN] = "?";
-  inet_ntop(AF_INET6, &v6_.sin6_addr, ip, sizeof ip);
-  return std::string("[") + ip + "]:" + std::to_string(ntohs(v6_.sin6_port));
+  inet_ntop(AF_INET6, &storage_.sin6_addr, ip, sizeof ip);
+  return std::string("[") + ip + "]:" + std::to_string(ntohs(storage_.sin6_port));
 }
 
 arena::OsFile open_socket_for(const SocketAddress& address, int type) {

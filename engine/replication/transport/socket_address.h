@@ -22,7 +22,7 @@ class SocketAddress {
   // Parses an IP address without brackets. No name is looked up.
   static std::optional<SocketAddress> parse(const std::string& ip, uint16_t port);
 
-  bool is_v6() const { return v6_.sin6_family == AF_INET6; }
+  bool is_v6() const { return storage_.sin6_family == AF_INET6; }
   bool is_wildcard() const;
   // Returns false for a wildcard, a multicast group and the reserved range of IPv4.
   bool is_of_one_host() const;
@@ -33,23 +33,20 @@ class SocketAddress {
   SocketAddress to_v6() const;
 
   // Precondition: !is_v6().
-  const sockaddr_in& v4() const;
-  const sockaddr* raw() const { return reinterpret_cast<const sockaddr*>(&v6_); }
-  sockaddr* raw() { return reinterpret_cast<sockaddr*>(&v6_); }
-  socklen_t bytes() const { return is_v6() ? sizeof v6_ : sizeof v4_; }
+  sockaddr_in v4() const;
+  const sockaddr* raw() const { return reinterpret_cast<const sockaddr*>(&storage_); }
+  sockaddr* raw() { return reinterpret_cast<sockaddr*>(&storage_); }
+  socklen_t bytes() const { return is_v6() ? sizeof(sockaddr_in6) : sizeof(sockaddr_in); }
   // Returns the address and port as in a configuration, with brackets around an IPv6 address.
   std::string text() const;
 
   bool operator==(const SocketAddress& other) const {
-    return std::memcmp(&v6_, &other.v6_, sizeof v6_) == 0;
+    return std::memcmp(&storage_, &other.storage_, sizeof storage_) == 0;
   }
 
  private:
-  // The bytes beyond an IPv4 address are zero.
-  union {
-    sockaddr_in6 v6_{};
-    sockaddr_in v4_;
-  };
+  // For IPv4 it holds a sockaddr_in, followed by zeros. Both begin with the family and the port.
+  sockaddr_in6 storage_{};
 };
 
 // Opens a non-blocking socket of `type` for the IP version of `address`. An IPv6 socket serves IPv4

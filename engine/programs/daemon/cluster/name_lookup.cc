@@ -51,7 +51,8 @@ FoundAddresses ask_resolver(const MemberAddress& address) {
   }
   std::erase_if(found, [](const SocketAddress& each) { return !each.is_of_one_host(); });
   if (found.empty()) return lookup_error(Code::io_error, address, "it names no single host");
-  std::ranges::stable_partition(found, [](const SocketAddress& each) { return !each.is_v6(); });
+  std::stable_partition(found.begin(), found.end(),
+                        [](const SocketAddress& each) { return !each.is_v6(); });
   const std::lock_guard lock(known_names().mutex);
   known_names().addresses[address.canonical_text()] = found;
   return found;

@@ -15,7 +15,7 @@ constexpr std::chrono::milliseconds kHistoryRetryPause{10};
 // Errors: backpressure if the daemon did not reply.
 Result<HistoryReply> exchange(const std::string& book_path, const HistoryRequest& request,
                               int64_t until_ns) {
-  const auto socket = arena::connect_to_history_service(book_path);
+  const auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
   if (!socket) return socket.error();
   HistoryReplyHead head;
   if (!arena::send_all(*socket, std::as_bytes(std::span(&request, 1)), until_ns) ||

@@ -148,14 +148,16 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
   // What a killed daemon leaves beside the book.
   if (remove_stale_trouble_file(directory, name)) {
     std::error_code ignored;
-    for (const std::string& socket : {*path + ".control", history_socket_path(*path)})
+    for (const std::string& socket :
+         {*path + ".control", history_socket_path(*path), call_socket_path(*path)})
       if (std::filesystem::is_socket(socket, ignored)) unlink(socket.c_str());
     unlink(members_path(directory, name).c_str());
   }
   if (Result<void> looked = look_at(*path); !looked) return looked;
   if (unlink(path->c_str()) == 0) {
-    for (const std::string& filter : {id_filter_path(*path), new_id_filter_path(*path)})
-      unlink(filter.c_str());
+    for (const std::string& file :
+         {id_filter_path(*path), new_id_filter_path(*path), holders_file_path(*path)})
+      unlink(file.c_str());
     return {};
   }
   if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = *path};

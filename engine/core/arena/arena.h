@@ -55,6 +55,9 @@ class Mapping {
   ReplicationLines& replication() const {
     return *reinterpret_cast<ReplicationLines*>(base_ + kReplicationOffset);
   }
+  ForwardingLines& forwarding() const {
+    return *reinterpret_cast<ForwardingLines*>(base_ + kForwardingOffset);
+  }
   CommitTimeLines& commit_times() const {
     return *reinterpret_cast<CommitTimeLines*>(base_ + kCommitTimeOffset);
   }

@@ -175,8 +175,20 @@ static_assert(offsetof(ControlLines, block_cursor) == 256);
 static_assert(offsetof(ControlLines, takeovers) == 320);
 static_assert(offsetof(ControlLines, quarantine) == 384);
 
+// What a cluster's daemon says about calls and reads on a host that does not lead. All are 0 under
+// a daemon of an earlier release. Writer: the daemon.
+struct ForwardingLines {
+  alignas(64) base::AtomicU64 is_on;  // 1: it forwards calls, see api/forward/README.md
+  base::AtomicU64 is_leader_older;    // 1: the leader's release does not take them
+  // The wall clock at which this book last had all that the cluster had committed; 0: not known.
+  alignas(64) base::AtomicU64 current_ms;
+  base::AtomicU64 tolerated_lag_ms;  // reads are reported as stale after this time
+};
+constexpr uint64_t kForwardingOffset = 512;
+static_assert(sizeof(FixedHeader) <= kForwardingOffset && sizeof(ForwardingLines) == 128);
+
 constexpr uint64_t kControlOffset = 1024;
-static_assert(sizeof(FixedHeader) <= kControlOffset);
+static_assert(kForwardingOffset + sizeof(ForwardingLines) <= kControlOffset);
 static_assert(kControlOffset + sizeof(ControlLines) <= kPageBytes);
 
 // Durations by powers of two: bucket i counts those below 2^i units, the last one all others. The

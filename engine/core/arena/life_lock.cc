@@ -51,19 +51,33 @@ bool is_byte_locked(const OsFile& file, uint64_t offset) {
   return fcntl(file.fd(), F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
 }
 
+bool try_share_byte(const OsFile& file, uint64_t offset) {
+  struct flock range = byte_range(F_RDLCK, offset);
+  return fcntl(file.fd(), F_OFD_SETLK, &range) == 0;
+}
+
+bool is_byte_free(const OsFile& file, uint64_t offset) {
+  struct flock range = byte_range(F_WRLCK, offset);
+  return fcntl(file.fd(), F_OFD_GETLK, &range) == 0 && range.l_type == F_UNLCK;
+}
+
 Result<void> LifeLock::open(const Mapping& mapping) {
   struct stat status {};
   Result<OsFile> file = open_again(mapping, O_RDWR, status);
   if (!file) return file.error();
+  return keep(std::move(*file), status, mapping.path());
+}
+
+Result<void> LifeLock::keep(OsFile file, const struct stat& status, const std::string& path) {
   // hugetlbfs maps nothing smaller than its page, and tells it here.
   const uint64_t bytes = std::max(kPageBytes, static_cast<uint64_t>(status.st_blksize));
-  void* page = mmap(nullptr, bytes, PROT_NONE, MAP_SHARED, file->fd(), 0);
-  if (page == MAP_FAILED) return os_error(errno, "cannot map", mapping.path());
+  void* page = mmap(nullptr, bytes, PROT_NONE, MAP_SHARED | MAP_NORESERVE, file.fd(), 0);
+  if (page == MAP_FAILED) return os_error(errno, "cannot map", path);
   page_ = page;
   page_bytes_ = bytes;
   if (madvise(page_, page_bytes_, MADV_DONTFORK) != 0)
     return os_error(errno, "madvise", "MADV_DONTFORK");
-  file_ = std::move(*file);
+  file_ = std::move(file);
   return {};
 }
 
@@ -86,9 +100,7 @@ LifeProbe::LifeProbe(const Mapping& mapping) {
 }
 
 bool LifeProbe::is_provably_free(uint32_t slot) const {
-  if (!file_.is_open()) return false;
-  struct flock range = byte_range(F_WRLCK, kLifeLockOffset + slot);
-  return fcntl(file_.fd(), F_OFD_GETLK, &range) == 0 && range.l_type == F_UNLCK;
+  return file_.is_open() && is_byte_free(file_, kLifeLockOffset + slot);
 }
 
 }  // namespace casbook::arena

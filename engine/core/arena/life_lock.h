@@ -33,6 +33,11 @@ bool try_lock_byte(const OsFile& file, uint64_t offset);
 // Whether another description of the file holds that lock. Needs no write permission.
 bool is_byte_locked(const OsFile& file, uint64_t offset);
 
+// Takes a read lock on one byte, which needs no write permission. Never waits.
+bool try_share_byte(const OsFile& file, uint64_t offset);
+// Returns true only if it has seen that no other description holds a lock on the byte.
+bool is_byte_free(const OsFile& file, uint64_t offset);
+
 // While it lives, fork() of other threads of this process waits.
 class ForkPause {
  public:
@@ -52,6 +57,8 @@ class LifeLock {
   // Opens and maps; nothing is locked yet. book_missing (the path names another file by now),
   // no_permission, io_error. The caller holds a ForkPause until seal().
   Result<void> open(const Mapping& mapping);
+  // Does the same with a file that is open, whose locks it keeps.
+  Result<void> keep(OsFile file, const struct stat& status, const std::string& path);
   bool try_hold(uint32_t slot);
   void release(uint32_t slot);
   // Closes the descriptor: what is held is held until drop(), or until the process is gone.

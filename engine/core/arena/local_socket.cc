@@ -104,8 +104,27 @@ bool send_all(const OsFile& socket, std::span<const std::byte> bytes, int64_t un
   return bytes.empty();
 }
 
-Result<OsFile> connect_to_history_service(const std::string& book_path) {
-  const std::string path = history_socket_path(book_path);
+bool send_available(const OsFile& socket, std::vector<std::byte>& bytes) {
+  if (bytes.empty()) return true;
+  const ssize_t count = send(socket.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (count < 0) return errno == EAGAIN || errno == EINTR;
+  bytes.erase(bytes.begin(), bytes.begin() + count);
+  return true;
+}
+
+bool receive_available(const OsFile& socket, std::vector<std::byte>& bytes) {
+  constexpr int kPiecesMax = 16;
+  std::byte piece[16 << 10];
+  for (int i = 0; i < kPiecesMax; ++i) {
+    const ssize_t count = recv(socket.fd(), piece, sizeof piece, 0);
+    if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
+    bytes.insert(bytes.end(), piece, piece + count);
+    if (count < std::ssize(piece)) break;
+  }
+  return true;
+}
+
+Result<OsFile> connect_to_daemon(const std::string& path, const std::string& book_path) {
   auto socket = connect_to(path);
   if (!socket) return socket;
   ucred peer{};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <span>
+#include <vector>
 
 #include "arena/beside_book.h"
 #include "arena/os_file.h"
@@ -23,7 +24,12 @@ size_t receive_some(const OsFile& socket, std::span<std::byte> into, int64_t unt
 bool receive_all(const OsFile& socket, std::span<std::byte> into, int64_t until_ns);
 bool send_all(const OsFile& socket, std::span<const std::byte> bytes, int64_t until_ns);
 
-// Connects to history_socket_path(). Errors also: foreign_file if its user is not trusted.
-Result<OsFile> connect_to_history_service(const std::string& book_path);
+// These do what they can at once, and return false if the peer has closed the connection. The first
+// removes what it has sent, and the second appends a bounded part of what has arrived.
+bool send_available(const OsFile& socket, std::vector<std::byte>& bytes);
+bool receive_available(const OsFile& socket, std::vector<std::byte>& bytes);
+
+// Connects to a socket beside the book. Errors also: foreign_file if its user is not trusted.
+Result<OsFile> connect_to_daemon(const std::string& path, const std::string& book_path);
 
 }  // namespace casbook::arena

@@ -18,13 +18,13 @@ using commit::Unit;
 
 // The first cache line is what a guarded payment reads: holder and deadline.
 enum Word : uint32_t {
-  // 0: free; kDetached; else the AttachmentRef of the owner.
+  // 0: free; kDetached; else the AttachmentRef of the owner, or a host holder (host_holders.h).
   // THE TOKEN IS THIS WORD'S VERSION: the position of the grant.
   kHolder = 0,
   kDeadline = 1,     // ns on CLOCK_BOOTTIME, or kNever
   kOwnerId = 2,      // chosen by the caller
   kShares = 2,       // in its place under kSharedBit: Shares
-  kIncarnation = 3,  // of the arena in which the holder is an attachment
+  kIncarnation = 3,  // of the arena or the file in which the holder is known
   kCount = 4,        // re-entries, 1 for a first grant
   kTtl = 5,          // ns that the holder had when it was last told: its again after a recovery
   kAcquireOperation = 6,

@@ -245,6 +245,16 @@ Result<Released> Leases::release(log::LogWriter& writer, const Lease& lease, uin
   return Released{count, slot.deadline() <= at.now_ns, false, *position};
 }
 
+Result<void> Leases::free_abandoned(log::LogWriter& writer, const Lease& lease) {
+  return retry_conflicts([&]() -> Result<void> {
+    const Moment at{writer};
+    Slot slot;
+    if (auto held = read_held(at, lease, slot); !held) return held;
+    const auto position = vacate(at, slot, Kind::lease_evict);
+    return position ? Result<void>() : position.error();
+  });
+}
+
 Result<Position> Leases::vacate(const Moment& at, Slot& slot, Kind kind) {
   WriteSet set;
   if (kind == Kind::lease_release) {

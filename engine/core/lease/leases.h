@@ -10,7 +10,7 @@
 // L2  Only the commit decides: a holder whose lease was taken finds another token, whatever its
 //     clock says. The deadline and the death of the owner only allow the taking.
 // L3  A bound owner is declared dead only by the arena in which it is attached (same incarnation);
-//     anywhere else its lease lives by the TTL alone.
+//     anywhere else its lease lives by the TTL alone. A host holder is declared dead by its host.
 // L4  A commit that fills or frees a seat also counts it in seat 0. A lapsed share counts until a
 //     commit evicts it, so no more tokens pay than there were permits, and none beside an
 //     exclusive one.
@@ -61,6 +61,7 @@ class Leases {
   Leases& operator=(const Leases&) = delete;
 
   const Table& table() const { return table_; }
+  void act_as(const arena::HolderName& holder) { owners_.act_as(holder); }
 
   // leases.cc
   Result<Grant> try_acquire(log::LogWriter& writer, std::string_view name,
@@ -71,6 +72,8 @@ class Leases {
                       int64_t date_ms, Renewal renewal = Renewal::at_least);
   Result<Released> release(log::LogWriter& writer, const Lease& lease, uint64_t operation_id,
                            int64_t date_ms);
+  // Frees the lease of a holder that its own host has found dead, whatever its count.
+  Result<void> free_abandoned(log::LogWriter& writer, const Lease& lease);
   // After a recovery, before anybody sees the book: every lease that is held has its whole TTL
   // again, since the clock of its deadline was another machine's, or another boot's. Some are
   // renewed by one commit. `first`: where to go on, 0 to begin; returns the next such place, 0 when

@@ -47,6 +47,10 @@ LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> wa
     info.attachment = owner.index();
     info.owner_alive = owners_.is_alive(owner);
     info.pid = pid_of(store_.mapping(), owner);
+  } else if (arena::is_host_holder(slot[kHolder])) {
+    const arena::HolderProbe probe(store_.mapping());
+    info.owner_alive = !probe.is_dead(slot.holder());
+    if (probe.is_of_this_host(slot.holder())) info.pid = arena::pid_of_host_holder(slot[kHolder]);
   }
   info.shared = slot.seat() != 0;
   if (Slot own; info.shared && table_.find(key, nullptr, own) && own.is_shared())

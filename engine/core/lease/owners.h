@@ -10,12 +10,20 @@ class Owners {
  public:
   // `self`: {} for an observer. Without a watch each question about a life opens the book's file.
   Owners(const commit::Store& store, arena::AttachmentRef self, const arena::LifeWatch* watch)
-      : mapping_(store.mapping()), self_(self), watch_(watch) {}
+      : mapping_(store.mapping()),
+        self_(self),
+        watch_(watch),
+        holder_{self.value, mapping_.header().incarnation} {}
 
   arena::AttachmentRef self() const { return self_; }
-  uint64_t incarnation() const { return mapping_.header().incarnation; }
+  // From now on it acquires for that holder, whose calls may come from any host.
+  void act_as(const arena::HolderName& holder) {
+    holder_ = holder;
+    spans_hosts_ = true;
+  }
+  uint64_t incarnation() const { return holder_.incarnation; }
   uint64_t holder_for(const AcquireOptions& options) const {
-    return options.detached ? kDetached : self_.value;
+    return options.detached ? kDetached : holder_.word;
   }
 
   bool is_alive(arena::AttachmentRef ref) const {
@@ -24,9 +32,11 @@ class Owners {
   }
   // The rest is asked of slots that have a holder.
   bool is_attached_here(const Slot& slot) const {
-    return slot[kHolder] != kDetached && slot[kIncarnation] == incarnation();
+    return slot[kHolder] != kDetached && slot[kIncarnation] == mapping_.header().incarnation;
   }
   bool is_dead(const Slot& slot) const {
+    if (arena::is_host_holder(slot[kHolder])) [[unlikely]]
+      return is_host_holder_dead(slot.holder());
     return is_attached_here(slot) && !is_alive({slot[kHolder]});
   }
   bool has_lapsed(const Slot& slot, int64_t now_ns) const {
@@ -34,8 +44,8 @@ class Owners {
   }
   // Holds it under these options: same attachment or detached, same owner id.
   bool is_owner(const Slot& slot, const AcquireOptions& options) const {
-    return slot[kHolder] == holder_for(options) && slot[kIncarnation] == incarnation() &&
-           slot[kOwnerId] == options.owner_id;
+    return slot[kHolder] == holder_for(options) && slot[kOwnerId] == options.owner_id &&
+           (slot[kIncarnation] == incarnation() || (options.detached && spans_hosts_));
   }
   // The operation id alone is none: another owner may have chosen the same number.
   bool is_repeat(const Slot& slot, const AcquireOptions& options) const {
@@ -44,9 +54,15 @@ class Owners {
   }
 
  private:
+  [[gnu::noinline]] bool is_host_holder_dead(const arena::HolderName& holder) const {
+    return holder != holder_ && arena::HolderProbe(mapping_).is_dead(holder);
+  }
+
   const arena::Mapping& mapping_;
   arena::AttachmentRef self_;
   const arena::LifeWatch* watch_;
+  arena::HolderName holder_;
+  bool spans_hosts_ = false;
 };
 
 }  // namespace casbook::lease

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "arena/host_holders.h"
 #include "commit/read.h"
 #include "commit/write_set.h"
 #include "lease/layout.h"
@@ -21,6 +22,7 @@ class Slot {
   Unit unit() const { return unit_; }
   uint64_t version() const { return version_; }
   Lease lease() const { return {unit_ | (words_[kTraits] & kRankMask), {token_}}; }
+  arena::HolderName holder() const { return {words_[kHolder], words_[kIncarnation]}; }
   bool has_holder() const { return words_[kHolder] != 0; }
   bool is_shared() const { return words_[kTraits] & kSharedBit; }
   bool is_free() const { return !has_holder() && !is_shared(); }

@@ -7,6 +7,19 @@
 
 namespace casbook::lease {
 
+Result<void> check_room_in_step(size_t names) {
+  if (names < kLeaseStepNamesMax) return {};
+  return base::bad_argument("leases: expected at most 16 names in one step");
+}
+
+Error shared_in_step(std::string_view name) {
+  return base::error_of(Code::lease_held, base::quoted(name) + " is shared");
+}
+
+Error missing_in_step(std::string_view name) {
+  return base::error_of(Code::lease_missing, base::quoted(name));
+}
+
 bool Step::accept(const Result<void>& result) {
   if (failure_ && !result) failure_ = result;
   return static_cast<bool>(failure_);
@@ -16,10 +29,7 @@ Step::Name* Step::open(std::string_view text) {
   if (!accept(check_name(text))) return nullptr;
   for (Name& name : names())
     if (name.key.name == text) return &name;
-  if (count_ == kLeaseStepNamesMax) {
-    accept(base::bad_argument("leases: expected at most 16 names in one step"));
-    return nullptr;
-  }
+  if (!accept(check_room_in_step(count_))) return nullptr;
   if (condition_ && !accept(condition_->admit(text))) return nullptr;
   Name& name = names_[count_];
   name.key = leases_.table_.key_of({name.text, text.copy(name.text, sizeof name.text)});
@@ -40,7 +50,7 @@ Step::Name* Step::open(std::string_view text) {
 Step::Name* Step::open_exclusive(std::string_view text) {
   Name* const name = open(text);
   if (!name || !name->is_shared()) return name;
-  accept(base::error_of(Code::lease_held, base::quoted(text) + " is shared"));
+  accept(shared_in_step(text));
   return nullptr;
 }
 
@@ -66,7 +76,8 @@ Result<LeaseView> Step::read(std::string_view text) {
 }
 
 void Step::grant(std::string_view text, std::string_view value, std::chrono::milliseconds ttl) {
-  AcquireOptions options{.ttl = ttl, .detached = true, .value = std::string(value)};
+  AcquireOptions options{
+      .ttl = ttl, .detached = true, .operation_id = operation_id_, .value = std::string(value)};
   accept(check_request(leases_.store_, text, options));
   Name* const name = open_exclusive(text);
   if (!name) return;
@@ -79,7 +90,7 @@ void Step::grant(std::string_view text, std::string_view value, std::chrono::mil
 void Step::set_deadline(std::string_view text, std::chrono::milliseconds ttl) {
   accept(check_ttl(leases_.store_, ttl));
   Name* const name = open_exclusive(text);
-  if (name && !name->is_held) accept(base::error_of(Code::lease_missing, base::quoted(text)));
+  if (name && !name->is_held) accept(missing_in_step(text));
   if (!failure_) return;
   name->deadline_ns = deadline_after(at_.now_ns, ttl);
   if (name->write == Write::grant) {
@@ -97,6 +108,22 @@ void Step::release(std::string_view text) {
   name->write = name->exists && name->slot.has_holder() ? Write::release : Write::none;
 }
 
+std::optional<Position> Step::find_operation(uint64_t operation_id) {
+  CASBOOK_ASSERT(operation_id != 0);
+  for (const Name& name : names())
+    if (name.is_held && name.slot[kAcquireOperation] == operation_id)
+      return name.slot.lease().token;
+  for (const Name& name : names())
+    if (name.exists && name.slot[kReleaseOperation] == operation_id)
+      return Position{name.slot.version()};
+  return std::nullopt;
+}
+
+std::chrono::nanoseconds Step::remaining_max(std::string_view text) {
+  const Name* const name = open(text);
+  return time_until(name && name->is_held ? name->slot.latest_deadline() : kNever, at_.now_ns);
+}
+
 Result<void> Step::plan(Draft& draft) {
   uint64_t grants = 0, rank = 0;
   for (const Name& name : names()) {
@@ -106,6 +133,11 @@ Result<void> Step::plan(Draft& draft) {
   for (Name& name : names()) {
     Slot& read = draft.add(name.slot);
     if (name.write == Write::release) read.put_holder(0);
+    if (name.write == Write::release && operation_id_ != 0 && !name.slot.is_revoking()) {
+      read.put(kReleaseOperation, operation_id_);
+      read.put(kReleasedToken, name.slot.lease().token.value);
+      read.put(kReleasedCount, 0);
+    }
     if (name.write == Write::deadline) read.put_deadline(name.deadline_ns, at_.now_ns);
     if (name.write != Write::grant) continue;
     const auto slot = name.exists ? &read : leases_.insert(at_, draft, name.key, name.slot);

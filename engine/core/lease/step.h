@@ -13,6 +13,11 @@
 
 namespace casbook::lease {
 
+// The refusals of a step. `names` is how many it has opened.
+Result<void> check_room_in_step(size_t names);
+Error shared_in_step(std::string_view name);
+Error missing_in_step(std::string_view name);
+
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): it is final
 class Step final : public LeaseStep {
  public:
@@ -30,6 +35,13 @@ class Step final : public LeaseStep {
     uint64_t version;
   };
   void demand(Condition condition) { condition_ = std::move(condition); }
+
+  // For a step that may be sent twice. Its grants and releases leave this ID in their cells.
+  void name_operation(uint64_t operation_id) { operation_id_ = operation_id; }
+  // Returns the position of such a step, if a name that has been read still shows it.
+  std::optional<Position> find_operation(uint64_t operation_id);
+  // Returns the most that set_deadline() can give a name that has been read.
+  std::chrono::nanoseconds remaining_max(std::string_view name);
 
   // Commits the writes unless the step or its work has failed. {}: there were none. Also kConflict.
   Result<Position> finish(const Result<void>& work = {});
@@ -67,6 +79,7 @@ class Step final : public LeaseStep {
   Result<void> failure_;
   std::optional<Condition> condition_;
   uint64_t traits_ = kByStepBit;
+  uint64_t operation_id_ = 0;
   uint32_t count_ = 0;
   Name names_[kLeaseStepNamesMax];
 };

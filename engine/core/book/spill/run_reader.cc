@@ -47,7 +47,7 @@ Result<RunReader> RunReader::open(const std::string& directory, SpillRange range
 }
 
 Result<RunReader> RunReader::open_through_daemon(const std::string& book_path, SpillRange range) {
-  auto socket = arena::connect_to_history_service(book_path);
+  auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
   if (!socket) return socket.error();
   RunReader reader(std::move(*socket), range.name(), true);
   if (auto read = reader.read_header(range); !read) return read.error();

@@ -15,7 +15,7 @@ endfunction()
 
 # The folders through which payments pass. They keep the build type's optimisation. The rest of the
 # engine is compiled with casbook_cold_options, which takes less time.
-set(casbook_hot_folders base arena commit log book.* lease api journal spill raft transport node
+set(casbook_hot_folders base arena commit log book.* lease api.* journal spill raft transport node
     daemon/serving daemon/cluster gateway gateway/protocol gateway/lua gateway/commands cli/apply.* workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 

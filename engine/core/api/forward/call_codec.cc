@@ -1,0 +1,107 @@
+#include "api/forward/call_codec.h"
+
+#include "base/older_ids.h"
+
+namespace casbook::api {
+
+namespace {
+
+// Beside the values of ExternalId::Kind: the text that has to be parsed again.
+constexpr uint64_t kSpelledId = 0x7f;
+constexpr size_t kBinaryIdBytes = 16;
+
+}  // namespace
+
+void CallWriter::put_text(std::string_view text) {
+  put_number(text.size());
+  const auto bytes = std::as_bytes(std::span(text));
+  into_.insert(into_.end(), bytes.begin(), bytes.end());
+}
+
+// The words lack a long text, and the blanks by which an ID of release 0.1 is found.
+void CallWriter::put(const ExternalId& id) {
+  if (!id.long_text().empty() || base::OlderIds::had_blanks(id)) {
+    put_number(kSpelledId);
+    return put_text(id.has_digest() ? std::string(id.long_text())
+                                    : base::OlderIds::sent(id).text());
+  }
+  put(id.kind());
+  const size_t bytes = std::min<size_t>(id.size(), sizeof id.words());
+  put_text({reinterpret_cast<const char*>(id.words().data()),
+            id.kind() == ExternalId::Kind::text ? bytes : kBinaryIdBytes});
+}
+
+// One posting or guard too many is sent as a count, so that the leader refuses it too.
+void CallWriter::put(const Payment& payment) {
+  (*this)(payment.id(), payment.code(), payment.user_data());
+  put_text(payment.reference());
+  first_of(payment.postings(), payment.posting_count());
+  put(payment.posting_count() > kPaymentPostingsMax);
+  first_of(payment.guards(), payment.guard_count());
+  put(payment.guard_count() > kPaymentGuardsMax);
+}
+
+uint64_t CallReader::get_number(uint64_t max) {
+  uint64_t number = 0;
+  for (uint32_t shift = 0; is_good_ && !rest_.empty() && shift < 64; shift += 7) {
+    const auto byte = static_cast<uint64_t>(rest_.front());
+    rest_ = rest_.subspan(1);
+    number |= (byte & 0x7f) << shift;
+    if (byte >= 0x80) continue;
+    if (number <= max) return number;
+    break;
+  }
+  is_good_ = false;
+  return 0;
+}
+
+std::string_view CallReader::get_text() {
+  const uint64_t size = get_number();
+  is_good_ &= size <= rest_.size();
+  if (!is_good_) return {};
+  const std::string_view text(reinterpret_cast<const char*>(rest_.data()), size);
+  rest_ = rest_.subspan(size);
+  return text;
+}
+
+// Bytes that are no ID become the empty ID, which every call refuses.
+void CallReader::get(ExternalId& id) {
+  const uint64_t kind = get_number(kSpelledId);
+  const std::string_view text = get_text();
+  if (kind == kSpelledId) {
+    const auto parsed = ExternalId::parse(text);
+    id = parsed ? *parsed : ExternalId{};
+    return;
+  }
+  std::array<uint64_t, 5> words{};
+  const size_t size = text.copy(reinterpret_cast<char*>(words.data()), sizeof words);
+  id = ExternalId::of_words(static_cast<ExternalId::Kind>(kind), static_cast<uint8_t>(size), words);
+}
+
+void CallReader::get(PaymentList& payments) {
+  const uint64_t count = get_number(std::min<uint64_t>(kItemsMax, rest_.size()));
+  payments.owned.reserve(count);
+  for (uint64_t i = 0; i < count && is_good_; ++i) {
+    PaymentId id;
+    uint32_t code = 0;
+    std::array<uint64_t, 2> user_data{};
+    (*this)(id, code, user_data);
+    Payment& payment = payments.owned.emplace_back(id);
+    payment.code(code).user_data(user_data[0], user_data[1]).reference(get_text());
+    for (uint64_t left = get_number(kPaymentPostingsMax); left > 0; --left) {
+      Posting posting;
+      get(posting);
+      payment.add(posting);
+    }
+    if (get_number(1) != 0) payment.add({});
+    for (uint64_t left = get_number(kPaymentGuardsMax); left > 0; --left) {
+      Lease guard;
+      get(guard);
+      payment.guard(guard);
+    }
+    if (get_number(1) != 0) payment.guard({});
+  }
+  payments.items = payments.owned;
+}
+
+}  // namespace casbook::api

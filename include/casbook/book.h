@@ -166,6 +166,8 @@ class CASBOOK_EXPORT Book {
   // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster, find_ledger() and
   // find_account() block for up to 5 s until a majority has the commit that opened it, and then
   // fail with outcome_unknown. If that commit were undone, its handle could go to another account.
+  // On a follower that forwards, they call confirm_read() before they report something as missing,
+  // unless the book is only observed.
   Result<LedgerInfo> find_ledger(std::string_view name) const;
   std::vector<LedgerInfo> ledgers() const;
   Result<Account> find_account(const AccountId& id) const;
@@ -233,7 +235,7 @@ class CASBOOK_EXPORT Book {
   // Returns each holder, of all leases or of one; those that have expired too.
   std::vector<LeaseInfo> leases() const;
   std::vector<LeaseInfo> lease_holders(std::string_view name) const;
-  // Returns what became of a grant. Errors: bad_argument; not_leader.
+  // Returns what became of a grant. Errors: bad_argument; not_leader, unless this host forwards.
   Result<LeaseStatus> lease_status(std::string_view name, Position token) const;
 
   // Returns all settings; a book of format 7 has none. Errors: damaged.
@@ -271,6 +273,13 @@ class CASBOOK_EXPORT Book {
   // call. Read balances at that position for a linearizable result. Without a cluster it returns at
   // once. Errors: read_only, not_leader, wait_timeout.
   Result<Position> confirm_leading(std::chrono::milliseconds timeout);
+  // The same on any host that has the key cluster.forward. It returns when this host has applied
+  // the position, so every read after it is linearizable. Concurrent calls share one round.
+  // Errors also: level_unavailable if this host's daemon is not running.
+  Result<Position> confirm_read(std::chrono::milliseconds timeout) const;
+  // Returns how old this host's reads may be, if it has lost contact with the leader or lags behind
+  // it. Returns nothing while it is current, and without a cluster. The call is cheap.
+  std::optional<std::chrono::milliseconds> staleness() const;
   // Asks the daemon for a checkpoint, blocks for up to `timeout` until it is synced, and returns
   // its position. Errors: read_only, not_served, wait_timeout (it may still be taken), io_error (it
   // failed, and the daemon's log has the reason).

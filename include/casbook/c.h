@@ -144,6 +144,8 @@ int casbook_setting(casbook_book*, const char* key, char* value, uint32_t bytes)
 int casbook_audit(casbook_book*);  // CASBOOK_DAMAGED: the message lists the problems
 int casbook_position(casbook_book*, uint64_t* position);
 int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: poll
+int casbook_confirm_read(casbook_book*, uint32_t timeout_ms, uint64_t* position);  // 0: 5000
+int casbook_staleness(casbook_book*, int64_t* stale_ms);  // 0: this host is current
 // These four return at level MEMORY (opening in a cluster: QUORUM). CASBOOK_SET_* select a change.
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,

@@ -1,7 +1,9 @@
 // What a book says of the cluster that keeps it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +47,8 @@ struct ClusterStatus {
   uint64_t datagram_bytes = 0;    // sent in one piece at most: by the narrowest path to a node
   bool unicast_fallback = false;  // multicast is silent: data goes to each node by itself
   std::vector<NodeStatus> nodes{};
+  bool forwards = false;  // the leader carries out the calls of this host
+  std::optional<std::chrono::milliseconds> staleness{};  // as Book::staleness()
 };
 
 }  // namespace casbook

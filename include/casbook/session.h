@@ -39,6 +39,12 @@ struct Until {
 // for an account, or a name in change_leases(), that this one does not serve; nothing was done, and
 // a payment id that has an answer here gets that.
 //
+// With the key cluster.forward, the leader carries out the calls of a follower's sessions. Such a
+// call blocks until its result is durable and this host has applied it, and it outlasts a change of
+// leader. It waits for its timeout, or for 5 s beyond any wait for a lease if it takes none. Then
+// it answers outcome_unknown, or not_leader if it never left this host. Only pay() and pay_batch()
+// without a level, and calls with a timeout of 0, are not forwarded.
+//
 // While the daemon of a single host resizes the book, every call that commits waits, for at most 10
 // s or its timeout, and then answers book_closed. open_ledger() and open_account() also wait while
 // the daemon enlarges their full table.
@@ -84,6 +90,10 @@ class CASBOOK_EXPORT Session {
   // at level `memory`; answers[i] is the result of payments[i]. Precondition: at least as many
   // answers as payments; asserted.
   void pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
+  // The same, but each answer means what that of pay() with a level means. The payments share one
+  // timeout, and a follower forwards them together.
+  void pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers,
+                 Until until);
   // Prefetches the memory that `payment` will need. Call it a few payments ahead.
   void prefetch(const Payment& payment) const;
 
@@ -179,6 +189,7 @@ class CASBOOK_EXPORT Session {
  private:
   friend class Book;
   friend class LeaseHandle;
+  friend struct SessionAccess;
   Book share_book() const;
   Result<Position> run_lease_step(const std::function<Result<void>(LeaseStep&)>& work);
   struct Impl;

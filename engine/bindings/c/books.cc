@@ -189,6 +189,23 @@ CASBOOK_EXPORT int casbook_wait(casbook_book* book, uint64_t position, uint32_t 
   });
 }
 
+CASBOOK_EXPORT int casbook_confirm_read(casbook_book* book, uint32_t timeout_ms,
+                                        uint64_t* position) {
+  return answer([&] {
+    const auto timeout = timeout_ms != 0 ? std::chrono::milliseconds(timeout_ms) : Until{}.timeout;
+    auto confirmed = book_of(book).confirm_read(timeout);
+    if (confirmed && position) *position = confirmed->value;
+    return confirmed;
+  });
+}
+
+CASBOOK_EXPORT int casbook_staleness(casbook_book* book, int64_t* stale_ms) {
+  return answer([&] {
+    const auto staleness = book_of(book).staleness();
+    *given(stale_ms, "stale_ms") = staleness ? staleness->count() : 0;
+  });
+}
+
 CASBOOK_EXPORT int casbook_open_ledger(casbook_session* session, const char* name, uint32_t scale) {
   return answer([&] { return session_of(session).open_ledger(given(name, "name"), scale); });
 }

@@ -1,5 +1,4 @@
 // Payments, holds and refunds for C.
-#include "c/batches.h"
 #include "c/boundary.h"
 
 namespace casbook::bindings {
@@ -159,8 +158,11 @@ extern "C" {
 CASBOOK_EXPORT int casbook_pay(casbook_session* session, const casbook_payment* payment,
                                casbook_receipt* receipt) {
   return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
-    return until.level == Level::memory ? session->session.pay(ours)
-                                        : session->session.pay(ours, until.level, until.timeout);
+    if (until.level == Level::memory) {
+      auto receipt_here = session->session.pay(ours);
+      if (receipt_here || receipt_here.error().code != Code::not_leader) return receipt_here;
+    }
+    return session->session.pay(ours, until.level, until.timeout);
   });
 }
 
@@ -187,7 +189,8 @@ CASBOOK_EXPORT int casbook_pay_batch(casbook_session* session, const casbook_pay
     for (uint32_t i = 0; i < count; ++i)
       out.put({.code = CASBOOK_OUTCOME_UNKNOWN, .posting = -1}, i);
     const PaymentList list = list_of(session, payments, count);
-    const auto paid = pay_batch_until(*session->book, session->session, list.payments, list.until);
+    std::vector<Result<Receipt>> paid(count, Code::outcome_unknown);
+    session->session.pay_batch(list.payments, paid, list.until);
     for (uint32_t i = 0; i < count; ++i) out.put(result_for_c(paid[i]), i);
   });
 }

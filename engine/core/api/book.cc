@@ -2,6 +2,8 @@
 
 #include "api/book_impl.h"
 #include "api/core.h"
+#include "api/forward/book_reads.h"
+#include "api/forward/caller.h"
 #include "api/log_impl.h"
 #include "api/plan.h"
 #include "api/refusal.h"
@@ -102,10 +104,30 @@ Result<Session> Book::open_session() {
   return Session(std::make_unique<Session::Impl>(impl_, core, *slot));
 }
 
+namespace {
+
+// A follower that forwards may not have applied the opening yet, and its caller may want to pay.
+template <class Find>
+auto find_opened(BookAccess::Impl& book, Find find) {
+  const auto look = [&](const api::Core& core) -> decltype(find(core)) {
+    if (core.is_forked()) return Code::forked;
+    return read_in(core, api::once_covered(core, find(core)));
+  };
+  const auto core = book.view();
+  auto found = look(*core);
+  if (found || !book.forwards(*core) || !core->attachment || api::check_leading(*core))
+    return found;
+  const Code code = found.error().code;
+  if (code != Code::account_missing && code != Code::ledger_missing) return found;
+  const auto current = api::await_leaders_position(book, api::deadline_after(api::kForwardTimeout));
+  return current ? look(*book.view()) : current.error();
+}
+
+}  // namespace
+
 Result<LedgerInfo> Book::find_ledger(std::string_view name) const {
-  const auto core = impl_->view();
-  if (core->is_forked()) return Code::forked;
-  return read_in(*core, api::once_covered(*core, core->accounts.find_ledger(name)));
+  return find_opened(*impl_,
+                     [&](const api::Core& core) { return core.accounts.find_ledger(name); });
 }
 
 namespace {
@@ -135,9 +157,7 @@ std::vector<LedgerInfo> Book::ledgers() const {
 }
 
 Result<Account> Book::find_account(const AccountId& id) const {
-  const auto core = impl_->view();
-  if (core->is_forked()) return Code::forked;
-  return read_in(*core, api::once_covered(*core, core->accounts.find(id)));
+  return find_opened(*impl_, [&](const api::Core& core) { return core.accounts.find(id); });
 }
 
 Result<AccountInfo> Book::account_info(Account account) const {
@@ -254,7 +274,8 @@ Result<LeaseStatus> Book::lease_status(std::string_view name, Position token) co
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   if (auto ok = lease::check_name(name); !ok) return ok.error();
-  if (auto leading = api::check_leading(*core); !leading) return leading.error();
+  if (auto leading = api::check_leading(*core); !leading)
+    return impl_->forwards(*core) ? api::ask_lease_status(*impl_, name, token) : leading.error();
   return read_in<LeaseStatus>(*core, lease::Listing(core->store, core->lives).status(name, token));
 }
 

@@ -15,18 +15,38 @@
 #include <casbook/book.h>
 
 #include "api/core.h"
+#include "arena/host_holders.h"
 
 namespace casbook {
 
+namespace api {
+class Caller;
+class ForwardedCall;
+struct CallOptions;
+}  // namespace api
+
 struct Book::Impl {
-  // What calls do when a single host's daemon resizes the book (live_resize.h): they wait and go on
-  // in the next file, or they are refused at once and stay.
-  enum class OnResize { follow, stay };
-  explicit Impl(std::shared_ptr<api::Core> shared, OnResize on_resize = OnResize::follow);
-  bool follows_resizes() const { return on_resize_ == OnResize::follow; }
-  // Returns whether `core` is a later file than the one that was attached first.
+  enum class Use {
+    // Calls wait for a single host's resize (live_resize.h), and are forwarded on a follower.
+    program,
+    // They do neither, and so never wait for the daemon unless they ask for a level.
+    event_loop,
+    // They are those of other hosts. They also stay in this file, and wait for no majority.
+    forwarded_calls
+  };
+  explicit Impl(std::shared_ptr<api::Core> shared, Use use = Use::program);
+  ~Impl();
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  bool follows_resizes() const { return use_ == Use::program; }
+  bool forwards(const api::Core& core) const {
+    return !core.is_forked() && core.forwards() && use_ == Use::program;
+  }
+  bool is_pinned() const { return use_ == Use::forwarded_calls; }
+  // Returns whether handles of leases may come from an earlier file than `core`.
   bool is_later_file(const api::Core& core) const {
-    return core.mapping->header().incarnation != first_incarnation_;
+    return core.mapping->header().incarnation != first_incarnation_ || is_pinned();
   }
 
   // What one call works on.
@@ -58,26 +78,41 @@ struct Book::Impl {
   // Book::wait(), in whatever file the book is by now.
   Result<void> wait(Position position, Level level, std::chrono::milliseconds timeout);
 
+  // Returns the name under which this Book holds leases on a host that forwards, if it can have
+  // one.
+  std::optional<arena::HolderName> host_holder();
+  // For calls of the Book itself, which any thread may make.
+  std::shared_ptr<api::Caller> borrow_caller();
+  void return_caller(std::shared_ptr<api::Caller> caller);
+
  private:
   View view_slow();
   // Under the mutex.
   Result<void> follow_the_name();
 
-  const OnResize on_resize_;
+  const Use use_;
   const uint64_t first_incarnation_;
   // A pointer to the first file, unless a cluster keeps that or the book has left it; else 0.
   base::AtomicU64 fast_{};
   std::mutex mutex_;  // of what is below; held while another file is attached
   std::shared_ptr<api::Core> current_;
   std::shared_ptr<api::Core> first_;  // that was handed out as a pointer
+  std::unique_ptr<arena::HostHolder> host_holder_;
+  std::vector<std::shared_ptr<api::Caller>> idle_callers_;
 };
 
 // Between a book and its view, for the daemon and the command.
 struct BookAccess {
+  using Impl = Book::Impl;
+
   // On a single host the book stays in that file, and no call waits for a resize.
   static Book wrap(std::shared_ptr<api::Core> core) {
-    return Book(std::make_shared<Book::Impl>(std::move(core), Book::Impl::OnResize::stay));
+    return Book(std::make_shared<Book::Impl>(std::move(core), Impl::Use::event_loop));
   }
+  static Book pin(std::shared_ptr<api::Core> core) {
+    return Book(std::make_shared<Book::Impl>(std::move(core), Impl::Use::forwarded_calls));
+  }
+  static Impl& impl_of(const Book& book) { return *book.impl_; }
   static std::shared_ptr<api::Core> core_of(const Book& book) { return book.impl_->share(); }
 };
 

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "api/book_impl.h"
+#include "api/forward/book_reads.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
@@ -23,11 +24,6 @@ using arena::ReplicationLines;
 constexpr int64_t kRoleSleepNsMax =
     10'000'000;  // a waker may be killed between the change and the wake
 constexpr std::chrono::seconds kOpeningWait{5};
-
-// Relaxed: for people, and for answers that a stale value only makes late.
-ReplicaRole role_of(const Core& core) {
-  return static_cast<ReplicaRole>(core.store.replication().role.load_relaxed());
-}
 
 const char* role_name(ReplicaRole role) {
   switch (role) {
@@ -91,6 +87,10 @@ std::vector<NodeStatus> read_nodes(const ReplicationLines& lines, uint64_t leade
 
 }  // namespace
 
+ReplicaRole role_of(const Core& core) {
+  return static_cast<ReplicaRole>(core.store.replication().role.load_relaxed());
+}
+
 ClusterStatus read_cluster_status(const Core& core) {
   ClusterStatus status;
   const ReplicaRole role = role_of(core);
@@ -119,6 +119,8 @@ ClusterStatus read_cluster_status(const Core& core) {
   status.diverged = {lines.diverged.load_relaxed()};
   status.digest = {lines.digest_position.load_relaxed()};
   status.nodes = read_nodes(lines, status.leader);
+  status.forwards = core.forwards();
+  status.staleness = read_staleness(core);
   return status;
 }
 

@@ -40,6 +40,9 @@ struct Core {
   bool is_lost() const {
     return has_moved() && (!has_successor() || is_stranded.load_relaxed() != 0);
   }
+  // The daemon of this host forwards calls to the leader. Relaxed: it is set before the file is
+  // named.
+  bool forwards() const { return mapping->forwarding().is_on.load_relaxed() != 0; }
   // This book was found to be another than the cluster's.
   bool has_diverged() const { return store.replication().diverged.load_relaxed() != 0; }
 
@@ -79,6 +82,8 @@ Result<void> wait_held(const Core& core, Position position, Level level,
 // Where no cluster keeps the book, or this host leads it as of now: nothing. Else why nothing can
 // be committed here.
 Result<void> check_leading(const Core& core);
+// For people, and for answers that a stale value only makes late.
+arena::ReplicaRole role_of(const Core& core);
 // not_leader, with who leads.
 Error not_leader(const Core& core);
 // Nothing is committed in this file by now, whatever the request.

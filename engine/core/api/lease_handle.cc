@@ -11,10 +11,11 @@
 
 #include <casbook/book.h>
 
-#include "api/session_impl.h"
+#include "api/forward/lease_forwarding.h"
 #include "base/error.h"
 #include "base/random_word.h"
-#include "lease/layout.h"
+#include "lease/listing.h"
+#include "log/log_reader.h"
 
 namespace casbook {
 
@@ -60,10 +61,14 @@ class LeaseHandle::Impl {
   int64_t ttl_ns() const { return lease::deadline_after(0, ttl_); }
   int64_t until_ns() const { return std::min(confirmed_.until_ns, seen_until_ns_); }
   Result<void> wait_for_majority(Position position, std::chrono::milliseconds timeout) const;
+  Result<Grant> acquire_safely(const AcquireOptions& options);
   Result<void> start_thread();
   void run();
   // Under the mutex.
   void renew(int64_t now_ns);
+  bool is_renewal_due(int64_t now_ns) const;
+  void advance_forwarded_renewal();
+  Result<LeaseStatus> read_status();
   LeaseState judge(int64_t now_ns);
 
   const pid_t pid_ = getpid();
@@ -83,7 +88,12 @@ class LeaseHandle::Impl {
   LeaseState state_ = LeaseState::held;
   Renewed confirmed_;
   std::optional<Renewed> pending_;  // committed, and not yet with a majority
+  api::Caller caller_;
+  api::CallPtr forwarded_;  // a renewal on its way to another host
+  int64_t forwarded_at_ns_ = 0;
   int64_t seen_until_ns_ = lease::kNever;
+  // A follower has shown a revocation. Only a renewal tells exactly when its grace time ends.
+  bool is_grace_unknown_ = false;
 };
 
 Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
@@ -93,18 +103,30 @@ Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
   return is_alone ? Result<void>() : reached;
 }
 
+// A recovery that lacks the grant would make a second holder. One that lacks a renewal gives the
+// lease its whole TTL.
+Result<Grant> LeaseHandle::Impl::acquire_safely(const AcquireOptions& options) {
+  // Progress: each further round follows a failover.
+  for (;;) {
+    auto grant = session_->wait_acquire(name_, options);
+    if (!grant) return grant;
+    lease_ = grant->lease;
+    const auto kept = book_.wait(grant->position, book_.best_level(), kGrantWait);
+    must_release_ = kept || kept.error().code != Code::undone;
+    if (kept) return grant;
+    if (must_release_ || !session_->impl_->forwards()) return kept.error();
+  }
+}
+
 Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
   if (options.owner_id == 0 && !options.detached) options.owner_id = base::random_word() | 1;
-  const auto grant = session_->wait_acquire(name_, options);
+  ttl_ = options.ttl;
+  const auto grant = acquire_safely(options);
   if (!grant) return grant.error();
-  lease_ = grant->lease, ttl_ = options.ttl, must_release_ = true;
   const int64_t now = base::boot_clock_ns();
   const auto status = book_.lease_status(name_, lease_.token);
   if (!status) return status.error();
   confirmed_ = {grant->position, now, after(now, status->remaining)};
-  // A recovery that lacks the grant would make a second holder. One that lacks a renewal gives the
-  // lease its whole TTL.
-  if (auto kept = book_.wait(grant->position, book_.best_level(), kGrantWait); !kept) return kept;
   if (until_ns() <= base::boot_clock_ns()) return Code::lease_expired;
   return renewal_.thread ? start_thread() : Result<void>();
 }
@@ -136,26 +158,63 @@ void LeaseHandle::Impl::run() {
   }
 }
 
-void LeaseHandle::Impl::renew(int64_t now_ns) {
-  const bool is_due =
-      until_ns() - now_ns <= ttl_ns() - ttl_ns() / 4 || now_ns - confirmed_.at_ns >= ttl_ns() / 4;
+bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
+  if (pending_ || forwarded_) return false;
+  if (is_grace_unknown_ || now_ns - confirmed_.at_ns >= ttl_ns() / 4) return true;
   // Under a revocation the deadline comes near, and renewing at once would not move it.
-  const bool is_bounded =
-      state_ == LeaseState::revoking && now_ns - confirmed_.at_ns < ttl_ns() / 4;
-  // The lease may end during a resize, and the holder has to learn that in time.
-  const Session::Impl::ResizeWait no_wait(*session_->impl_, {});
-  if (!pending_ && is_due && !is_bounded)
-    if (const auto grant = session_->renew(lease_, ttl_))
+  return state_ != LeaseState::revoking && until_ns() - now_ns <= ttl_ns() - ttl_ns() / 4;
+}
+
+void LeaseHandle::Impl::advance_forwarded_renewal() {
+  caller_.advance(BookAccess::core_of(book_).get());
+  if (!forwarded_->is_done()) return;
+  if (const auto grant = forwarded_->answer<Grant>())
+    confirmed_ = {grant->position, forwarded_at_ns_, after(forwarded_at_ns_, grant->remaining)};
+  forwarded_.reset();
+}
+
+// It waits for no other host, so that the holder learns in time that the lease has ended.
+void LeaseHandle::Impl::renew(int64_t now_ns) {
+  Session::Impl& session = *session_->impl_;
+  const Session::Impl::ResizeWait no_wait(session, {});
+  if (is_renewal_due(now_ns)) {
+    is_grace_unknown_ = false;
+    if (session.forwards() && !session.leads()) {
+      const int64_t deadline_ns = api::deadline_after(std::min(ttl_, api::kForwardTimeout));
+      forwarded_ = caller_.submit(api::RenewCall{lease_, ttl_}, {deadline_ns});
+      forwarded_at_ns_ = now_ns;
+    } else if (const auto grant = session.renew_here(lease_, ttl_)) {
       pending_ = Renewed{grant->position, now_ns, after(now_ns, grant->remaining)};
+    }
+  }
+  if (forwarded_) advance_forwarded_renewal();
   if (!pending_) return;
   const auto reached = wait_for_majority(pending_->position, kRenewalWait);
   if (reached) confirmed_ = *pending_;
   if (reached || reached.error().code != Code::outcome_unknown) pending_.reset();
 }
 
+// A follower lacks the leader's clock, and so shows more time than is left. A book that is being
+// rebuilt may even lack the grant.
+Result<LeaseStatus> LeaseHandle::Impl::read_status() {
+  const auto core = BookAccess::core_of(book_);
+  if (!BookAccess::impl_of(book_).forwards(*core)) return book_.lease_status(name_, lease_.token);
+  const bool leads = static_cast<bool>(api::check_leading(*core));
+  if (!leads && (api::role_of(*core) != arena::ReplicaRole::following ||
+                 log::last_position(core->store) < confirmed_.position))
+    return api::read_in<LeaseStatus>(*core, Code::not_leader);
+  LeaseStatus status = lease::Listing(core->store, core->lives).status(name_, lease_.token);
+  if (!leads && status.state == LeaseState::revoking) {
+    is_grace_unknown_ |= state_ != LeaseState::revoking;
+    status.remaining =
+        std::min(status.remaining, lease::time_until(seen_until_ns_, base::boot_clock_ns()));
+  }
+  return api::read_in<LeaseStatus>(*core, status);
+}
+
 LeaseState LeaseHandle::Impl::judge(int64_t now_ns) {
   bool is_revoking = state_ == LeaseState::revoking;
-  if (const auto status = book_.lease_status(name_, lease_.token)) {
+  if (const auto status = read_status()) {
     // A free slot does not tell whether another owner had it in between.
     if (status->state == LeaseState::released && until_ns() <= now_ns)
       return is_revoking ? LeaseState::revoked : LeaseState::expired;

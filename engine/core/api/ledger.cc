@@ -1,6 +1,6 @@
 // Holds, refunds and linked payments, as Session and Book promise them.
+#include "api/forward/session_forwarding.h"
 #include "api/history.h"
-#include "api/session_commit.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunds.h"
 
@@ -24,8 +24,17 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
   if (is_forked()) return Code::forked;
   if (auto sound = book::check_compound(request); !sound)
     return api::count_refusal(*place->core, sound.error());
-  if (until.level == Level::memory) return commit(work);
-  return at_level(until, &Receipt::position, [&] { return commit(work); });
+  const auto pay_here = [&] {
+    if (until.level == Level::memory) return commit(work);
+    return at_level(until, &Receipt::position, [&] { return commit(work); });
+  };
+  return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) {
+    api::CompoundCall call{request.kind, {request.payments}, request.related, request.ttl};
+    if (request.refund) call.refund = *request.refund;
+    auto paid = forward(std::move(call), options);
+    if (paid) std::copy_n(paid->begin(), std::min(paid->size(), receipts.size()), receipts.begin());
+    return api::first_answer(std::move(paid));
+  });
 }
 
 Result<std::vector<Receipt>> Session::pay_linked(std::span<const Payment> payments, Until until) {
@@ -50,7 +59,7 @@ Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Un
   };
   auto answer = attempt(refund);
   if (answer || refund.original || until.timeout.count() <= 0) return answer;
-  const auto core = impl_->place->core;
+  const auto core = impl_->forwards() ? impl_->book->share() : impl_->place->core;
   if (!api::needs_history(*core, refund.of, answer.error()) || !log::is_journaled(core->store))
     return answer;
   const auto found = api::find_payment(*core, refund.of, {}, until.timeout);
@@ -66,17 +75,25 @@ Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Un
 }
 
 Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until) {
-  return impl_->at_level(until, &HoldInfo::ended, [&] {
-    return impl_->commit([&](Impl::Place& at) { return at.payer.holds().void_hold(hold); });
-  });
+  const auto work = [&](Impl::Place& at) { return at.payer.holds().void_hold(hold); };
+  const auto void_here = [&] {
+    return impl_->at_level(until, &HoldInfo::ended, [&] { return impl_->commit(work); });
+  };
+  return impl_->here_or_forwarded(until.timeout, void_here, [&] { return api::VoidCall{hold}; });
 }
 
 Result<uint64_t> Session::expire_holds() {
-  return impl_->commit([](Impl::Place& at) { return at.payer.holds().expire_all_due(); });
+  const auto work = [](Impl::Place& at) { return at.payer.holds().expire_all_due(); };
+  return impl_->here_or_forwarded(
+      api::kForwardTimeout, [&] { return impl_->commit(work); },
+      [] { return api::ExpireHoldsCall{}; });
 }
 
 Result<void> Session::forget_refunds(Position before) {
-  return impl_->commit([&](Impl::Place& at) { return at.payer.holds().forget_refunds(before); });
+  const auto work = [&](Impl::Place& at) { return at.payer.holds().forget_refunds(before); };
+  return impl_->here_or_forwarded(
+      api::kForwardTimeout, [&] { return impl_->commit(work); },
+      [&] { return api::ForgetRefundsCall{before}; });
 }
 
 Result<HoldInfo> Book::hold(const PaymentId& id) const {

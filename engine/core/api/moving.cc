@@ -28,13 +28,27 @@ bool is_same_book(const api::Core& old, const api::Core& next) {
 
 // The view is handed out as a pointer only where no cluster keeps the book as of now. If the book
 // moves later, view() stops using the pointer; calls that have it finish in the first file.
-Book::Impl::Impl(std::shared_ptr<api::Core> shared, OnResize on_resize)
-    : on_resize_(on_resize),
+Book::Impl::Impl(std::shared_ptr<api::Core> shared, Use use)
+    : use_(use),
       first_incarnation_(shared->is_forked() ? 0 : shared->mapping->header().incarnation),
       current_(std::move(shared)) {
   if (!current_->is_forked() && !current_->store.is_replicated()) first_ = current_;
   // [moved] Release: whoever takes the pointer sees the view.
   fast_.store_release(reinterpret_cast<uint64_t>(first_.get()));
+}
+
+Book::Impl::~Impl() {
+  if (host_holder_ && current_->is_forked()) host_holder_->forget();
+}
+
+std::optional<arena::HolderName> Book::Impl::host_holder() {
+  const std::lock_guard lock(mutex_);
+  if (!host_holder_) {
+    auto holder = std::make_unique<arena::HostHolder>();
+    if (!holder->open(*current_->mapping)) return std::nullopt;
+    host_holder_ = std::move(holder);
+  }
+  return host_holder_->name();
 }
 
 Result<void> Book::Impl::follow_the_name() {
@@ -45,7 +59,7 @@ Result<void> Book::Impl::follow_the_name() {
   const auto rebuilding = [this] {
     return Error{code_of_move(*current_), false, 0, 0, "the daemon is rebuilding the book's file"};
   };
-  if (mapping.name().holds()) return rebuilding();
+  if (mapping.name().holds() || is_pinned()) return rebuilding();
   const std::string& path = mapping.path();
   const auto* bytes = reinterpret_cast<const char*>(mapping.header().book_name);
   const std::string name(bytes, strnlen(bytes, kBookNameBytesMax));

@@ -15,38 +15,6 @@ Session::Session(Session&&) noexcept = default;
 Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() = default;
 
-Result<LedgerInfo> Session::open_ledger(std::string_view name, uint32_t scale) {
-  const auto open = [&](Impl::Place& at) -> Result<LedgerInfo> {
-    return api::once_covered(
-        *at.core, at.core->accounts.open_ledger(at.writer, name, scale, base::wall_clock_ms()));
-  };
-  return impl_->commit_with_room(open);
-}
-
-Result<Account> Session::open_account(const AccountId& id, const AccountOptions& options) {
-  const auto open = [&](Impl::Place& at) -> Result<Account> {
-    return api::once_covered(*at.core,
-                             at.core->accounts.open(at.writer, id, options, base::wall_clock_ms()));
-  };
-  return impl_->commit_with_room(open);
-}
-
-Result<void> Session::set_limits(Account account, const AccountLimits& limits) {
-  return change_account(account, {.limits = limits});
-}
-
-Result<void> Session::change_account(Account account, const AccountChange& change) {
-  return impl_->commit([&](Impl::Place& at) {
-    return at.core->accounts.change(at.writer, account, change, base::wall_clock_ms());
-  });
-}
-
-Result<void> Session::close_account(Account account) {
-  return impl_->commit([&](Impl::Place& at) {
-    return at.core->accounts.close(at.writer, account, base::wall_clock_ms());
-  });
-}
-
 [[gnu::always_inline]] inline void Session::Impl::pay(const Payment& payment,
                                                       const book::Payer::Key& key,
                                                       Result<Receipt>& answer) {
@@ -117,11 +85,6 @@ Result<Receipt> Session::pay(const Payment& payment) {
     impl_->end_sample(sample, answer);
   if (!answer) impl_->handle_refusal(payment, answer);
   return answer;
-}
-
-Result<Receipt> Session::pay(const Payment& payment, Level level,
-                             std::chrono::milliseconds timeout) {
-  return impl_->at_level({level, timeout}, &Receipt::position, [&] { return pay(payment); });
 }
 
 void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers) {

@@ -12,6 +12,7 @@ auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) 
   if (auto arrived = arrive(); !arrived) return arrived.error();
   if (auto leading = api::check_leading(*place->core); !leading)
     return api::count_refusal(*place->core, leading.error());
+  if (holder) place->leases.act_as(*holder);
   auto answer = work(*place);
   for (uint32_t i = 0; !answer && i < kResizesOutlastedMax && outlast_resize(answer.error().code);
        ++i)
@@ -29,20 +30,23 @@ auto Session::Impl::commit_with_room(Work work) -> decltype(work(std::declval<Pl
   return answer;
 }
 
+// Nothing is done at a level that the book cannot give.
+inline Result<void> Session::Impl::expect_level(Level level) {
+  if (is_forked()) return Code::forked;
+  if (auto arrived = arrive(); !arrived) return arrived;
+  auto given = api::check_level(*place->core, level);
+  if (!given && outlast_resize(Code::book_closed)) given = api::check_level(*place->core, level);
+  if (given) return given;
+  if (place->core->has_moved_by_now())
+    if (auto arrived = arrive(); !arrived) return arrived;
+  return api::count_refusal(*place->core, given.error());
+}
+
 template <class Answer, class Work>
 Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Work work) {
   const auto [level, timeout] = until;
-  if (is_forked()) return Code::forked;
   const ResizeWait patience(*this, timeout);
-  if (auto arrived = arrive(); !arrived) return arrived.error();
-  // Nothing is done at a level that the book cannot give.
-  auto given = api::check_level(*place->core, level);
-  if (!given && outlast_resize(Code::book_closed)) given = api::check_level(*place->core, level);
-  if (!given) {
-    if (place->core->has_moved_by_now())
-      if (auto arrived = arrive(); !arrived) return arrived.error();
-    return api::count_refusal(*place->core, given.error());
-  }
+  if (auto given = expect_level(level); !given) return given.error();
   Result<Answer> answer = work();
   const uint64_t position = answer ? ((*answer).*shown).value : answer.error().position;
   if (position == 0) return answer;

@@ -105,6 +105,28 @@ struct Session::Impl {
   Result<Receipt> pay_compound(const book::Compound& request, Until until,
                                std::span<Receipt> receipts = {});
 
+  Result<Grant> renew_here(const Lease& lease, std::chrono::milliseconds ttl);
+  // Errors: forked, level_unavailable; those of arrive().
+  Result<void> expect_level(Level level);
+
+  // --- forward/session_forwarding.h
+  bool forwards() const { return book->forwards(*place->core); }
+  bool leads();
+  // Returns local(). On a host that forwards, it returns remote(CallOptions) instead if another
+  // host leads, or if a change of leader has made local() fail.
+  template <class Local, class Remote>
+  auto anywhere(std::chrono::milliseconds timeout, Local local, Remote remote) -> decltype(local());
+  // The same, where the remote part is to forward make_call().
+  template <class Local, class MakeCall>
+  auto here_or_forwarded(std::chrono::milliseconds timeout, Local local, MakeCall make_call)
+      -> decltype(local());
+  template <class Call>
+  Result<typename Call::Answer> forward(Call call, const api::CallOptions& options);
+  api::Caller& caller();
+  void await(api::ForwardedCall& call, const std::stop_token& stop = {});
+  // Returns the name under which the session acquires leases on a host that forwards.
+  arena::HolderName name_holder();
+
   // How often one call is repeated for resizes that follow each other.
   static constexpr uint32_t kResizesOutlastedMax = 4;
 
@@ -123,6 +145,18 @@ struct Session::Impl {
   std::optional<Place> place;
   uint32_t until_sample = kSampledOneIn;
   std::chrono::milliseconds resize_wait = std::chrono::milliseconds::max();
+  std::shared_ptr<api::Caller> own_caller;  // made at its first use
+  // If these are set, they take the place of the attachment and of the process's user.
+  std::optional<arena::HolderName> holder;
+  std::optional<uint32_t> acting_uid;
+};
+
+// Between a session and its inside, for forwarding.
+struct SessionAccess {
+  using Impl = Session::Impl;
+
+  static Impl& impl_of(Session& session) { return *session.impl_; }
+  static Book book_of(const Session& session) { return session.share_book(); }
 };
 
 }  // namespace casbook

@@ -1,5 +1,6 @@
 // The calls of a session that change leases.
-#include "api/session_commit.h"
+#include "api/forward/lease_forwarding.h"
+#include "base/random_word.h"
 #include "lease/arguments.h"
 #include "lease/step.h"
 #include "log/log_reader.h"
@@ -107,20 +108,84 @@ auto Session::Impl::commit_dated(Work work) {
   return answer;
 }
 
-Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions& options) {
-  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-    return at.leases.try_acquire(at.writer, lease, options, date_ms);
+namespace {
+
+// Runs an acquisition of a host that forwards. `local` makes it on this host.
+template <class Local>
+[[gnu::noinline]] Result<std::vector<Grant>> acquire_anywhere(SessionAccess::Impl& session,
+                                                              api::AcquireCall call, Local local) {
+  const int64_t begun_ns = base::monotonic_ns();
+  session.name_holder();
+  return session.anywhere(
+      api::timeout_with_wait(call.options.wait), local, [&](const api::CallOptions& options) {
+        return api::forward_acquire(session, std::move(call), begun_ns, options);
+      });
+}
+
+template <class Local>
+[[gnu::noinline]] Result<Grant> acquire_one_anywhere(SessionAccess::Impl& session,
+                                                     std::string_view name,
+                                                     const AcquireOptions& options,
+                                                     std::chrono::milliseconds wait, Local local) {
+  api::AcquireCall call{.names = {std::string(name)}, .options = options};
+  call.options.wait = wait;
+  return api::first_answer(acquire_anywhere(session, std::move(call), [&] {
+    const Result<Grant> grant = local();
+    return grant ? Result(std::vector{*grant}) : grant.error();
+  }));
+}
+
+// For the calls that answer with a grant of a lease that is held.
+template <class Local>
+Result<Grant> change_grant(SessionAccess::Impl& session, Local local, const auto& call) {
+  return session.anywhere(api::kForwardTimeout, local, [&](const api::CallOptions& options) {
+    return api::forward_for_grant(session, call, options);
   });
+}
+
+template <class Revoke>
+Result<Revoked> revoke_anywhere(SessionAccess::Impl& session, const api::RevokeCall& call,
+                                Revoke revoke) {
+  bool has_begun = false;
+  const auto work = [&](SessionAccess::Impl::Place& at) {
+    has_begun = true;
+    return revoke_in_slot(at, call.name, [&] { return revoke(at); });
+  };
+  const auto wait = call.evicts ? call.options.grace : std::chrono::milliseconds(0);
+  return session.anywhere(
+      api::timeout_with_wait(wait), [&] { return session.commit(work); },
+      [&](api::CallOptions options) {
+        options.may_have_run |= has_begun;
+        return api::forward_revoke(session, call, options);
+      });
+}
+
+}  // namespace
+
+Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions& options) {
+  const auto acquire_here = [&] {
+    return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+      return at.leases.try_acquire(at.writer, lease, options, date_ms);
+    });
+  };
+  if (!impl_->forwards()) [[likely]]
+    return acquire_here();
+  return acquire_one_anywhere(*impl_, lease, options, {}, acquire_here);
 }
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
   RemainingWait remaining(options);
-  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-    const AcquireOptions& now = remaining.as_of(date_ms);
-    if (is_slot_lock(*at.core, at.leases, lease)) [[unlikely]]
-      return wait_for_slot_lock(at, lease, now, date_ms);
-    return at.leases.acquire(at.writer, lease, now, date_ms);
-  });
+  const auto acquire_here = [&] {
+    return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+      const AcquireOptions& now = remaining.as_of(date_ms);
+      if (is_slot_lock(*at.core, at.leases, lease)) [[unlikely]]
+        return wait_for_slot_lock(at, lease, now, date_ms);
+      return at.leases.acquire(at.writer, lease, now, date_ms);
+    });
+  };
+  if (!impl_->forwards()) [[likely]]
+    return acquire_here();
+  return acquire_one_anywhere(*impl_, lease, options, options.wait, acquire_here);
 }
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options,
@@ -130,52 +195,76 @@ Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions
   return wait_acquire(lease, waiting);
 }
 
-Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) {
-  return impl_->commit([&](Impl::Place& at) {
+Result<Grant> Session::Impl::renew_here(const Lease& lease, std::chrono::milliseconds ttl) {
+  return commit([&](Place& at) {
     return at.leases.renew(at.writer, at.locate(lease), ttl, base::wall_clock_ms());
   });
 }
 
+Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) {
+  return change_grant(
+      *impl_, [&] { return impl_->renew_here(lease, ttl); }, api::RenewCall{lease, ttl});
+}
+
 Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
-  return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-    return at.leases.release(at.writer, at.locate(lease), operation_id, date_ms);
+  const auto release_here = [&] {
+    return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
+      return at.leases.release(at.writer, at.locate(lease), operation_id, date_ms);
+    });
+  };
+  return impl_->anywhere(api::kForwardTimeout, release_here, [&](const api::CallOptions& options) {
+    const uint64_t id = operation_id != 0 ? operation_id : base::random_word();
+    auto released = impl_->forward(api::ReleaseCall{lease, id}, options);
+    if (released) released->replayed &= operation_id != 0;
+    return released;
   });
 }
 
 Result<Grant> Session::set_ttl(const Lease& lease, std::chrono::milliseconds ttl) {
-  return impl_->commit([&](Impl::Place& at) {
+  const auto work = [&](Impl::Place& at) {
     return at.leases.renew(at.writer, at.locate(lease), ttl, base::wall_clock_ms(),
                            lease::Leases::Renewal::exactly);
-  });
+  };
+  return change_grant(
+      *impl_, [&] { return impl_->commit(work); }, api::RenewCall{lease, ttl, true});
 }
 
 Result<Grant> Session::downgrade(const Lease& lease, uint32_t permits) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.downgrade(at.writer, at.locate(lease), permits); });
+  const auto work = [&](Impl::Place& at) {
+    return at.leases.downgrade(at.writer, at.locate(lease), permits);
+  };
+  const auto holder = impl_->forwards() ? impl_->name_holder() : arena::HolderName{};
+  return change_grant(
+      *impl_, [&] { return impl_->commit(work); }, api::DowngradeCall{lease, permits, holder});
 }
 
 Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) {
-  return impl_->commit(
-      [&](Impl::Place& at) { return at.leases.set_permits(at.writer, lease, permits); });
+  const auto work = [&](Impl::Place& at) {
+    return at.leases.set_permits(at.writer, lease, permits);
+  };
+  return impl_->here_or_forwarded(
+      api::kForwardTimeout, [&] { return impl_->commit(work); },
+      [&] {
+        return api::PermitsCall{std::string(lease), permits};
+      });
 }
 
 Result<Revoked> Session::request_release(std::string_view lease, const RevokeOptions& options) {
-  return impl_->commit([&](Impl::Place& at) {
-    return revoke_in_slot(at, lease,
-                          [&] { return at.leases.request_release(at.writer, lease, options); });
+  return revoke_anywhere(*impl_, {std::string(lease), options}, [&](Impl::Place& at) {
+    return at.leases.request_release(at.writer, lease, options);
   });
 }
 
 Result<Revoked> Session::revoke(std::string_view lease, const RevokeOptions& options) {
-  return impl_->commit([&](Impl::Place& at) {
-    return revoke_in_slot(at, lease, [&] { return at.leases.revoke(at.writer, lease, options); });
+  return revoke_anywhere(*impl_, {std::string(lease), options, true}, [&](Impl::Place& at) {
+    return at.leases.revoke(at.writer, lease, options);
   });
 }
 
 Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string_view> leases,
                                                      const AcquireOptions& options) {
   RemainingWait remaining(options);
-  return impl_->commit([&](Impl::Place& at) -> Result<std::vector<Grant>> {
+  const auto work = [&](Impl::Place& at) -> Result<std::vector<Grant>> {
     std::vector<std::string_view> awaited;
     for (const std::string_view name : leases)
       if (is_slot_lock(*at.core, at.leases, name)) awaited.push_back(name);
@@ -183,11 +272,14 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
     if (!grants) return grants;
     if (auto stayed = check_awaited_locks(at, awaited, *grants); !stayed) return stayed.error();
     return grants;
-  });
+  };
+  const auto acquire_here = [&] { return impl_->commit(work); };
+  if (!impl_->forwards()) return acquire_here();
+  return acquire_anywhere(*impl_, {{leases.begin(), leases.end()}, true, options}, acquire_here);
 }
 
 Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {
-  return impl_->commit([&](Impl::Place& at) -> Result<Position> {
+  const auto run_step = [&](Impl::Place& at) -> Result<Position> {
     if (auto ok = lease::check_format(at.core->store, "change_leases"); !ok) return ok.error();
     auto position = lease::retry_conflicts([&]() -> Result<Position> {
       lease::Step step(at.leases, at.writer);
@@ -205,7 +297,10 @@ Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseS
     });
     if (position && position->value == 0) return log::last_position(at.core->store);
     return position;
-  });
+  };
+  return impl_->anywhere(
+      api::kForwardTimeout, [&] { return impl_->commit(run_step); },
+      [&](const api::CallOptions& options) { return api::forward_step(*impl_, work, options); });
 }
 
 Book Session::share_book() const { return Book(impl_->book); }

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "api/session_commit.h"
+#include "api/forward/session_forwarding.h"
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -91,12 +91,19 @@ Result<Position> Session::configure(std::span<const SettingChange> changes, Unti
   struct Changed {
     Position position;
   };
-  const auto changed = impl_->at_level(until, &Changed::position, [&]() -> Result<Changed> {
+  const uint32_t uid = impl_->acting_uid.value_or(geteuid());
+  const auto change = [&]() -> Result<Changed> {
     const auto position = impl_->commit(
-        [&](Impl::Place& at) { return book::change_settings(at.writer, changes, expected); });
+        [&](Impl::Place& at) { return book::change_settings(at.writer, changes, expected, uid); });
     return position ? Result(Changed{*position}) : position.error();
+  };
+  const auto change_here = [&]() -> Result<Position> {
+    const auto changed = impl_->at_level(until, &Changed::position, change);
+    return changed ? Result(changed->position) : changed.error();
+  };
+  return impl_->here_or_forwarded(until.timeout, change_here, [&] {
+    return api::ConfigureCall{{changes.begin(), changes.end()}, expected, uid};
   });
-  return changed ? Result(changed->position) : changed.error();
 }
 
 Result<Settings> Book::settings() const {

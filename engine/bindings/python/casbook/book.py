@@ -294,6 +294,17 @@ class Book:
         _c.position(self._handle, position := ctypes.c_uint64())
         return position.value
 
+    @property
+    def staleness(self) -> float:
+        """How many seconds old this host's reads may be if it has lost contact with its leader, and otherwise 0."""
+        _c.staleness(self._handle, stale_ms := ctypes.c_int64())
+        return stale_ms.value / 1000
+
+    def confirm_read(self, *, timeout: float = 5) -> int:
+        """Waits until this host has all that the cluster has acknowledged, and returns that position."""
+        _c.confirm_read(self._handle, _until(Level.BEST, timeout)[1], position := ctypes.c_uint64())
+        return position.value
+
     def wait(self, position: int, *, level: Level = Level.BEST, timeout: float = 5) -> None:
         """Waits until `position` has reached `level`. Raises `undone` if it was rolled back."""
         _c.wait(self._handle, _c.whole(position, "position", _c.UINT64), *_until(level, timeout))

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include <unistd.h>
-
 #include "base/clock.h"
 #include "base/error.h"
 #include "book/accounts/accounts.h"
@@ -96,10 +94,10 @@ std::vector<SettingChange> supersede(SettingTable& table, std::span<const Settin
 }
 
 void plan_setting(commit::WriteSet& set, Unit unit, const commit::CellImage& before,
-                  const SettingChange& change) {
+                  const SettingChange& change, uint32_t uid) {
   const std::string text = change.key + change.value.value_or("");
   uint64_t words[kSettingWords] = {};
-  words[kSettingInfo] = change.key.size() | uint64_t{geteuid()} << 32 |
+  words[kSettingInfo] = change.key.size() | uint64_t{uid} << 32 |
                         (change.value ? change.value->size() << 8 : kSettingRemoved);
   words[kSettingTime] = set.time_ms();
   text.copy(reinterpret_cast<char*>(words + kSettingText), kSettingBytesMax);
@@ -109,16 +107,16 @@ void plan_setting(commit::WriteSet& set, Unit unit, const commit::CellImage& bef
 
 // Returns false where the table has too little room.
 bool plan_settings(commit::WriteSet& set, const commit::Store& store, const SettingTable& table,
-                   std::span<const SettingChange> changes) {
+                   std::span<const SettingChange> changes, uint32_t uid) {
   set.describe(commit::Kind::configure, base::wall_clock_ms());
   set.set(setting_unit(store, 0), 0, table.head.version, table.head.value + 1, table.head.value);
   auto change = changes.begin();
   for (uint64_t unused = table.cells.size() + 1;
        unused < count_setting_cells(store) && change != changes.end(); ++unused)
-    plan_setting(set, setting_unit(store, unused), commit::CellImage{}, *change++);
+    plan_setting(set, setting_unit(store, unused), commit::CellImage{}, *change++, uid);
   for (const SettingCell& cell : table.cells)
     if (!cell.is_in_force && change != changes.end())
-      plan_setting(set, setting_unit(store, cell.index), cell.image, *change++);
+      plan_setting(set, setting_unit(store, cell.index), cell.image, *change++, uid);
   return change == changes.end();
 }
 
@@ -142,7 +140,7 @@ Result<Settings> read_settings(const commit::Store& store) {
 }
 
 Result<Position> change_settings(log::LogWriter& writer, std::span<const SettingChange> changes,
-                                 std::optional<Position> expected) {
+                                 std::optional<Position> expected, uint32_t uid) {
   const commit::Store& store = writer.store();
   if (count_setting_cells(store) == 0) return needs_upgrade("settings");
   // Progress: a conflict means that another change of settings committed, or the table is damaged.
@@ -156,7 +154,7 @@ Result<Position> change_settings(log::LogWriter& writer, std::span<const Setting
     const std::vector<SettingChange> effective = supersede(*table, changes);
     if (effective.empty()) return seen;
     commit::WriteSet set;
-    if (!plan_settings(set, store, *table, effective))
+    if (!plan_settings(set, store, *table, effective, uid))
       return base::error_of(Code::book_full,
                             "the table of settings is full: enlarge it with casbook resize "
                             "--ledgers, which adds 4 settings for each ledger");

@@ -24,7 +24,7 @@ namespace casbook::book {
 Position read_settings_position(const commit::Store& store);
 Result<Settings> read_settings(const commit::Store& store);
 Result<Position> change_settings(log::LogWriter& writer, std::span<const SettingChange> changes,
-                                 std::optional<Position> expected);
+                                 std::optional<Position> expected, uint32_t uid);
 
 // Returns what a record of kind `configure` has changed.
 std::vector<Setting> settings_in(const LogRecord& record);

@@ -1,0 +1,92 @@
+// The reads of a Book that involve the leader, and how far a plain read may lag behind it.
+#include "api/forward/book_reads.h"
+
+#include "api/forward/caller.h"
+#include "book/ids/age.h"
+
+namespace casbook {
+
+namespace {
+
+// Runs one call with a caller that no other thread uses meanwhile.
+template <class Submit>
+api::CallPtr ask_leader(BookAccess::Impl& book, Submit submit) {
+  const std::shared_ptr<api::Caller> caller = book.borrow_caller();
+  api::CallPtr call = submit(*caller);
+  caller->await(book, *call);
+  book.return_caller(caller);
+  return call;
+}
+
+}  // namespace
+
+namespace api {
+
+Result<Position> await_leaders_position(BookAccess::Impl& book, int64_t deadline_ns) {
+  const auto submit = [&](Caller& caller) { return caller.submit_read(deadline_ns); };
+  auto position = ask_leader(book, submit)->outcome();
+  if (position || position.error().code != Code::outcome_unknown) return position;
+  return base::error_of(Code::wait_timeout, position.error().detail);
+}
+
+Result<LeaseStatus> ask_lease_status(BookAccess::Impl& book, std::string_view name,
+                                     Position token) {
+  const CallPtr call = ask_leader(book, [&](Caller& caller) {
+    return caller.submit(LeaseStatusCall{std::string(name), token},
+                         {deadline_after(kForwardTimeout)});
+  });
+  auto status = call->answer<LeaseStatus>();
+  if (!status && status.error().code == Code::outcome_unknown)
+    return base::error_of(Code::not_leader, status.error().detail);
+  if (!status || status->remaining == kNoEndRemaining || has_ended(status->state)) return status;
+  status->remaining =
+      std::max(status->remaining - call->age_of_answer(), std::chrono::nanoseconds(1));
+  return status;
+}
+
+// Relaxed: the daemon renews these words every 20 ms.
+std::optional<std::chrono::milliseconds> read_staleness(const Core& core) {
+  const arena::ForwardingLines& lines = core.mapping->forwarding();
+  const auto tolerated_ms = static_cast<int64_t>(lines.tolerated_lag_ms.load_relaxed());
+  if (!core.store.is_replicated() || tolerated_ms == 0) return std::nullopt;
+  auto current_ms = static_cast<int64_t>(lines.current_ms.load_relaxed());
+  // A book that was rebuilt without contact is at least as recent as its own date.
+  if (current_ms == 0) current_ms = book::Age(core.store, core.tables).date_ms();
+  if (current_ms <= 0) current_ms = static_cast<int64_t>(core.mapping->header().created_ms);
+  const int64_t lag_ms = base::wall_clock_ms() - current_ms;
+  if (lag_ms <= tolerated_ms) return std::nullopt;
+  return std::chrono::milliseconds(lag_ms);
+}
+
+}  // namespace api
+
+Result<Position> Book::confirm_read(std::chrono::milliseconds timeout) const {
+  const auto core = impl_->share();
+  if (!impl_->forwards(*core)) return Book(impl_).confirm_leading(timeout);
+  const int64_t deadline_ns = api::deadline_after(timeout);
+  if (core->attachment && api::check_leading(*core)) {
+    auto position = Book(impl_).confirm_leading(timeout);
+    if (position || position.error().code != Code::not_leader) return position;
+  }
+  return api::await_leaders_position(*impl_, deadline_ns);
+}
+
+std::optional<std::chrono::milliseconds> Book::staleness() const {
+  const auto core = impl_->view();
+  return core->is_forked() ? std::nullopt : api::read_staleness(*core);
+}
+
+std::shared_ptr<api::Caller> Book::Impl::borrow_caller() {
+  const std::lock_guard lock(mutex_);
+  if (idle_callers_.empty()) return std::make_shared<api::Caller>();
+  auto caller = std::move(idle_callers_.back());
+  idle_callers_.pop_back();
+  return caller;
+}
+
+void Book::Impl::return_caller(std::shared_ptr<api::Caller> caller) {
+  const std::lock_guard lock(mutex_);
+  idle_callers_.push_back(std::move(caller));
+}
+
+}  // namespace casbook

@@ -1,0 +1,118 @@
+#include "api/forward/call_runner.h"
+
+#include "api/book_impl.h"
+#include "base/probe.h"
+#include "log/log_reader.h"
+
+namespace casbook::api {
+
+using base::CallBatch;
+using base::CallHead;
+
+CallRunner::CallRunner(std::shared_ptr<Core> core, uint64_t term, StartThread start_thread,
+                       AnswerLate answer_late)
+    : core_(std::move(core)),
+      term_(term),
+      start_thread_(std::move(start_thread)),
+      answer_late_(std::move(answer_late)),
+      book_(BookAccess::pin(core_)) {}
+
+CallRunner::~CallRunner() {
+  for (Waiter& waiter : waiters_) waiter.stop.request_stop();
+  for (Waiter& waiter : waiters_) waiter.thread.join();
+}
+
+CallBatch CallRunner::run(CallBatch calls) {
+  CASBOOK_ASSERT(calls.term == term_);
+  waiters_.remove_if([](Waiter& waiter) {
+    if (waiter.has_ended.load_relaxed() == 0) return false;  // The join orders the rest.
+    waiter.thread.join();
+    return true;
+  });
+  if (!session_) session_ = book_.open_session();
+  CallBatch answers{.term = term_, .link = calls.link};
+  // [gate] A file leads in one term only, so a call of an earlier term never runs in a later one.
+  answers.has_lost_lead = core_->store.control().gate.load_acquire() >> 1 != term_;
+  const bool is_sound = base::take_call_frames(calls.frames, [&](const CallHead& head, auto body) {
+    if (head.kind == base::CallKind::cancel)
+      cancel(calls.link, head);
+    else if (!answers.has_lost_lead)
+      run_one(head, body, answers);
+  });
+  CASBOOK_ASSERT(is_sound && calls.frames.empty());
+  return answers;
+}
+
+void CallRunner::run_one(const CallHead& head, std::span<const std::byte> body,
+                         CallBatch& answers) {
+  base::fault_point(base::FaultPoint::forward_before_run);
+  answer_.clear();
+  auto call = session_ ? decode_call(body) : Result<AnyCall>(session_.error());
+  const CallEnd end = call ? run_call({*session_, head}, *call, answer_) : CallEnd::answered;
+  base::fault_point(base::FaultPoint::forward_after_run);
+  Result<void> refusal = call ? Result<void>() : call.error();
+  if (end == CallEnd::must_wait) refusal = begin_waiting(answers.link, head, std::move(*call));
+  if (!refusal) CallWriter{answer_}(refusal);
+  answers.has_lost_lead = end == CallEnd::lost_lead || (!refusal && is_shut(refusal.error()));
+  if (answers.has_lost_lead || answer_.empty()) return;
+  CallHead answer_head = head;
+  answer_head.elapsed_ms = 0;
+  if (end == CallEnd::committed) answer_head.flags = 0;
+  append_answer(answer_head, answer_, answers);
+}
+
+Result<void> CallRunner::begin_waiting(uint64_t link, const CallHead& head, AnyCall&& call) {
+  const auto no_room = [] {
+    return base::error_of(Code::backpressure,
+                          "too many callers of other hosts are waiting for leases. Give the book "
+                          "more sessions with casbook resize");
+  };
+  if (waiters_.size() >= core_->store.sessions() / 2) return no_room();
+  auto session = book_.open_session();
+  if (!session) return session.error().code == Code::sessions_full ? no_room() : session.error();
+  Waiter& waiter = waiters_.emplace_back(link, head, std::move(call), std::move(*session));
+  auto thread = start_thread_([this, &waiter] { wait(waiter); });
+  if (thread) {
+    waiter.thread = std::move(*thread);
+    return {};
+  }
+  waiters_.pop_back();
+  return base::error_of(Code::backpressure, thread.error().message());
+}
+
+void CallRunner::wait(Waiter& waiter) {
+  const int64_t begun_ns = base::monotonic_ns();
+  CallBatch answers{.term = term_, .link = waiter.link};
+  Bytes answer;
+  {
+    Session session = std::move(waiter.session);
+    const CallEnd end =
+        run_call({session, waiter.head, waiter.stop.get_token()}, waiter.call, answer);
+    answers.has_lost_lead = end == CallEnd::lost_lead;
+  }
+  CallHead head = waiter.head;
+  // The caller subtracts the rest of its own wait from the time that the lease has left.
+  const int64_t waited_ms = (base::monotonic_ns() - begun_ns) / base::kNsPerMs;
+  head.elapsed_ms = static_cast<uint32_t>(std::min<int64_t>(waited_ms, UINT32_MAX));
+  if (!answers.has_lost_lead) append_answer(head, answer, answers);
+  answer_late_(std::move(answers));
+  waiter.has_ended.store_relaxed(1);
+}
+
+void CallRunner::cancel(uint64_t link, const CallHead& head) {
+  for (Waiter& waiter : waiters_)
+    if (waiter.link == link &&
+        (head.caller == base::kAllCallers || head.caller == waiter.head.caller) &&
+        (head.number == base::kAllCalls || head.number == waiter.head.number))
+      waiter.stop.request_stop();
+}
+
+// Whatever the call has seen or done stands at or before the end of the log as read here.
+void CallRunner::append_answer(CallHead head, std::span<const std::byte> body,
+                               CallBatch& answers) const {
+  head.kind = base::CallKind::answer;
+  head.position = log::last_position(core_->store).value;
+  base::append_call_frame(answers.frames, head, body);
+}
+
+}  // namespace casbook::api

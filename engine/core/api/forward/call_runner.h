@@ -1,0 +1,67 @@
+// The leader's side of forwarding, in one file of the book and one term: runs the calls of a link
+// in their order.
+//
+// A call that has to wait for a lease gets a thread and a session of its own, and so stands in the
+// same line as the waiters of this host. Such calls take at most half of the book's sessions.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <thread>
+
+#include "api/core.h"
+#include "api/forward/run_call.h"
+
+namespace casbook::api {
+
+// One thread at a time.
+class CallRunner {
+ public:
+  using StartThread = std::function<Result<std::thread>(std::function<void()> body)>;
+  // Called in a waiter's thread with its answer.
+  using AnswerLate = std::function<void(base::CallBatch&& answers)>;
+
+  CallRunner(std::shared_ptr<Core> core, uint64_t term, StartThread start_thread,
+             AnswerLate answer_late);
+  // Cancels the waiters, and waits for their threads.
+  ~CallRunner();
+  CallRunner(const CallRunner&) = delete;
+  CallRunner& operator=(const CallRunner&) = delete;
+
+  uint64_t term() const { return term_; }
+  // Returns the answers to those calls that do not wait. Precondition: they are of this term.
+  base::CallBatch run(base::CallBatch calls);
+
+ private:
+  struct Waiter {
+    Waiter(uint64_t of_link, const base::CallHead& its_head, AnyCall&& its_call, Session&& own)
+        : link(of_link), head(its_head), call(std::move(its_call)), session(std::move(own)) {}
+
+    const uint64_t link;
+    const base::CallHead head;
+    const AnyCall call;
+    Session session;
+    std::stop_source stop{};
+    base::AtomicU64 has_ended{};
+    std::thread thread{};
+  };
+
+  void run_one(const base::CallHead& head, std::span<const std::byte> body,
+               base::CallBatch& answers);
+  Result<void> begin_waiting(uint64_t link, const base::CallHead& head, AnyCall&& call);
+  void wait(Waiter& waiter);
+  void cancel(uint64_t link, const base::CallHead& head);
+  void append_answer(base::CallHead head, std::span<const std::byte> body,
+                     base::CallBatch& answers) const;
+
+  const std::shared_ptr<Core> core_;
+  const uint64_t term_;
+  const StartThread start_thread_;
+  const AnswerLate answer_late_;
+  Book book_;
+  Result<Session> session_ = Code::sessions_full;
+  std::list<Waiter> waiters_;
+  Bytes answer_;
+};
+
+}  // namespace casbook::api

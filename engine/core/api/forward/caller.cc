@@ -1,0 +1,267 @@
+#include "api/forward/caller.h"
+
+#include <algorithm>
+
+#include <poll.h>
+
+#include "api/refusal.h"
+#include "base/probe.h"
+#include "log/terms.h"
+
+namespace casbook::api {
+
+namespace {
+
+using base::CallHead;
+using base::CallKind;
+using base::kNsPerMs;
+
+constexpr int64_t kCallerPauseNsMax = 10 * kNsPerMs;
+
+// Returns why this host's book will never show an answer.
+std::optional<Error> find_dead_end(const Core& core) {
+  if (core.is_lost()) return Error{Code::book_moved};
+  if (core.has_diverged()) return diverged(core);
+  if (role_of(core) == arena::ReplicaRole::quarantined) return Error{Code::quarantined};
+  return std::nullopt;
+}
+
+Result<void> expect_known_leader(const Core& core) {
+  if (auto served = check_level(core, Level::durable); !served) return served;
+  const arena::ReplicationLines& lines = core.store.replication();
+  const uint64_t leader = lines.leader.load_relaxed();  // A stale value costs one attempt.
+  if (leader == lines.node.load_relaxed()) return check_leading(core);
+  if (leader == 0) return not_leader(core);
+  if (core.mapping->forwarding().is_leader_older.load_relaxed() == 0) return {};
+  Error refusal = not_leader(core);
+  refusal.detail += ", and its release cannot carry out the calls of other hosts";
+  return refusal;
+}
+
+}  // namespace
+
+int64_t deadline_after(std::chrono::milliseconds wait) {
+  const auto bounded = std::clamp(wait, std::chrono::milliseconds(0), kLeaseTtlMax);
+  return base::monotonic_ns() + std::chrono::nanoseconds(bounded).count();
+}
+
+ForwardedCall::ForwardedCall(Bytes body, const CallOptions& options)
+    : body_(std::move(body)), options_(options), begun_ns_(base::monotonic_ns()) {}
+
+Result<Position> ForwardedCall::outcome() const {
+  CASBOOK_ASSERT(is_done());
+  return failure_ ? Result<Position>(*failure_) : position_;
+}
+
+std::chrono::nanoseconds ForwardedCall::age_of_answer() const {
+  return std::chrono::nanoseconds(std::max<int64_t>(base::monotonic_ns() - sent_ns_, 0));
+}
+
+void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> answers) {
+  auto all = call.answer<PayCall::Answer>();
+  if (all && all->size() != answers.size())
+    all = base::error_of(Code::outcome_unknown, "the leader's answer is incomplete");
+  if (all)
+    std::ranges::move(*all, answers.begin());
+  else
+    std::ranges::fill(answers, all.error());
+}
+
+CallPtr Caller::enqueue(Bytes body, const CallOptions& options) {
+  auto call = std::make_shared<ForwardedCall>(std::move(body), options);
+  if (call->body_.size() > base::kCallBodyBytesMax)
+    give_up(*call, base::bad_argument("a forwarded call: expected at most 256KiB of arguments"));
+  else
+    calls_.push_back(call);
+  return call;
+}
+
+CallPtr Caller::submit(const AnyCall& call, const CallOptions& options) {
+  return enqueue(encode_call(call), options);
+}
+
+CallPtr Caller::submit_read(int64_t deadline_ns) {
+  return enqueue({}, {.deadline_ns = deadline_ns, .needs_confirmation = true});
+}
+
+void Caller::cancel(ForwardedCall& call) {
+  if (call.state_ == State::unsent) return give_up(call, {Code::wait_cancelled});
+  if (call.state_ == State::sent)
+    base::append_call_frame(out_, {.number = call.number_, .kind = CallKind::cancel});
+  call.options_.deadline_ns = std::min(call.options_.deadline_ns, deadline_after(kForwardTimeout));
+}
+
+void Caller::advance(const Core* core) {
+  if (!sent_.empty()) exchange();
+  const int64_t now_ns = base::monotonic_ns();
+  const std::optional<Error> dead_end = core ? find_dead_end(*core) : std::nullopt;
+  for (const CallPtr& call : calls_) {
+    if (call->state_ == State::answered && core && !dead_end) judge(*core, *call);
+    if (!call->is_done() && (dead_end || now_ns >= call->options_.deadline_ns))
+      give_up(*call, dead_end.value_or(obstacle_));
+  }
+  std::erase_if(calls_, [](const CallPtr& call) { return call->is_done(); });
+  if (core) send_unsent(*core, now_ns);
+  if (!out_.empty()) exchange();
+}
+
+void Caller::exchange() {
+  const bool is_open = line_->exchange(out_, in_);
+  const bool is_sound =
+      base::take_call_frames(in_, [this](const auto& head, auto body) { take_answer(head, body); });
+  if (!is_open || !is_sound) lose_line();
+}
+
+void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) {
+  const auto found = std::ranges::lower_bound(sent_, head.number, {},
+                                              [](const CallPtr& call) { return call->number_; });
+  if (found == sent_.end() || (*found)->number_ != head.number) return;
+  const CallPtr call = std::move(*found);
+  sent_.erase(found);
+  cost_ -= base::cost_of_call(call->body_.size());
+  retry_pause_ns_ = 0;
+  if (call->is_done()) return;
+  if (head.kind != CallKind::answer) {
+    call->state_ = State::unsent;
+    return give_up(*call, base::error_of(Code::backpressure,
+                                         "too many calls of this host are waiting for the leader"));
+  }
+  call->state_ = State::answered;
+  call->position_ = {head.position};
+  call->sent_ns_ += int64_t{head.elapsed_ms} * kNsPerMs;
+  call->answer_.assign(body.begin(), body.end());
+}
+
+void Caller::lose_line() {
+  line_->close();
+  is_line_open_ = false;
+  out_.clear();
+  in_.clear();
+  cost_ = 0;
+  for (const CallPtr& call : std::exchange(sent_, {})) {
+    if (call->is_done()) continue;
+    call->options_.may_have_run = true;
+    put_back(*call);
+  }
+  retry_pause_ns_ = std::clamp(2 * retry_pause_ns_, kNsPerMs / 2, kCallerPauseNsMax);
+  next_attempt_ns_ = base::monotonic_ns() + retry_pause_ns_;
+}
+
+void Caller::put_back(ForwardedCall& call) {
+  call.state_ = State::unsent;
+  is_restarting_ = true;
+}
+
+// The order is that of wait(): what was reached while the position was held, was reached by it.
+void Caller::judge(const Core& core, ForwardedCall& call) {
+  const bool is_reached = call.position_.lsn() <= log::durable_position(core.store).lsn() ||
+                          base::mutated(base::Mutant::forward_answer_unsettled);
+  const log::Standing standing = base::mutated(base::Mutant::forward_undone_kept)
+                                     ? log::Standing::held
+                                     : log::standing_of(core.store, call.position_);
+  if (standing == log::Standing::held) {
+    if (is_reached) call.state_ = State::done;
+    return;
+  }
+  // The call's own commit may lie before the part that was undone.
+  call.options_.may_have_run = true;
+  put_back(call);
+}
+
+void Caller::give_up(ForwardedCall& call, const Error& reason) {
+  const bool is_in_doubt = call.state_ != State::unsent || call.options_.may_have_run;
+  if (call.state_ == State::sent) cancel(call);
+  if (!is_in_doubt) {
+    call.failure_ = reason;
+  } else {
+    const std::string detail = call.state_ == State::unsent ? reason.message()
+                               : call.state_ == State::sent
+                                   ? "the leader did not answer in time"
+                                   : "this host did not receive the leader's commit in time";
+    call.failure_ = base::error_of(Code::outcome_unknown, detail);
+  }
+  call.state_ = State::done;
+}
+
+Result<void> Caller::open_line(const Core& core) {
+  if (auto known = expect_known_leader(core); !known) return known;
+  // The daemon may have closed a line that was idle, and no call is in doubt because of that.
+  if (is_line_open_ && sent_.empty()) exchange();
+  if (is_line_open_) return {};
+  if (auto opened = line_->open(core); !opened) return opened;
+  is_line_open_ = true;
+  ++lines_opened_;
+  return {};
+}
+
+void Caller::send_unsent(const Core& core, int64_t now_ns) {
+  const auto is_unsent = [](const CallPtr& call) { return call->state_ == State::unsent; };
+  auto next = std::ranges::find_if(calls_, is_unsent);
+  if (next == calls_.end() || now_ns < next_attempt_ns_) return;
+  if (is_restarting_ && !std::ranges::all_of(calls_, is_unsent)) return;
+  if (const auto opened = open_line(core); !opened) {
+    obstacle_ = opened.error();
+    next_attempt_ns_ = now_ns + 2 * kNsPerMs;
+    return;
+  }
+  is_restarting_ = false;
+  obstacle_ = base::error_of(Code::backpressure, "earlier calls are still waiting for the leader");
+  for (; next != calls_.end() && cost_ < base::kCallerCostMax; ++next) {
+    send(**next, now_ns);
+    sent_.push_back(*next);
+  }
+}
+
+void Caller::send(ForwardedCall& call, int64_t now_ns) {
+  CASBOOK_ASSERT(call.state_ == State::unsent);
+  call.state_ = State::sent;
+  call.number_ = ++last_number_;
+  call.sent_ns_ = now_ns;
+  cost_ += base::cost_of_call(call.body_.size());
+  const int64_t elapsed_ms =
+      std::clamp<int64_t>((now_ns - call.begun_ns_) / kNsPerMs, 0, INT32_MAX);
+  CallHead head{.number = call.number_, .elapsed_ms = static_cast<uint32_t>(elapsed_ms)};
+  if (call.options_.needs_confirmation) head.flags |= base::kCallNeedsConfirmation;
+  if (call.options_.may_have_run) head.flags |= base::kCallMayHaveRun;
+  base::append_call_frame(out_, head, call.body_);
+}
+
+std::optional<Position> Caller::awaited_position() const {
+  const auto first =
+      std::ranges::find(calls_, State::answered, [](const CallPtr& call) { return call->state_; });
+  return first == calls_.end() ? std::nullopt : std::optional((*first)->position_);
+}
+
+int64_t Caller::pause_ns() const {
+  const bool has_more =
+      !out_.empty() || (!calls_.empty() && calls_.back()->state_ == State::unsent);
+  return has_more ? kNsPerMs : kCallerPauseNsMax;
+}
+
+void Caller::sleep(const Core& core) const {
+  const auto pause = std::chrono::milliseconds(pause_ns() / kNsPerMs);
+  const std::optional<Position> position = sent_.empty() ? awaited_position() : std::nullopt;
+  // That wait ends at once in a file to which nothing more is applied.
+  if (position && !is_over(core) && check_journal(core))
+    return (void)wait(core, *position, Level::durable, pause);
+  const auto events = static_cast<short>(out_.empty() ? POLLIN : POLLIN | POLLOUT);
+  pollfd line{sent_.empty() ? -1 : descriptor(), events, 0};
+  poll(&line, 1, static_cast<int>(pause.count()));
+}
+
+void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_token& stop) {
+  uint64_t cancelled_number = UINT64_MAX;
+  // Bounded by the call's deadline.
+  while (!call.is_done()) {
+    if (stop.stop_requested() &&
+        (call.state_ == State::unsent || cancelled_number != call.number_)) {
+      cancelled_number = call.number_;
+      cancel(call);
+    }
+    const auto core = book.share();
+    advance(core.get());
+    if (!call.is_done()) sleep(*core);
+  }
+}
+
+}  // namespace casbook::api

@@ -1,0 +1,123 @@
+// Brings calls to the leader, and sends them again until this host's book has their outcome.
+//
+//   unsent --> sent --answer--> answered --this host has applied its position--> done
+//      ^--------'------------------'  the line was closed, or the position was undone
+//
+// Calls run in the order in which they were submitted, also when they are sent again. Only await()
+// blocks. One thread at a time.
+#pragma once
+
+#include <deque>
+#include <stop_token>
+
+#include "api/book_impl.h"
+#include "api/forward/calls.h"
+#include "api/forward/daemon_line.h"
+
+namespace casbook::api {
+
+// How long a call that has no timeout of its own waits for the leader.
+constexpr std::chrono::milliseconds kForwardTimeout{5000};
+
+// Returns the time on the monotonic clock. A wait of more than 100 years counts as that.
+int64_t deadline_after(std::chrono::milliseconds wait);
+
+struct CallOptions {
+  int64_t deadline_ns = 0;
+  bool needs_confirmation = false;  // it reads, so the answer of a deposed leader would be stale
+  bool may_have_run = false;        // an attempt on this host has an unknown outcome
+};
+
+class ForwardedCall {
+ public:
+  ForwardedCall(Bytes body, const CallOptions& options);
+
+  bool is_done() const { return state_ == State::done; }
+  // The functions below require is_done(). This one returns the position that the answer shows.
+  // Errors: outcome_unknown; or, if nothing was done, not_leader, backpressure, level_unavailable,
+  // quarantined, no_permission and wait_cancelled.
+  Result<Position> outcome() const;
+  template <class Answer>
+  Result<Answer> answer() const {
+    const auto reached = outcome();
+    return reached ? decode_answer<Answer>(answer_) : Result<Answer>(reached.error());
+  }
+  // Returns an upper bound on the time since the leader made the answer.
+  std::chrono::nanoseconds age_of_answer() const;
+
+ private:
+  friend class Caller;
+  enum class State { unsent, sent, answered, done };
+
+  const Bytes body_;
+  CallOptions options_;
+  const int64_t begun_ns_;
+  State state_ = State::unsent;
+  uint64_t number_ = 0;  // of the last attempt
+  int64_t sent_ns_ = 0;  // plus the time that the leader waited for a lease
+  Position position_;
+  Bytes answer_;
+  std::optional<Error> failure_;
+};
+using CallPtr = std::shared_ptr<ForwardedCall>;
+
+// Fills in one answer for each payment of a PayCall that is done.
+void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> answers);
+
+class Caller {
+ public:
+  explicit Caller(std::unique_ptr<DaemonLine> line = make_socket_line()) : line_(std::move(line)) {}
+
+  // The next advance() sends it.
+  CallPtr submit(const AnyCall& call, const CallOptions& options);
+  // Submits a call that only asks for a position which a majority confirms as the latest.
+  CallPtr submit_read(int64_t deadline_ns);
+  // Ends the call's wait for a lease. If the lease was granted before that, the call still has it.
+  void cancel(ForwardedCall& call);
+
+  // Sends, receives, and judges the answers by `core`, which is the book's present file. It is
+  // null while the book is between two files.
+  void advance(const Core* core);
+  // Advances until the call is done. `stop` cancels it.
+  void await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_token& stop = {});
+
+  // For an event loop, which advances when the descriptor is readable, when this host has applied
+  // awaited_position(), and in any case after pause_ns().
+  bool is_idle() const { return calls_.empty(); }
+  bool awaits_answers() const { return !is_idle() && !sent_.empty(); }
+  int descriptor() const { return line_->descriptor(); }
+  uint64_t lines_opened() const { return lines_opened_; }
+  std::optional<Position> awaited_position() const;
+  int64_t pause_ns() const;
+
+ private:
+  using State = ForwardedCall::State;
+
+  CallPtr enqueue(Bytes body, const CallOptions& options);
+  void exchange();
+  void take_answer(const base::CallHead& head, std::span<const std::byte> body);
+  void lose_line();
+  void put_back(ForwardedCall& call);
+  void judge(const Core& core, ForwardedCall& call);
+  void give_up(ForwardedCall& call, const Error& reason);
+  Result<void> open_line(const Core& core);
+  void send_unsent(const Core& core, int64_t now_ns);
+  void send(ForwardedCall& call, int64_t now_ns);
+  void sleep(const Core& core) const;
+
+  const std::unique_ptr<DaemonLine> line_;
+  bool is_line_open_ = false;
+  uint64_t lines_opened_ = 0;
+  Bytes out_, in_;
+  std::deque<CallPtr> calls_;  // that are not done
+  std::deque<CallPtr> sent_;   // and not answered, by number. Some may have been given up
+  uint64_t last_number_ = 0;
+  uint32_t cost_ = 0;  // of sent_
+  // A call was put back. Nothing is sent until all other calls are done or put back too.
+  bool is_restarting_ = false;
+  int64_t next_attempt_ns_ = 0;
+  int64_t retry_pause_ns_ = 0;
+  Error obstacle_{Code::not_leader};  // why the unsent calls are not sent
+};
+
+}  // namespace casbook::api

@@ -1,0 +1,256 @@
+#include "api/forward/run_call.h"
+
+#include <algorithm>
+
+#include "api/session_commit.h"
+#include "base/probe.h"
+#include "book/accounts/settings.h"
+#include "lease/step.h"
+
+namespace casbook::api {
+
+namespace {
+
+// Never leaves this file.
+constexpr Code kCallMustWait{};
+
+bool is_same_lease_view(const LeaseView& one, const LeaseView& other) {
+  return one.version == other.version && one.held == other.held && one.awaited == other.awaited;
+}
+
+Error unknown_after_failover() {
+  return base::error_of(Code::outcome_unknown,
+                        "the leader changed, and the call cannot be repeated safely");
+}
+
+// Returns whether a result reports nothing but commits of the call itself. A deposed leader's
+// commit reaches no majority, so such a result needs no confirmation round.
+bool is_own_commit(const Error& error) { return error.recorded && !error.replayed; }
+bool is_own_commit(const Receipt& receipt) { return !receipt.replayed; }
+bool is_own_commit(const auto& /*any other answer*/) { return false; }
+template <class T>
+bool is_own_commit(const Result<T>& result);
+
+template <class T>
+bool is_own_commit(const std::vector<T>& answers) {
+  return std::ranges::all_of(answers, [](const T& answer) { return is_own_commit(answer); });
+}
+
+template <class T>
+bool is_own_commit(const Result<T>& result) {
+  if constexpr (std::is_void_v<T>)
+    return false;
+  else
+    return result ? is_own_commit(*result) : is_own_commit(result.error());
+}
+
+// One function for each kind of call.
+class CallExecution {
+ public:
+  explicit CallExecution(const CallContext& context)
+      : context_(context), session_(context.session), impl_(SessionAccess::impl_of(session_)) {
+    impl_.holder = arena::HolderName{};  // The previous call may have been another caller's.
+  }
+
+  Result<PayCall::Answer> operator()(const PayCall& call) {
+    const auto payments = call.payments.items;
+    if (payments.size() > kPayCallPaymentsMax)
+      return base::bad_argument("payments: expected at most 256 in one forwarded call");
+    PayCall::Answer answers(payments.size(), Receipt{});
+    if (call.keeps_order)
+      pay_in_order(payments, answers);
+    else
+      session_.pay_batch(payments, answers);
+    for (const Result<Receipt>& answer : answers)
+      if (!answer && is_shut(answer.error())) return answer.error();
+    return answers;
+  }
+
+  Result<CompoundCall::Answer> operator()(const CompoundCall& call) {
+    const auto payments = call.payments.items;
+    if (call.kind == PaymentKind::payment) return session_.pay_linked(payments);
+    Result<Receipt> receipt = base::error_of(Code::damaged, "a forwarded payment is malformed");
+    if (payments.size() != 1) return receipt.error();
+    if (call.kind == PaymentKind::hold) receipt = session_.hold(payments[0], call.ttl);
+    if (call.kind == PaymentKind::capture) receipt = session_.capture(call.related, payments[0]);
+    // The caller searches the history on its own host.
+    if (call.kind == PaymentKind::refund && call.refund)
+      receipt = session_.refund(*call.refund, payments[0], {.timeout = {}});
+    return receipt ? Result(CompoundCall::Answer{*receipt}) : receipt.error();
+  }
+
+  auto operator()(const VoidCall& call) { return session_.void_hold(call.hold); }
+  auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
+  auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
+  auto operator()(const CloseAccountCall& call) { return session_.close_account(call.account); }
+  auto operator()(const PermitsCall& call) { return session_.set_permits(call.name, call.permits); }
+  auto operator()(const OpenLedgerCall& call) {
+    return session_.open_ledger(call.name, call.scale);
+  }
+  auto operator()(const OpenAccountCall& call) {
+    return session_.open_account(call.id, call.options);
+  }
+  auto operator()(const ChangeAccountCall& call) {
+    return session_.change_account(call.account, call.change);
+  }
+  auto operator()(const ReleaseCall& call) {
+    return session_.release(call.lease, call.operation_id);
+  }
+  auto operator()(const RenewCall& call) {
+    return call.may_shorten ? session_.set_ttl(call.lease, call.ttl)
+                            : session_.renew(call.lease, call.ttl);
+  }
+  auto operator()(const LeaseStatusCall& call) {
+    return SessionAccess::book_of(session_).lease_status(call.name, call.token);
+  }
+
+  Result<Position> operator()(const ConfigureCall& call) {
+    impl_.acting_uid = call.uid;
+    auto position = session_.configure(call.changes, {}, call.expected);
+    if (position || position.error().code != Code::settings_changed || !may_have_run())
+      return position;
+    const auto settings = book::read_settings(impl_.place->core->store);
+    const auto is_in_force = [&](const SettingChange& change) {
+      return settings->find(change.key) == change.value;
+    };
+    return settings && std::ranges::all_of(call.changes, is_in_force) ? settings->position
+                                                                      : position;
+  }
+
+  Result<AcquireCall::Answer> operator()(const AcquireCall& call) {
+    using std::chrono::milliseconds;
+    AcquireOptions options = call.options;
+    const bool waits = options.wait.count() > 0;
+    const milliseconds left =
+        waits ? options.wait - milliseconds(context_.head.elapsed_ms) : milliseconds(0);
+    options.wait = context_.may_wait ? std::max(left, milliseconds(1)) : milliseconds(0);
+    options.stop = context_.may_wait.value_or(std::stop_token());
+    if (may_have_run() && base::mutated(base::Mutant::forward_resend_anew))
+      options.operation_id = 0;
+    impl_.holder = call.holder;
+    auto grants = acquire(call, options);
+    const bool is_held = !grants && grants.error().code == Code::lease_held;
+    return is_held && waits && !context_.may_wait ? kCallMustWait : grants;
+  }
+
+  Result<void> operator()(const FreeCall& call) {
+    return impl_.commit([&](SessionAccess::Impl::Place& at) {
+      return at.leases.free_abandoned(at.writer, at.locate(call.lease));
+    });
+  }
+
+  // The first attempt would have ended the token.
+  Result<Grant> operator()(const DowngradeCall& call) {
+    impl_.holder = call.holder;
+    auto grant = session_.downgrade(call.lease, call.permits);
+    const Code code = grant ? Code{} : grant.error().code;
+    const bool has_ended = code == Code::lease_missing || code == Code::lease_superseded;
+    return has_ended && may_have_run() ? unknown_after_failover() : grant;
+  }
+
+  // Without a token, a second attempt could take the lease from its next holder.
+  Result<Revoked> operator()(const RevokeCall& call) {
+    if (may_have_run() && !call.options.token) return unknown_after_failover();
+    if (!call.evicts) return session_.request_release(call.name, call.options);
+    if (!context_.may_wait && call.options.grace.count() > 0) return kCallMustWait;
+    RevokeOptions options = call.options;
+    options.stop = context_.may_wait.value_or(std::stop_token());
+    return session_.revoke(call.name, options);
+  }
+
+  Result<LeaseStepCall::Answer> operator()(const LeaseStepCall& call) {
+    LeaseStepCall::Answer answer;
+    bool is_applied = false;
+    const auto position = session_.change_leases([&](LeaseStep& any_step) -> Result<void> {
+      auto& step = static_cast<lease::Step&>(any_step);
+      answer = {};
+      is_applied = false;
+      if (auto read = read_again(step, call, answer.reads); !read) return read;
+      if (may_have_run()) answer.position = step.find_operation(call.operation_id);
+      if (answer.position) return {};
+      is_applied = std::ranges::equal(call.reads, answer.reads, is_same_lease_view, &StepRead::view,
+                                      &StepRead::view);
+      if (is_applied) write(step, call);
+      const bool is_in_doubt = !is_applied && may_have_run() && has_lost_holder(call, answer.reads);
+      return is_in_doubt ? unknown_after_failover() : Result<void>();
+    });
+    if (!position) return position.error();
+    if (is_applied) answer.position = *position;
+    if (answer.position) answer.reads.clear();
+    return answer;
+  }
+
+ private:
+  bool may_have_run() const { return (context_.head.flags & base::kCallMayHaveRun) != 0; }
+
+  void pay_in_order(std::span<const Payment> payments, PayCall::Answer& answers) {
+    bool is_held_up = false;
+    for (size_t i = 0; i < payments.size(); ++i) {
+      answers[i] = is_held_up ? answers[i - 1] : session_.pay(payments[i]);
+      is_held_up = !answers[i] &&
+                   (answers[i].error().code == Code::backpressure || is_shut(answers[i].error()));
+    }
+  }
+
+  Result<AcquireCall::Answer> acquire(const AcquireCall& call, const AcquireOptions& options) {
+    const std::vector<std::string_view> names(call.names.begin(), call.names.end());
+    if (call.is_all_or_none || names.size() != 1) return session_.wait_acquire_all(names, options);
+    const auto grant = session_.wait_acquire(names[0], options);
+    return grant ? Result(AcquireCall::Answer{*grant}) : grant.error();
+  }
+
+  static Result<void> read_again(lease::Step& step, const LeaseStepCall& call,
+                                 std::vector<StepRead>& reads) {
+    for (const StepRead& read : call.reads) {
+      const auto view = step.read(read.name);
+      if (!view) return view.error();
+      reads.push_back({read.name, *view, step.remaining_max(read.name)});
+    }
+    return {};
+  }
+
+  static void write(lease::Step& step, const LeaseStepCall& call) {
+    step.name_operation(call.operation_id);
+    for (const StepWrite& write : call.writes) {
+      if (write.kind == StepWrite::Kind::grant) step.grant(write.name, write.value, write.ttl);
+      if (write.kind == StepWrite::Kind::set_deadline) step.set_deadline(write.name, write.ttl);
+      if (write.kind == StepWrite::Kind::release) step.release(write.name);
+    }
+  }
+
+  // Returns whether a holder that the step would end has left. The first attempt may have ended
+  // it, and the work must then not run again on its successor.
+  static bool has_lost_holder(const LeaseStepCall& call, std::span<const StepRead> present) {
+    for (size_t i = 0; i < call.reads.size(); ++i) {
+      const StepRead& read = call.reads[i];
+      const auto ends_it = [&](const StepWrite& write) {
+        return write.name == read.name && write.kind != StepWrite::Kind::set_deadline;
+      };
+      if (read.view.held && read.view.lease.token != present[i].view.lease.token &&
+          std::ranges::any_of(call.writes, ends_it))
+        return true;
+    }
+    return false;
+  }
+
+  const CallContext& context_;
+  Session& session_;
+  SessionAccess::Impl& impl_;
+};
+
+}  // namespace
+
+CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer) {
+  return std::visit(
+      [&](const auto& one) {
+        using Answer = typename std::remove_cvref_t<decltype(one)>::Answer;
+        const Result<Answer> result = CallExecution(context)(one);
+        if (!result && result.error().code == kCallMustWait) return CallEnd::must_wait;
+        if (!result && is_shut(result.error())) return CallEnd::lost_lead;
+        CallWriter{answer}(result);
+        return is_own_commit(result) ? CallEnd::committed : CallEnd::answered;
+      },
+      call);
+}
+
+}  // namespace casbook::api

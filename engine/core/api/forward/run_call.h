@@ -1,0 +1,27 @@
+// Carries out one forwarded call in a session of the leader, at the level `memory`.
+#pragma once
+
+#include <stop_token>
+
+#include "api/forward/calls.h"
+
+namespace casbook::api {
+
+struct CallContext {
+  Session& session;  // of a book that is pinned to the leader's file
+  base::CallHead head;
+  // Only with this may the call wait for a lease. A stop request cancels the wait.
+  std::optional<std::stop_token> may_wait{};
+};
+
+enum class CallEnd {
+  answered,
+  committed,  // The answer shows only what the call itself has committed.
+  must_wait,  // Nothing was done. Run it again in a thread that may wait.
+  lost_lead,  // The book takes no commits. A batch may have been paid in part.
+};
+
+// Appends the encoded answer, if there is one.
+CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer);
+
+}  // namespace casbook::api

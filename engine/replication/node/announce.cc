@@ -26,6 +26,10 @@ void announce_role(const commit::Store& store, arena::ReplicaRole role) {
   lines_of(store).role.store_relaxed(static_cast<uint64_t>(role));
 }
 
+void announce_forwarding(const commit::Store& store, bool is_on) {
+  store.mapping().forwarding().is_on.store_relaxed(is_on ? 1 : 0);
+}
+
 // A reader takes the address for that of the node only where it sees the same node before and
 // after.
 void announce_leader(const commit::Store& store, const KnownLeader& leader) {

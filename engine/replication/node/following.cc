@@ -14,6 +14,9 @@ void Following::receive(Message&& message) {
   if (const auto* const append = std::get_if<AppendEntries>(&message)) {
     acknowledge(*append);
     report_applied();
+    note_commit(0);
+    note_if_current();
+    if (!awaited_commit_) awaited_commit_.emplace(append->commit, node_.now_ns);
   } else if (const auto* const question = std::get_if<Received>(&message)) {
     round_ = std::max(round_, question->round);
     send_received();
@@ -62,7 +65,21 @@ void Following::report_applied() {
   node_.send({leader_, Applied{term_, applied}});
 }
 
+void Following::note_commit(uint64_t index) {
+  announced_commit_ = std::max(announced_commit_, index);
+  node_.consensus.note_announced_commit(std::min(announced_commit_, matched_));
+}
+
+void Following::note_if_current() {
+  if (!awaited_commit_ || node_.standing.get() != Standing::following ||
+      node_.standing.applied_index() < awaited_commit_->first)
+    return;
+  current_ns_ = awaited_commit_->second;
+  awaited_commit_.reset();
+}
+
 void Following::tick() {
+  note_if_current();
   if (node_.consensus.synced_index() >= matched_) answer_due_ns_ = INT64_MAX;
   if (node_.now_ns >= answer_due_ns_) send_received();
 }

@@ -27,12 +27,13 @@ void Leadership::receive(uint64_t from, const Message& message) {
 
 int64_t Leadership::deadline_ns() const {
   const auto end_of_pause = followers_.laggards().find_end_of_pause(node_.now_ns);
-  return std::min(next_round_ns_, end_of_pause.value_or(next_round_ns_));
+  return std::min({next_round_ns_, end_of_pause.value_or(next_round_ns_), calls_.deadline_ns()});
 }
 
 void Leadership::tick() {
-  if (node_.now_ns >= next_round_ns_ || count_questions() > sent_.asked) begin_round();
+  if (node_.now_ns >= next_round_ns_ || is_round_wanted()) begin_round();
   followers_.bid_farewell(sent_.number);
+  calls_.tick();
 }
 
 // --- entries ---
@@ -40,7 +41,7 @@ void Leadership::tick() {
 Result<bool> Leadership::collect() {
   if (!node_.standing.is_open() || node_.standing.led_term() != term_) return false;
   request_sync_of_sent_entries();
-  if (count_questions() > sent_.asked) begin_round();
+  if (is_round_wanted()) begin_round();
   if (!may_take_entry()) return false;
   auto entry = std::make_shared<LogEntry>();
   const uint64_t next = node_.log.next_lsn();
@@ -49,7 +50,7 @@ Result<bool> Leadership::collect() {
   CASBOOK_ASSERT(entry->term == term_ && entry->first_lsn == next);
   entry->index = node_.log.last_index() + 1;
   // A payer that waits for nothing has waited for the collector instead.
-  if (const Waits waits = node_.book.waits(); waits != Waits::for_majority || is_alone())
+  if (const Waits waits = find_waits(); waits != Waits::for_majority || is_alone())
     request_sync(entry->index, waits);
   followers_.laggards().note_entry(entry->body.size(), node_.now_ns);
   if (auto done = node_.consensus.submit(std::move(entry), node_.now_ns); !done)
@@ -72,6 +73,14 @@ bool Leadership::may_take_entry() const {
          (end - next >= kRecordsWorthAnEntry || last - quorum_index() < kEntriesUnderWay);
 }
 
+// A forwarded call waits for the disk, because its host applies only what is committed.
+Waits Leadership::find_waits() const {
+  const Waits waits = node_.book.waits();
+  if (!calls_.awaits_commit()) return waits;
+  return waits == Waits::for_nothing || waits == Waits::for_disk ? Waits::for_disk
+                                                                 : Waits::for_both;
+}
+
 // Has all nodes write what they have up to there, and what is still to come of it.
 void Leadership::request_sync(uint64_t index, Waits waits) {
   sync_requested_ = index;
@@ -83,7 +92,7 @@ void Leadership::request_sync(uint64_t index, Waits waits) {
 void Leadership::request_sync_of_sent_entries() {
   const uint64_t last = node_.log.last_index();
   if (sync_requested_ >= last || node_.rules().commit_index() >= last) return;
-  const Waits waits = node_.book.waits();
+  const Waits waits = find_waits();
   if (waits != Waits::for_disk && waits != Waits::for_both) return;
   request_sync(last, waits);
   node_.transport->flush(node_.now_ns);
@@ -114,6 +123,7 @@ uint64_t Leadership::count_questions() const {
 
 void Leadership::begin_round() {
   sent_ = {sent_.number + 1, count_questions(), node_.now_ns};
+  calls_.note_round_begun(sent_.number);
   rounds_.push_back(sent_);
   if (rounds_.size() > kRoundsKept) rounds_.pop_front();
   next_round_ns_ = node_.now_ns + node_.heartbeat_ns();
@@ -143,6 +153,7 @@ void Leadership::publish_lead() {
   const int64_t timeout = node_.election_timeout_ns();
   node_.book.tell_leading_until(proven_.sent_ns + timeout - timeout / 8);
   node_.book.tell_confirmed(proven_.asked);
+  calls_.note_round_proven(proven_.number);
 }
 
 void Leadership::stop_payments() {

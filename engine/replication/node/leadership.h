@@ -3,6 +3,7 @@
 // the one that ends the lead; so nothing of one term is counted in another.
 #pragma once
 
+#include "node/call_server.h"
 #include "node/digest_judge.h"
 #include "node/followers.h"
 
@@ -14,11 +15,16 @@ class Leadership {
       : node_(node),
         term_(node.rules().term()),
         followers_(node),
+        calls_(node, term_),
         judge_(term_, node.options.digest_bytes_per_second) {}
 
   uint64_t term() const { return term_; }
   Followers& followers() { return followers_; }
   const Followers& followers() const { return followers_; }
+  CallServer& calls() { return calls_; }
+  const CallServer& calls() const { return calls_; }
+  // Returns when a majority last confirmed this leader; 0: it never did.
+  int64_t current_ns() const { return proven_.sent_ns; }
 
   // Takes a message of this term, behind the Rules where it is one of theirs.
   void receive(uint64_t from, const Message& message);
@@ -52,9 +58,11 @@ class Leadership {
   bool is_alone() const { return node_.rules().configuration().voters() == 1; }
   journal::BodyForm choose_form() const;
   bool may_take_entry() const;
+  Waits find_waits() const;
   void request_sync(uint64_t index, Waits waits);
   void request_sync_of_sent_entries();
   uint64_t count_questions() const;
+  bool is_round_wanted() const { return count_questions() > sent_.asked || calls_.wants_round(); }
   void begin_round();
   void note_rounds();
   void judge(uint64_t from, const DigestAnswer& answer);
@@ -62,6 +70,7 @@ class Leadership {
   NodeParts& node_;
   const uint64_t term_;
   Followers followers_;
+  CallServer calls_;
   DigestJudge judge_;
   uint64_t sync_requested_ = 0;  // up to this index
   Round sent_, proven_;          // the last one; the last one that a majority answered

@@ -70,6 +70,7 @@ Result<void> Node::tick(int64_t now_ns) {
   if (leadership_) leadership_->tick();
   if (following_) following_->tick();
   history_.tick();
+  tend_preferred_leader();
   note_progress_of_disk();
   forgive_removed();
   if (auto done = tend_members(); !done) return done;
@@ -82,7 +83,7 @@ int64_t Node::deadline_ns() const {
   if (!parts_.membership.is_idle()) deadline = std::min(deadline, parts_.now_ns + kNsPerMs);
   if (leadership_) deadline = std::min(deadline, leadership_->deadline_ns());
   if (following_) deadline = std::min(deadline, following_->deadline_ns());
-  return std::min(deadline, parts_.consensus.deadline_ns());
+  return std::min({deadline, relay_.deadline_ns(), parts_.consensus.deadline_ns()});
 }
 
 Result<bool> Node::collect(int64_t now_ns) {
@@ -136,6 +137,10 @@ Result<void> Node::deliver_inbox() {
 }
 
 Result<void> Node::deliver(uint64_t from, Message&& message) {
+  if (const auto* const frame = std::get_if<CallData>(&message)) {
+    deliver_call_data(from, *frame);
+    return settle();
+  }
   if (const auto* const notice = std::get_if<DiskNotice>(&message)) history_.note(from, *notice);
   if (const auto* const answer = std::get_if<HistoryAnswer>(&message)) {
     auto held = history_.judge(from, *answer);
@@ -148,6 +153,9 @@ Result<void> Node::deliver(uint64_t from, Message&& message) {
   if (leadership_ && leadership_->term() == term) {
     if (const auto* const question = std::get_if<HistoryQuestion>(&message))
       history_.answer(from, *question);
+    if (std::holds_alternative<LeadWanted>(message))
+      if (const auto transfer = preferred_.judge_request(from))
+        (void)parts_.membership.ask(*transfer, membership_view());
     leadership_->receive(from, message);
   } else if (following_ && following_->is_of(from, term)) {
     following_->receive(std::move(message));
@@ -188,7 +196,11 @@ Result<void> Node::settle() {
   for (raft::OutgoingRpc& rpc : parts_.consensus.take_messages())
     messages.push_back(transport::to_outgoing(std::move(rpc)));
   if (leadership_) leadership_->complete(messages);
+  exchange_calls(messages);
   if (!messages.empty()) parts_.transport->send(messages, parts_.now_ns);
+  if (following_) current_ns_ = std::max(current_ns_, following_->current_ns());
+  if (leadership_ && standing() == Standing::leading)
+    current_ns_ = std::max(current_ns_, leadership_->current_ns());
   parts_.standing.publish_leader(leader());
   parts_.standing.publish_reached(leadership_ ? leadership_->quorum_index() : 0);
   parts_.consensus.set_may_lead(wants_to_lead() && standing() != Standing::sealed);
@@ -225,6 +237,12 @@ void Node::change_role() {
 bool Node::wants_to_lead() const {
   return is_able_ && !parts_.runs.is_older() && !history_.is_refusing() &&
          (!book().quarantine() || base::mutated(base::Mutant::quarantined_stands));
+}
+
+void Node::tend_preferred_leader() {
+  const bool is_current = parts_.now_ns - current_ns_ < 2 * parts_.election_timeout_ns();
+  preferred_.tick_as_follower(following_ ? following_->leader() : 0,
+                              is_current && wants_to_lead() && standing() == Standing::following);
 }
 
 // --- disks ---

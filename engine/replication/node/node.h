@@ -11,9 +11,11 @@
 // cannot go on (its disk, consensus out of memory, the last term). PROTOCOL.md has the rules.
 #pragma once
 
+#include "node/call_relay.h"
 #include "node/following.h"
 #include "node/history_check.h"
 #include "node/leadership.h"
+#include "node/preferred_leader.h"
 #include "transport/peer_disks.h"
 
 namespace casbook::replicate {
@@ -63,6 +65,19 @@ class Node {
   // Notes that the book was found quarantined.
   Result<void> quarantine(int64_t now_ns);
 
+  // Forwarding (node_calls.cc). The first three are for the callers of this host.
+  Result<void> submit_calls(uint32_t caller, base::Bytes& frames, int64_t now_ns);
+  Result<void> forget_caller(uint32_t caller, int64_t now_ns);
+  CallerMails take_mail() { return relay_.take_mail(); }
+  // Returns whether a caller waits for the entry that next_task() would apply.
+  bool is_entry_awaited() const { return book().has_entry() && relay_.awaits_entries(); }
+  // The calls that the leader has to run, and their answers.
+  bool has_calls() const;
+  std::optional<base::CallBatch> take_calls();
+  Result<void> finish_calls(base::CallBatch answers, int64_t now_ns);
+  // Returns when the book last had all that the cluster had committed; 0: not in this run.
+  int64_t current_ns() const { return current_ns_; }
+
   // The log of the leader begins behind what this node has: a copy has to come from there.
   struct CatchUp {
     Server leader;
@@ -100,6 +115,9 @@ class Node {
   Result<void> deliver_inbox();
   Result<void> deliver(uint64_t from, Message&& message);
   Result<void> deliver_to_rules(uint64_t from, raft::Rpc&& rpc);
+  void deliver_call_data(uint64_t from, const CallData& frame);
+  void exchange_calls(std::vector<Outgoing>& messages);
+  void tend_preferred_leader();
   Result<void> settle();
   Result<void> end_event();
   void change_role();
@@ -116,6 +134,9 @@ class Node {
   std::optional<Leadership> leadership_;
   std::optional<Following> following_;
   HistoryCheck history_{parts_};
+  CallRelay relay_{parts_};
+  PreferredLeader preferred_{parts_};
+  int64_t current_ns_ = 0;
   std::vector<std::pair<uint64_t, Message>> inbox_;
   Counts counts_;
   bool is_able_ = true;

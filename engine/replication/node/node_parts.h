@@ -26,6 +26,7 @@ struct NodeOptions {
   LagLimits lag{};
   raft::WriteDelayLimits write{};
   uint64_t digest_bytes_per_second = 8ull << 20;  // of cells that are compared; 0: none are
+  uint64_t preferred_leader = 0;                  // 0: none
 };
 
 struct NodeParts {

@@ -18,6 +18,7 @@ using raft::Server;
 using raft::ServerRole;
 
 using transport::Applied;
+using transport::CallData;
 using transport::Digest;
 using transport::DigestAnswer;
 using transport::DigestBlock;
@@ -29,6 +30,7 @@ using transport::HistoryAnswer;
 using transport::HistoryQuestion;
 using transport::kDigestBlocksMax;
 using transport::kDigestBlockUnits;
+using transport::LeadWanted;
 using transport::Message;
 using transport::Outgoing;
 using transport::PlaceSums;

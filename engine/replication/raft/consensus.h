@@ -50,7 +50,14 @@ class Consensus {
   const Rules& rules() const { return *rules_; }
   uint64_t synced_index() const { return synced_; }
   // Returns the last entry that is both committed and synced here: the book may apply it.
-  uint64_t settled_index() const { return std::min(rules_->commit_index(), synced_); }
+  uint64_t settled_index() const {
+    return std::min(std::max(rules_->commit_index(), announced_commit_), synced_);
+  }
+  // Notes a commit that the leader has announced outside AppendEntries. Precondition: this log is
+  // known to equal the leader's up to `index`.
+  void note_announced_commit(uint64_t index) {
+    announced_commit_ = std::max(announced_commit_, index);
+  }
   // Encodes the file `configuration` for a copy of the journal; empty: there is none yet.
   std::vector<std::byte> encode_kept_configuration() const;
 
@@ -66,6 +73,7 @@ class Consensus {
   std::unique_ptr<Rules> rules_;
   WriteDelay write_delay_;
   uint64_t synced_ = 0;
+  uint64_t announced_commit_ = 0;
   journal::KeptConfiguration kept_;
   uint64_t kept_version_ = UINT64_MAX;
   std::vector<OutgoingRpc> messages_;

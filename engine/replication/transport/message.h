@@ -110,9 +110,28 @@ struct Applied {
   uint64_t index = 0;
 };
 
-using Message = std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow,
-                             Received, Offer, Digest, DigestAnswer, DigestVerdict, DiskWanted,
-                             HistoryQuestion, HistoryAnswer, DiskNotice, Applied>;
+// A piece of the bytes that carry forwarded calls or their answers (node/call_stream.h).
+struct CallData {
+  uint64_t term = 0;
+  uint64_t boot = 0, link = 0;  // the follower's run, and its number for the link
+  bool is_of_leader = false;
+  bool is_closed = false;  // by the leader, which runs no further call of this link
+  bool has_gap = false;    // the bytes at `received` were lost
+  uint64_t received = 0;   // bytes of the other direction
+  uint64_t commit = 0;     // the leader's commit index
+  uint64_t offset = 0;
+  std::vector<std::byte> bytes{};
+};
+
+// From the preferred leader, once it has been healthy and current for a while.
+struct LeadWanted {
+  uint64_t term = 0;
+};
+
+using Message =
+    std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow, Received, Offer,
+                 Digest, DigestAnswer, DigestVerdict, DiskWanted, HistoryQuestion, HistoryAnswer,
+                 DiskNotice, Applied, CallData, LeadWanted>;
 
 // Returns 0 for a message that is of no term.
 inline uint64_t term_of(const Message& message) {

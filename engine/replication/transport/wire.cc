@@ -89,6 +89,11 @@ void fields(auto& io, Is<DiskNotice> auto& f) {
   io(f.is_older, f.refused_leader, f.shared, f.last);
 }
 void fields(auto& io, Is<Applied> auto& f) { io(f.term, f.index); }
+void fields(auto& io, Is<CallData> auto& f) {
+  io(f.term, f.boot, f.link, f.is_of_leader, f.is_closed, f.has_gap, f.received, f.commit, f.offset,
+     f.bytes);
+}
+void fields(auto& io, Is<LeadWanted> auto& f) { io(f.term); }
 void fields(auto& io, Is<DatagramHeader> auto& f) {
   io(f.version, f.cipher, f.key, f.cluster, f.sender, f.destination, f.boot, f.seq);
 }
@@ -124,6 +129,7 @@ class Writer {
     if (into_ && !bytes.empty()) std::memcpy(into_ + bytes_, bytes.data(), bytes.size());
     bytes_ += static_cast<uint32_t>(bytes.size());
   }
+  void put(const std::vector<std::byte>& bytes) { put(std::span(bytes)); }
   void put(std::string_view text) { put(std::as_bytes(std::span(text))); }
   void put(const ProbeFrame& probe) {
     if (into_) std::memset(into_ + bytes_, 0, probe.padding);
@@ -172,6 +178,10 @@ class Reader {
     for (DigestBlock& block : blocks) get(block);
   }
   void get(std::span<const std::byte>& bytes) { bytes = std::exchange(left_, {}); }
+  void get(std::vector<std::byte>& bytes) {
+    bytes.assign(left_.begin(), left_.end());
+    left_ = {};
+  }
   void get(std::string_view& text) {
     text = {reinterpret_cast<const char*>(left_.data()), left_.size()}, left_ = {};
     is_good_ &= std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
@@ -246,6 +256,7 @@ bool is_sound(const DigestAnswer& frame) {
 bool is_sound(const IntroductionFrame& frame) {
   return !frame.address.empty() && frame.address.size() <= kIntroducedBytesMax;
 }
+bool is_sound(const CallData& frame) { return frame.link != 0 && frame.offset <= kIndexMax; }
 bool is_sound(const auto& /*any other frame*/) { return true; }
 
 template <size_t kIndex>

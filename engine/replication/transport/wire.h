@@ -156,11 +156,12 @@ using Frame =
     std::variant<DataFrame, ReferenceFrame, AppendResult, VoteRequest, VoteResult, TimeoutNow,
                  Received, NakFrame, HelloFrame, WelcomeFrame, PulseFrame, Offer, ProbeFrame,
                  ProbeSeenFrame, Digest, DigestAnswer, DigestVerdict, IntroductionFrame, DiskWanted,
-                 HistoryQuestion, HistoryAnswer, DiskNotice, Applied>;
+                 HistoryQuestion, HistoryAnswer, DiskNotice, Applied, CallData, LeadWanted>;
 
 // Before the fields of a frame: its kind, and how many bytes follow.
 constexpr uint32_t kFrameHeadBytes = 3;
 constexpr uint32_t kDataHeadBytes = kFrameHeadBytes + 37;
+constexpr uint32_t kCallDataHeadBytes = kFrameHeadBytes + 51;
 constexpr uint32_t kDigestHeadBytes = kFrameHeadBytes + 65, kDigestBlockBytes = 24;
 
 uint32_t encoded_bytes(const Frame& frame);

@@ -1,0 +1,98 @@
+#include "node/call_relay.h"
+
+#include "base/probe.h"
+
+namespace casbook::replicate {
+
+using base::CallHead;
+using base::CallKind;
+
+void CallRelay::aim_at(uint64_t leader, uint64_t term) {
+  if (leader == leader_ && term == term_) return;
+  end_link();
+  leader_ = leader;
+  term_ = term;
+}
+
+void CallRelay::end_link() {
+  for (const auto& [caller, cost] : std::exchange(costs_, {})) mail_[caller].must_close = true;
+  stream_.reset();
+  cost_ = 0;
+}
+
+void CallRelay::submit(uint32_t caller, base::Bytes& frames) {
+  CASBOOK_ASSERT(caller != base::kAllCallers);
+  const bool is_sound = base::take_call_frames(
+      frames, [&](const CallHead& head, auto body) { relay(caller, head, body); });
+  if (!is_sound) mail_[caller].must_close = true;
+}
+
+void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte> body) {
+  head.caller = caller;
+  head.cost = base::cost_of_call(body.size());
+  const auto known = costs_.find(caller);
+  if (head.kind == CallKind::cancel) {
+    if (known != costs_.end()) base::append_call_frame(stream_->outgoing(), head);
+    return;
+  }
+  if (head.kind != CallKind::call || leader_ == 0) {
+    mail_[caller].must_close = true;
+    return;
+  }
+  if (cost_ >= kCostMax || (known != costs_.end() && known->second >= base::kCallerCostMax)) {
+    head.kind = CallKind::queue_full;
+    return base::append_call_frame(mail_[caller].frames, head);
+  }
+  base::fault_point(base::FaultPoint::forward_before_relay);
+  if (!stream_)
+    stream_.emplace(node_, leader_,
+                    CallData{.term = term_, .boot = node_.options.transport.boot, .link = ++link_});
+  if (cost_ == 0) probe_ns_ = node_.now_ns + node_.heartbeat_ns();
+  costs_[caller] += head.cost;
+  cost_ += head.cost;
+  base::append_call_frame(stream_->outgoing(), head, body);
+}
+
+void CallRelay::forget(uint32_t caller) {
+  mail_.erase(caller);
+  if (costs_.erase(caller) == 0) return;
+  base::append_call_frame(stream_->outgoing(),
+                          {.number = base::kAllCalls, .caller = caller, .kind = CallKind::cancel});
+}
+
+void CallRelay::receive(uint64_t from, const CallData& frame) {
+  if (!stream_ || from != leader_ || frame.term != term_ || frame.link != link_ ||
+      frame.boot != node_.options.transport.boot)
+    return;
+  if (frame.is_closed) return end_link();
+  stream_->receive(frame);
+  const bool is_sound = base::take_call_frames(
+      stream_->incoming(), [this](const CallHead& head, auto body) { take_answer(head, body); });
+  if (!is_sound) end_link();
+}
+
+void CallRelay::take_answer(const CallHead& head, std::span<const std::byte> body) {
+  base::fault_point(base::FaultPoint::forward_before_reply);
+  cost_ -= std::min<uint32_t>(cost_, head.cost);
+  answered_lsn_ = Position{head.position}.lsn();
+  const auto known = costs_.find(head.caller);
+  if (known == costs_.end()) return;
+  known->second -= std::min<uint32_t>(known->second, head.cost);
+  if (known->second == 0) costs_.erase(known);
+  base::append_call_frame(mail_[head.caller].frames, head, body);
+}
+
+// While calls wait, a frame in each heartbeat finds out whether the leader has closed the link.
+void CallRelay::collect(std::vector<Outgoing>& frames) {
+  if (!stream_) return;
+  const bool is_probe_due = cost_ != 0 && node_.now_ns >= probe_ns_;
+  if (is_probe_due) probe_ns_ = node_.now_ns + node_.heartbeat_ns();
+  stream_->collect(frames, is_probe_due);
+}
+
+int64_t CallRelay::deadline_ns() const {
+  if (!stream_) return INT64_MAX;
+  return std::min(stream_->deadline_ns(), cost_ != 0 ? probe_ns_ : INT64_MAX);
+}
+
+}  // namespace casbook::replicate

@@ -1,0 +1,68 @@
+// The leader's end of the links of one term. It queues the calls of all hosts for the thread that
+// runs them, holds back the answers that need a confirmation round, and tells a host at once when
+// the entries that its callers wait for are committed.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "node/call_stream.h"
+
+namespace casbook::replicate {
+
+class CallServer {
+ public:
+  CallServer(NodeParts& node, uint64_t term) : node_(node), term_(term) {}
+
+  void receive(uint64_t from, const CallData& frame);
+  // Closes the links of hosts that have fallen silent, which ends their waits for leases.
+  void tick();
+  void collect(std::vector<Outgoing>& frames);
+  int64_t deadline_ns() const;
+
+  bool has_calls() const { return !queue_.empty(); }
+  // Returns the next calls. Those that it returned before must have been finished.
+  std::optional<base::CallBatch> take_calls();
+  void finish(base::CallBatch answers);
+
+  // Rounds are numbered as the Leadership numbers them.
+  void note_round_begun(uint64_t round) { begun_round_ = round; }
+  void note_round_proven(uint64_t round);
+  bool wants_round() const {
+    return !unconfirmed_.empty() && unconfirmed_.back().round > begun_round_;
+  }
+  // Returns whether a caller waits for a record that is not committed yet.
+  bool awaits_commit() const;
+
+ private:
+  struct Link {
+    uint64_t id = 0;  // unique in this term
+    CallData label;
+    std::optional<CallStream> stream{};  // none: closed
+    bool must_report_closing = false;
+    uint64_t answered_lsn = 0, told_lsn = 0;
+  };
+  struct Unconfirmed {
+    uint64_t link = 0, round = 0;
+    base::Bytes frames{};
+  };
+
+  Link* find_open(uint64_t id);
+  Link* find_or_replace(uint64_t from, const CallData& frame);
+  void take_call(Link& link, const base::CallHead& head, std::span<const std::byte> body);
+  void enqueue(uint64_t link, const base::CallHead& head, std::span<const std::byte> body = {});
+  void answer(Link& link, const base::CallHead& head, std::span<const std::byte> body = {});
+  void close(Link& link);
+  uint64_t committed_lsn() const;
+
+  NodeParts& node_;
+  const uint64_t term_;
+  std::map<uint64_t, Link> links_;  // by node
+  uint64_t last_link_id_ = 0;
+  std::deque<base::CallBatch> queue_;
+  std::deque<Unconfirmed> unconfirmed_;
+  uint64_t begun_round_ = 0;
+  uint64_t answered_lsn_ = 0;
+};
+
+}  // namespace casbook::replicate

@@ -59,12 +59,18 @@ Result<void> ClusterNode::start() {
   arena_->tie_to_peers(std::bind_front(&CatchUp::fetch_missing_runs, catch_up_.get()));
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
   if (auto opened = open_control(); !opened) return opened;
-  auto threads = start_threads({{"receiver", Haste::answers, [this] { receive(); }},
+  std::vector<ThreadPlan> plans{{"receiver", Haste::answers, [this] { receive(); }},
                                 {"collector", Haste::answers, [this] { collect(); }},
                                 {"completer", Haste::answers, [this] { complete(); }},
                                 {"preparer", Haste::work, [this] { prepare(); }},
                                 {"reader", Haste::work, [this] { read_back(); }},
-                                {"worker", Haste::work, [this] { work(); }}});
+                                {"worker", Haste::work, [this] { work(); }},
+                                {"runner", Haste::answers, [this] { run_calls(); }}};
+  if (config_.cluster.forwards) {
+    if (auto opened = open_caller_socket(); !opened) return opened;
+    plans.push_back({"callers", Haste::answers, [this] { serve_callers(); }});
+  }
+  auto threads = start_threads(plans);
   if (!threads) return threads.error();
   threads_ = std::move(*threads);
   return {};
@@ -88,6 +94,7 @@ replicate::NodeOptions ClusterNode::options() const {
   options.consensus.seed = static_cast<uint32_t>(boot);
   options.lag = {.soft_bytes = cluster.lag_soft_bytes, .hard_bytes = cluster.lag_hard_bytes};
   options.digest_bytes_per_second = cluster.digest_bytes_per_second;
+  options.preferred_leader = cluster.preferred_leader;
   options.write.delay_ns =
       std::chrono::nanoseconds(
           std::min<std::chrono::nanoseconds>(config_.journal.flush_interval, kWriteDelayMax))
@@ -195,10 +202,12 @@ void ClusterNode::look_after() {
     report_room_for_second(served->mapping(), config_.create.directory);
   peer_names_.resolve(base::monotonic_ns());
   published_members_.publish(base::monotonic_ns());
+  if (served && callers_) free_dead_holders(*served->core());
   const Turn turn(*this);
   peer_names_.look(*network_, node_->transport());
   published_members_.look(*node_);
   publish_figures(*node_, *log_, arena_->lines());
+  if (served) publish_currency(*node_, config_.cluster, served->mapping().forwarding());
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
@@ -245,7 +254,8 @@ std::optional<Error> ClusterNode::failure() const {
 
 void ClusterNode::settle(const Result<void>& done) {
   if (!done && !failure_) failure_ = done.error(), is_over_.store_relaxed(1);
-  has_work_ |= node_->has_task() || (is_worker_asleep_ && node_->book().has_entry());
+  has_work_ |= node_->has_task() || (is_worker_asleep_ && node_->book().has_entry()) ||
+               node_->is_entry_awaited();
   events_.look(*node_, *arena_);
   if (log_->wants_roll() || log_->appender().wants_spare()) preparer_.notify_one();
 }
@@ -352,6 +362,7 @@ void ClusterNode::stop_threads() {
     is_over_.store_relaxed(1);
   }
   worker_.ring();
+  runner_bell_.ring();
   preparer_.notify_all();
   network_->wake();
   arena_->wake_demand();
@@ -359,6 +370,7 @@ void ClusterNode::stop_threads() {
   for (std::thread& thread : threads_)
     if (thread.joinable()) thread.join();
   threads_.clear();
+  callers_.reset();
   node_->runs().sync(INT64_MAX);
 }
 

@@ -6,18 +6,23 @@
 //   preparer    the next segment
 //   reader      entries that are on disk alone, for followers that lack them
 //   worker      the book: applies what is committed, promotes, rebuilds
+//   callers     the calls of this host's processes -> the leader; only with cluster.forward
+//   runner      on the leader, runs the calls that were forwarded
 //
 // Each event is handled in the thread in which it occurs, under one mutex; no thread hands over to
 // another. A failed disk ends the node: the others elect a leader among themselves.
 //
-// cluster_node.cc has what the main thread does, cluster_node_threads.cc the others.
+// cluster_node.cc has what the main thread does, cluster_node_calls.cc the last two, and
+// cluster_node_threads.cc the others.
 #pragma once
 
 #include <condition_variable>
 #include <thread>
 #include <utility>
 
+#include "api/forward/dead_holders.h"
 #include "base/atomic.h"
+#include "daemon/cluster/caller_socket.h"
 #include "daemon/cluster/catch_up.h"
 #include "daemon/cluster/diagnosis.h"
 #include "daemon/cluster/hosted_arena.h"
@@ -74,8 +79,12 @@ class ClusterNode {
     explicit Turn(ClusterNode& node) : node_(node), lock_(node.mutex_) {}
     ~Turn() {
       const bool has_work = std::exchange(node_.has_work_, false);
+      const bool has_calls = node_.node_->has_calls();
+      replicate::CallerMails mails = node_.node_->take_mail();
       lock_.unlock();
       if (has_work) node_.worker_.ring();
+      if (has_calls) node_.runner_bell_.ring();
+      if (!mails.empty()) node_.callers_->deliver(std::move(mails));
     }
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
@@ -96,6 +105,13 @@ class ClusterNode {
   Result<Position> order_resize(const NewLimits& limits);
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
+
+  // --- cluster_node_calls.cc
+  Result<void> open_caller_socket();
+  void serve_callers();
+  void free_dead_holders(const api::Core& core);
+  void run_calls();
+  void finish_calls(base::CallBatch&& answers);
 
   // --- cluster_node_threads.cc
   void receive();
@@ -135,6 +151,10 @@ class ClusterNode {
   base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
   base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
   Bell worker_;
+  Bell runner_bell_;
+  std::unique_ptr<CallerSocket> callers_;  // null without cluster.forward; it has its own mutex
+  base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
+  api::DeadHolders dead_holders_;          // main thread
   Diagnosis diagnosis_{config_, settings_};
   NetworkWatch network_watch_;
   PeerNames peer_names_{config_.cluster};

@@ -104,6 +104,7 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   replicate::announce_leading_until(arena.store(), 1);
   replicate::announce_cluster(arena.store(), cluster_number(config_.cluster), config_.cluster.node);
   replicate::announce_role(arena.store(), ReplicaRole::following);
+  replicate::announce_forwarding(arena.store(), config_.cluster.forwards);
   arena.publish_state(arena::JournalState::serving);
   arena.begin_service(storage_, state_.journal_id,
                       [this](Checkpoints& checkpoints) { equip(checkpoints); });
@@ -201,7 +202,8 @@ Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, Replic
                                      .cluster = cluster_number(config_.cluster),
                                      .node = config_.cluster.node,
                                      .replaced = old ? &old->store() : nullptr,
-                                     .role = role};
+                                     .role = role,
+                                     .forwards = config_.cluster.forwards};
   return run_patiently([this] { return must_stop(); },
                        [&] { return build_follower(storage_, source, options); });
 }

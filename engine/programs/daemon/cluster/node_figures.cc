@@ -55,4 +55,20 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
   lines.journal->bytes_written.store_relaxed(written.bytes);
 }
 
+void publish_currency(const replicate::Node& node, const ClusterConfig& cluster,
+                      arena::ForwardingLines& lines) {
+  constexpr std::chrono::milliseconds kToleratedLagMin{1000};
+  lines.tolerated_lag_ms.store_relaxed(
+      static_cast<uint64_t>(std::max(kToleratedLagMin, 2 * cluster.election_timeout).count()));
+  if (node.current_ns() != 0) {
+    const int64_t lag_ms = (base::monotonic_ns() - node.current_ns()) / base::kNsPerMs;
+    lines.current_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms() - lag_ms));
+  }
+  // Release 0.2 reads neither packed entries nor calls.
+  const auto leader = node.leader();
+  const bool is_older =
+      leader && leader->id != cluster.node && !node.transport().reads_packed_entries(leader->id);
+  lines.is_leader_older.store_relaxed(is_older ? 1 : 0);
+}
+
 }  // namespace casbook::daemon

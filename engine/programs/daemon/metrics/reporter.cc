@@ -38,7 +38,8 @@ const char* why_not_ready(const api::Core& core) {
     return core.store.control().gate.load_acquire() & 1 ? nullptr : "the book is closed";
   const bool follows =
       cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
-  return cluster.leads || follows ? nullptr : "this host neither leads nor follows a leader";
+  if (!cluster.leads && !follows) return "this host neither leads nor follows a leader";
+  return cluster.forwards && cluster.staleness ? "this host lags behind its leader" : nullptr;
 }
 
 }  // namespace

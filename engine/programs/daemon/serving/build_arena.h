@@ -55,6 +55,7 @@ struct FollowerArenaOptions {
   uint64_t promised_term = 0, cluster = 0, node = 0;
   const commit::Store* replaced = nullptr;  // has the name now: its sessions are told to move
   arena::ReplicaRole role = arena::ReplicaRole::following;
+  bool forwards = false;
 };
 // Builds a node's arena in the place of what has the name. After an error the name is as it was.
 Result<journal::Replayed> build_follower(const journal::Storage& storage, const ArenaSource& source,

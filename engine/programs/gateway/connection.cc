@@ -33,7 +33,7 @@ Connection::~Connection() {
 
 void Connection::resume() {
   if (!resume_ms_) return;
-  if (service_.loop.now_ms() < *resume_ms_ && !(client_.job && client_.job->is_done)) return;
+  if (service_.loop.now_ms() < *resume_ms_ && !client_.has_news()) return;
   input_.erase(0, run_requests(input_));
   update_memory();
   buffers_.shed_memory();
@@ -100,6 +100,7 @@ void Connection::receive() {
   if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
   if (got.bytes == 0 || client_.is_dismissed) return;
   if (!std::exchange(has_spoken_, true)) client_.user = find_implicit_user();
+  client_.read_since_input.reset();
   const std::string_view bytes(buffers_.received.data(), got.bytes);
   if (input_.empty()) {
     input_ = bytes.substr(run_requests(bytes));

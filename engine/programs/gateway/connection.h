@@ -33,7 +33,9 @@ class Connection {
   bool is_closed() const { return state_ == State::closed; }
   const Condition* awaited() const { return answers_.awaited(); }
   // Returns when resume() has work: a request is postponed, or others were let go first.
-  std::optional<uint64_t> resume_ms() const { return resume_ms_; }
+  std::optional<uint64_t> resume_ms() const {
+    return resume_ms_ && client_.has_news() ? 0 : resume_ms_;
+  }
 
   void resume();
   void send(const Watermarks& watermarks);

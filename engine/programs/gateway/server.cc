@@ -207,8 +207,10 @@ void GatewayServer::follow_book() {
 
 void GatewayServer::end_turn() {
   follow_book();
+  service_.forwarder.advance(service_.file());
   // By index: an eviction adds a pending connection.
   for (size_t i = 0; i < buffers_.pending.size(); ++i) buffers_.pending[i]->resume();
+  service_.forwarder.advance(service_.file());
   const Watermarks seen = send_answers(false);
   std::erase_if(buffers_.pending, [this](Connection* connection) {
     return connection->is_closed() ? connections_.erase(connection->id()) != 0
@@ -247,6 +249,8 @@ void GatewayServer::arrange_wake(const Watermarks& seen) {
   if (round != kNone) service_.file()->await_round(round);
   if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
   if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
+  if (const auto pause_ms = service_.forwarder.arrange_wake(service_.file()))
+    resume_ms = std::min(resume_ms, loop_.now_ms() + *pause_ms);
   if (resume_ms != kNone)
     uv_timer_start(
         alarm_.get(), [](uv_timer_t*) {}, resume_ms - std::min(resume_ms, loop_.now_ms()), 0);
@@ -293,7 +297,8 @@ void GatewayServer::handle_signal(int number) {
 
 bool GatewayServer::has_finished() const {
   return stop_ms_ && connections_.empty() && service_.password_jobs.is_idle() &&
-         service_.ring_jobs.is_idle() && service_.journal_jobs.is_idle();
+         service_.ring_jobs.is_idle() && service_.journal_jobs.is_idle() &&
+         service_.leader_probe.is_idle();
 }
 
 }  // namespace

@@ -11,6 +11,7 @@ constexpr size_t kSpareBytesMax = 4096;  // that an empty buffer keeps
 
 // Returns whether the answer can be given up before its deadline.
 bool is_hopeless(const Condition& condition, const Watermarks& watermarks) {
+  if (condition.is_forwarded) return false;
   const bool needs_daemon = condition.level != Level::memory || condition.round != 0;
   return needs_daemon ? watermarks.are_final : watermarks.is_file_left;
 }

@@ -40,6 +40,7 @@ struct Condition {
   uint64_t deadline_ms = 0;
   std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
   uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
+  bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };

@@ -4,6 +4,7 @@
 // of results means that this request paid nothing. The exception is outcome_unknown, which replaces
 // the array if the end of the log does not reach the level (answer_queue.h).
 #include "api/refusal.h"
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/routing.h"
@@ -26,6 +27,10 @@ struct Transfer {
   Account debit{}, credit{};
   Amount amount = 0;
   bool is_elsewhere = false;  // another group owns one of its accounts
+
+  void add_to(std::vector<Payment>& payments) const {
+    payments.emplace_back(id).debit(debit, amount).credit(credit, amount);
+  }
 };
 
 class Batch {
@@ -38,7 +43,7 @@ class Batch {
     transfers_.resize(count_);
     for (size_t first = 0; first < count_; first += kChunkTransfers)
       if (auto resolved = resolve_chunk(first); !resolved) return resolved;
-    return pay_all();
+    return call.is_forwarded ? forward_all() : pay_all();
   }
 
   Call& call;  // for the options
@@ -56,7 +61,7 @@ class Batch {
   Result<void> resolve_account(std::string_view word, Side side, std::optional<Account> found,
                                Transfer& transfer);
   Result<void> pay_all();
-  Error explain(size_t index, Error refusal) const;
+  Result<void> forward_all();
 
   size_t count_ = 0;
   const LedgerInfo* ledger_ = nullptr;
@@ -67,6 +72,49 @@ class Batch {
 Error name_payment(size_t index, Error error) {
   error.detail.insert(0, "payment " + std::to_string(index) + " of the batch: ");
   return error;
+}
+
+// It uses only names from the request, because the user may have no permission to read others.
+Error explain_in_batch(Error refusal, std::string_view debit, std::string_view credit) {
+  // A retry is redirected or waits, as the first attempt would have done.
+  if (api::is_shut(refusal))
+    return redis_error(std::string("CASBOOK ") + code_name(refusal.code) +
+                       " retry=now - the book stopped accepting payments during the batch");
+  if (refusal.code == Code::slot_moved) {
+    refusal.detail = "a batch pays only within one group. Send this payment with CASBOOK.PAY";
+  } else if (refusal.posting) {
+    const std::string account = *refusal.posting == 0 ? "debit account " + base::quoted(debit)
+                                                      : "credit account " + base::quoted(credit);
+    refusal.detail.insert(0, refusal.detail.empty() ? account : account + ": ");
+  }
+  return refusal;
+}
+
+void write_batch_result(Reply& reply, const Result<Receipt>& result, std::string_view debit,
+                        std::string_view credit) {
+  if (result)
+    reply.status(result->replayed ? "replayed" : "paid", result->position);
+  else
+    reply.error(error_line(explain_in_batch(result.error(), debit, credit)));
+}
+
+// `names` has the debited and the credited account of each payment.
+Result<void> write_forwarded_batch(Reply& reply, std::span<const api::CallPtr> parts,
+                                   std::span<const std::string> names) {
+  // Without any answer, one error replaces the array, as it does on the leader.
+  const auto has_failed = [](const api::CallPtr& part) { return !part->outcome(); };
+  if (std::ranges::all_of(parts, has_failed)) return parts.front()->outcome().error();
+  reply.array(names.size() / 2);
+  std::vector<Result<Receipt>> results;
+  for (const api::CallPtr& part : parts) {
+    results.assign(std::min(api::kPayCallPaymentsMax, names.size() / 2), Receipt{});
+    api::read_payment_answers(*part, results);
+    for (const Result<Receipt>& result : results) {
+      write_batch_result(reply, result, names[0], names[1]);
+      names = names.subspan(2);
+    }
+  }
+  return {};
 }
 
 Result<void> Batch::parse_request() {
@@ -90,7 +138,7 @@ Result<void> Batch::enter() {
   // Before the ledger is looked up, so that the error does not reveal which ledgers exist.
   if (!call.user().has_over_account(Right::pay, name, first_debit))
     return name_payment(0, call.user().lacks(Right::pay, first_debit.value.text()));
-  const auto ledger = call.file->find_ledger(name);
+  const auto ledger = find_ledger(call, name);
   if (!ledger) return ledger.error();
   ledger_ = *ledger;
   may_debit_any_ = call.user().has_over_ledger(Right::pay, name);
@@ -142,6 +190,8 @@ Result<void> Batch::resolve_account(std::string_view word, Side side, std::optio
       transfer.is_elsewhere |= table.state(slot_of(id)).group != table.head().group;
     }
   }
+  if (!found)
+    if (auto current = catch_up(call); !current) return current;
   if (found && !call.file->is_handle_stable(*found)) return postpone_for_opening(call, word);
   Account& account = side == Side::debit ? transfer.debit : transfer.credit;
   account = {found ? found->index : Account{}.index, ledger_->index};
@@ -160,28 +210,20 @@ Result<void> Batch::pay_all() {
   for (size_t first = 0; first < count_; first += kSentTogether) {
     const size_t end = std::min(first + kSentTogether, count_);
     payments.clear();
-    for (size_t i = first; i < end; ++i) {
-      const Transfer& transfer = transfers_[i];
-      if (transfer.is_elsewhere) continue;
-      Payment& payment = payments.emplace_back(transfer.id);
-      payment.debit(transfer.debit, transfer.amount).credit(transfer.credit, transfer.amount);
-    }
+    for (size_t i = first; i < end; ++i)
+      if (!transfers_[i].is_elsewhere) transfers_[i].add_to(payments);
     call.file->session().pay_batch(payments, results);
     auto next_result = results.cbegin();
     for (size_t i = first; i < end; ++i) {
       static const Result<Receipt> elsewhere = Code::slot_moved;
       const Result<Receipt>& result = transfers_[i].is_elsewhere ? elsewhere : *next_result++;
-      if (result) {
-        is_all_new &= !result->replayed;
-        call.reply.status(result->replayed ? "replayed" : "paid", result->position);
-        continue;
-      }
-      is_all_new &= result.error().recorded && !result.error().replayed;
-      if (api::is_shut(result.error())) {
+      is_all_new &=
+          result ? !result->replayed : result.error().recorded && !result.error().replayed;
+      if (!result && api::is_shut(result.error())) {
         shut = result.error();
         ++shut_count;
       }
-      call.reply.error(error_line(explain(i, result.error())));
+      write_batch_result(call.reply, result, words_of(i).debit, words_of(i).credit);
     }
   }
   // Nothing was done, so the request can be redirected or postponed like any other.
@@ -190,22 +232,22 @@ Result<void> Batch::pay_all() {
   return {};
 }
 
-// It uses only names from the request, because the user may have no permission to read others.
-Error Batch::explain(size_t index, Error refusal) const {
-  // A retry is redirected or waits, as the first attempt would have done.
-  if (api::is_shut(refusal))
-    return redis_error(std::string("CASBOOK ") + code_name(refusal.code) +
-                       " retry=now - the book stopped accepting payments during the batch");
-  if (refusal.code == Code::slot_moved) {
-    refusal.detail = "a batch pays only within one group. Send this payment with CASBOOK.PAY";
-  } else if (refusal.posting) {
-    const TransferWords words = words_of(index);
-    const std::string account = *refusal.posting == 0
-                                    ? "debit account " + base::quoted(words.debit)
-                                    : "credit account " + base::quoted(words.credit);
-    refusal.detail.insert(0, refusal.detail.empty() ? account : account + ": ");
+Result<void> Batch::forward_all() {
+  std::vector<api::CallPtr> parts;
+  std::vector<Payment> payments;
+  std::vector<std::string> names;
+  for (size_t i = 0; i < count_; ++i) {
+    names.emplace_back(words_of(i).debit);
+    names.emplace_back(words_of(i).credit);
+    transfers_[i].add_to(payments);
+    if (payments.size() < api::kPayCallPaymentsMax && i + 1 < count_) continue;
+    parts.push_back(forward_payments(call, api::PayCall{{payments}}, payments.size()));
+    payments.clear();
   }
-  return refusal;
+  answer_when_forwarded(call, [parts = std::move(parts), names = std::move(names)](Reply& reply) {
+    return write_forwarded_batch(reply, parts, names);
+  });
+  return {};
 }
 
 Result<void> run_pay_batch(Call& call) { return Batch(call).run(); }

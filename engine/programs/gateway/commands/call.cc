@@ -2,6 +2,7 @@
 
 #include "api/live_resize.h"
 #include "api/refusal.h"
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -36,16 +37,20 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;
-  if (needs_leader && !current->leads()) return Code::not_leader;
+  is_forwarded = needs_leader && (client.step || !current->leads());
+  if (is_forwarded && !client.step && !may_forward(*this)) return Code::not_leader;
+  if (auto done = await_forwarded_payments(*this, is_forwarded && effect == Effect::pays); !done)
+    return done;
+  forwarded_before = client.forwarded.size();
   if (current->core().has_diverged()) return api::diverged(current->core());
   const Level best = current->best_level(), level = wait_policy.level.value_or(best);
   // What is durable already can be read without a daemon.
   if (effect != Effect::reads || level != best)
     if (auto given = api::check_level(current->core(), level); !given) return given;
   file = current;
-  needs_confirmation = needs_leader && current->is_of_group();
+  needs_confirmation = needs_leader && current->is_of_group() && !is_forwarded;
   condition = {.level = level, .effect = effect, .deadline_ms = deadline_ms()};
-  return {};
+  return effect == Effect::reads ? catch_up(*this) : Result<void>();
 }
 
 Result<void> Call::await_position(Position position) {

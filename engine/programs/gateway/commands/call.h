@@ -32,6 +32,9 @@ struct Call {
   // Set on entering a group's leader. A command clears it if its answer reports its own commit: a
   // deposed leader's commit reaches no majority, so the level already gives the proof.
   bool needs_confirmation = false;
+  // Set on entering a follower that serves the request in the leader's place (forwarding.h).
+  bool is_forwarded = false;
+  size_t forwarded_before = 0;  // the calls in Client::forwarded that are of earlier requests
 
   const User& user() const { return *client.user; }
   uint64_t deadline_ms() const;

@@ -1,6 +1,7 @@
 // What commands know of one connection.
 #pragma once
 
+#include "api/forward/caller.h"
 #include "gateway/commands/job_queue.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
@@ -27,10 +28,18 @@ struct Transaction {
   };
 
   std::map<std::string, Watch, std::less<>> watches;
+  std::map<std::string, Watch, std::less<>> next_watches;  // while WATCH runs
   std::vector<std::vector<std::string>> queue;
   size_t queue_bytes = 0;
   bool is_open = false;    // MULTI was sent
   bool is_spoilt = false;  // a command was refused since
+};
+
+struct ForwardedStep;
+
+struct ForwardedPayments {
+  api::CallPtr call;
+  size_t payments = 0;
 };
 
 struct Client {
@@ -45,11 +54,22 @@ struct Client {
   bool is_asking = false;             // the request before this one was ASKING
   bool is_dismissed = false;          // no further request is read
   bool has_forgotten_grants = false;  // set by GrantMemory
+  bool has_read_slot_map = false;     // so it follows MOVED
   Transaction transaction{};
+
+  // See forwarding.h.
+  std::deque<ForwardedPayments> forwarded{};  // some may be done
+  size_t forwarded_payments = 0;
+  api::CallPtr read_since_input{};
 
   // Of a request that was postponed: when it was first tried, and what is being done for it.
   std::optional<uint64_t> postponed_ms{};
   std::shared_ptr<Job> job{};
+  api::CallPtr awaited{};
+  std::shared_ptr<ForwardedStep> step{};
+  uint32_t finished_steps = 0;
+
+  bool has_news() const { return (job && job->is_done) || (awaited && awaited->is_done()); }
 };
 
 }  // namespace casbook::gateway

@@ -1,5 +1,6 @@
 // Commands about the connection: AUTH, HELLO, CLIENT, PING and their like.
 #include "gateway/commands/commands.h"
+#include "gateway/commands/forwarding.h"
 #include "shared/event_log.h"
 
 namespace casbook::gateway {
@@ -80,7 +81,8 @@ Result<void> run_hello(Call& call) {
   reply.text("proto").integer(static_cast<int>(protocol));
   reply.text("id").integer(static_cast<int64_t>(client.id));
   reply.text("mode").text(topology.is_group() ? "cluster" : "standalone");
-  reply.text("role").text(topology.leads() ? "master" : "replica");
+  reply.text("role").text(topology.leads() || serves_as_any_host(call.service) ? "master"
+                                                                               : "replica");
   return answered(reply.text("modules").array(0));
 }
 

@@ -2,6 +2,7 @@
 // master.
 #include "base/hash.h"
 #include "gateway/commands/commands.h"
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
@@ -90,13 +91,32 @@ bool try_await_leader(Call& call, const Topology& topology) {
   return call.is_postponed;
 }
 
+// Returns whether this follower has to name itself as the master, because the leader's gateway is
+// down. It postpones the request until that is known.
+bool must_stand_in(Call& call, const Topology& topology) {
+  const auto leader = topology.find_leader(call.client.here);
+  if (!leader || !serves_as_any_host(call.service)) return false;
+  const auto is_reachable = call.service.leader_probe.is_reachable(
+      *leader, call.client.postponed_ms.value_or(call.service.loop.now_ms()));
+  if (!is_reachable) call.postpone({.code = Code::wait_timeout});
+  return !is_reachable.value_or(false);
+}
+
 Result<void> run_cluster(Call& call) {
   Topology& topology = call.service.observe_topology();
   Reply& reply = call.reply;
   const auto is = [&](std::string_view name) { return is_subcommand(call.words, name, 2); };
-  const auto shards = [&] { return list_shards(call.service, call.client.here); };
   const bool shows_map = is("slots") || is("shards") || is("nodes");
   if (shows_map && try_await_leader(call, topology)) return {};
+  const bool stands_in = shows_map && must_stand_in(call, topology);
+  if (call.is_postponed) return {};
+  const auto shards = [&] {
+    Shards all = list_shards(call.service, call.client.here);
+    if (stands_in) std::ranges::stable_partition(all.front().peers, &Peer::is_self);
+    return all;
+  };
+  // Some plain clients ask for CLUSTER NODES too.
+  call.client.has_read_slot_map |= is("slots") || is("shards");
   if (shows_map || is("info")) {
     auto member = check_membership(call, false);
     if (!member && (shows_map || call.is_postponed)) return member;

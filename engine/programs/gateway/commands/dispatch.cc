@@ -1,6 +1,7 @@
 #include "gateway/commands/dispatch.h"
 
 #include "api/live_resize.h"
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 #include "gateway/commands/steps.h"
 
@@ -42,7 +43,7 @@ Result<void> run_command(Call& call, const Command& command) {
 // read, and proves that no later leader had been elected by then (replication/node/PROTOCOL.md, 8).
 Condition condition_of(const Call& call) {
   Condition condition = call.condition;
-  if (condition.promise) return condition;
+  if (condition.promise || condition.is_forwarded) return condition;
   if (!call.file) return {};
   if (call.needs_confirmation) condition.round = call.file->reserve_round();
   if (condition.is_immediate()) return {};
@@ -66,9 +67,13 @@ void write_refusal(Call& call, const Error& error) {
 std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply) {
   reply.clear();
   reply.set_protocol(client.protocol);
+  client.awaited.reset();
   Call call{service, client, words, reply};
   const auto command = resolve_command(words);
   auto outcome = command ? run_command(call, **command) : command.error();
+  // This host is between two roles or two files, and forwards the request afterwards.
+  if (!outcome && outcome.error().code == Code::not_leader && may_forward(call))
+    outcome = call.postpone(without_redirect(outcome.error()));
   if (!outcome &&
       (outcome.error().code == Code::not_leader || book::is_slot_refusal(outcome.error())))
     outcome = reroute(call, outcome.error());
@@ -78,6 +83,8 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   }
   client.postponed_ms.reset();
   client.job.reset();
+  client.step.reset();
+  client.finished_steps = 0;
   client.is_asking = command && (*command)->is(kAsks);
   ++service.counters.requests;
   if (!outcome) write_refusal(call, outcome.error());

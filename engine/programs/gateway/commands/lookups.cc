@@ -3,6 +3,7 @@
 #include "api/payment_uses.h"
 #include "base/clock.h"
 #include "book/accounts/reading.h"
+#include "gateway/commands/forwarding.h"
 #include "history/past.h"
 
 namespace casbook::gateway {
@@ -48,6 +49,13 @@ Result<AccountInfo> check_account(const Call& call, Account account, Right right
   if (info && !call.user().has_over_account(right, info->ledger, info->id))
     return call.user().lacks(right);
   return info;
+}
+
+Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name) {
+  auto ledger = call.file->find_ledger(name);
+  if (!ledger)
+    if (auto current = catch_up(call); !current) return current.error();
+  return ledger;
 }
 
 bool is_of_slot(const Call& call, Account account) {

@@ -8,6 +8,9 @@ namespace casbook::gateway {
 // Returns the account if the user has `right` over it.
 Result<AccountInfo> check_account(const Call& call, Account account, Right right);
 
+// The pointer is valid as long as the call's file. Errors: ledger_missing.
+Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name);
+
 // Returns whether the account is in the call's slot, as all are outside a cluster. Payers of other
 // slots may have used the same ids, in other groups.
 bool is_of_slot(const Call& call, Account account);

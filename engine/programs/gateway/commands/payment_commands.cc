@@ -6,6 +6,7 @@
 
 #include "api/payment_uses.h"
 #include "book/postings.h"
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/receipts.h"
@@ -124,11 +125,13 @@ constexpr auto pay_options_and(More... more) {
 Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payment) {
   if (leg.side == Side::debit && !call.user().has_over_account(Right::pay, leg.ledger, leg.account))
     return call.user().lacks(Right::pay, leg.account.value.text());
-  const auto ledger = call.file->find_ledger(leg.ledger);
+  const auto ledger = find_ledger(call, leg.ledger);
   if (!ledger) return ledger.error();
   const auto amount = parse_amount(leg.amount, (*ledger)->scale);
   if (!amount) return amount.error();
   const auto found = call.file->accounts().find(leg.account_word);
+  if (!found)
+    if (auto current = catch_up(call); !current) return current;
   if (found && !call.file->is_handle_stable(*found))
     return postpone_for_opening(call, leg.account.value.text());
   payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
@@ -136,7 +139,7 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
 }
 
 Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
-  const Call& call = sent.call;
+  Call& call = sent.call;
   if (!call.user().has_over_lease(Right::read, fence.lease))
     return call.user().lacks(Right::lease, fence.lease);
   // Else the lock might move to another group, and have another holder there, before the commit.
@@ -145,9 +148,14 @@ Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
         "GUARD", "a key in the slot of the first debited account (give both the same {tag})",
         fence.lease);
   Lease guard{.token = *fence.token};
-  for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease))
+  bool is_token_known = false;
+  for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease)) {
+    is_token_known |= holder.lease.token == guard.token;
     if (holder.lease.token == guard.token || guard.place == Lease{}.place)
       guard.place = holder.lease.place;
+  }
+  if (!is_token_known)
+    if (auto current = catch_up(call); !current) return current;
   // A position of another group: no token here, though it may be the same number.
   if (sent.objection || fence.epoch != epoch_of_key(call.service, fence.lease))
     guard.token = kTokenThatMatchesNoLease;
@@ -173,6 +181,9 @@ Result<void> resolve(Instruction& sent, PaymentKind kind) {
   const auto debit = std::ranges::find(sent.legs, Side::debit, &Instruction::Leg::side);
   auto routed = route_by(call, debit != sent.legs.end() ? debit->account : sent.account);
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  // These two read the book before they are sent.
+  if (kind == PaymentKind::refund || kind == PaymentKind::hold_void)
+    if (auto current = catch_up(call); !current) return current;
   if (!routed && !was_answered_before_joining(sent, kind)) return routed;
   if (!routed) sent.objection = routed.error();
   for (const auto& leg : sent.legs)
@@ -221,21 +232,60 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
 }
 
 // Adds the refused account or the guards to the detail. It uses only names from the request,
-// because the user may have no permission to read others.
-Error name_cause(const Instruction& sent, Error refusal) {
-  std::string cause;
-  if (refusal.posting && *refusal.posting < sent.legs.size()) {
-    const Instruction::Leg& leg = sent.legs[*refusal.posting];
-    cause = (leg.side == Side::debit ? "debit account " : "credit account ") +
-            base::quoted(leg.account.value.text());
-    if (refusal.code == Code::ledger_mismatch)
-      cause += " is not in ledger " + base::quoted(leg.ledger);
-  } else if (refusal.code == Code::lease_missing || refusal.code == Code::lease_superseded) {
+// because the user may have no permission to read others. It keeps copies, for a late answer.
+class CauseNames {
+ public:
+  explicit CauseNames(const Instruction& sent) {
+    for (const Instruction::Leg& leg : sent.legs)
+      legs_.push_back({leg.side, std::string(leg.account_word), std::string(leg.ledger)});
     for (const Instruction::Fence& fence : sent.fences)
-      cause += (cause.empty() ? "GUARD " : " or ") + base::quoted(fence.lease);
+      guards_ += (guards_.empty() ? "GUARD " : " or ") + base::quoted(fence.lease);
   }
-  if (!cause.empty()) refusal.detail.insert(0, refusal.detail.empty() ? cause : cause + ": ");
-  return refusal;
+
+  Error add_to(Error refusal) const {
+    std::string cause;
+    if (refusal.posting && *refusal.posting < legs_.size()) {
+      const Leg& leg = legs_[*refusal.posting];
+      cause = (leg.side == Side::debit ? "debit account " : "credit account ") +
+              base::quoted(AccountId::parse(leg.account)->value.text());
+      if (refusal.code == Code::ledger_mismatch)
+        cause += " is not in ledger " + base::quoted(leg.ledger);
+    } else if (refusal.code == Code::lease_missing || refusal.code == Code::lease_superseded) {
+      cause = guards_;
+    }
+    if (!cause.empty()) refusal.detail.insert(0, refusal.detail.empty() ? cause : cause + ": ");
+    return refusal;
+  }
+
+ private:
+  struct Leg {
+    Side side;
+    std::string account, ledger;
+  };
+
+  std::vector<Leg> legs_;
+  std::string guards_;
+};
+
+// Forwards the request. The receipt that it returns is a placeholder, which the late answer
+// replaces. `read` makes the real one of the call when that is done.
+template <class Read>
+Receipt forward_instruction(const Instruction& sent, const api::AnyCall& request, Read read) {
+  answer_forwarded_payment(sent.call,
+                           [call = forward_payments(sent.call, request, 1), read,
+                            names = CauseNames(sent)]() -> Result<Receipt> {
+                             Result<Receipt> receipt = read(*call);
+                             return receipt ? receipt : names.add_to(receipt.error());
+                           });
+  return {};
+}
+
+Result<Receipt> read_first_receipt(const api::ForwardedCall& call) {
+  return api::first_answer(call.answer<api::CompoundCall::Answer>());
+}
+
+api::CompoundCall compound_of(const Instruction& sent, PaymentKind kind) {
+  return {kind, {{&sent.payment, 1}}, sent.related, sent.ttl};
 }
 
 // Runs "COMMAND id [ledger] options".
@@ -255,7 +305,7 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   const Code code = outcome ? Code{} : outcome.error().code;
   const bool has_failed_guard = code == Code::lease_missing || code == Code::lease_superseded;
   if (sent.objection && has_failed_guard) return *sent.objection;
-  if (!outcome) return name_cause(sent, outcome.error());
+  if (!outcome) return CauseNames(sent).add_to(outcome.error());
   return {};
 }
 
@@ -317,6 +367,15 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   }
   // Without the original there is only the first answer to give again.
   if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
+  if (call.is_forwarded) {
+    api::CompoundCall request = compound_of(sent, PaymentKind::refund);
+    request.refund = refund;
+    const auto chosen = sent.position ? refund.original : std::nullopt;
+    return forward_instruction(sent, request, [chosen, book = call.file->share_book()](auto& done) {
+      auto answer = read_first_receipt(done);
+      return chosen ? api::expect_refund_of(*book, *chosen, std::move(answer)) : answer;
+    });
+  }
   // The loop must not wait for the daemon to search again.
   auto answer = session.refund(refund, sent.payment, {.timeout = {}});
   if (!sent.position || !refund.original) return answer;
@@ -328,34 +387,50 @@ Result<Receipt> send_void(Session& session, const Instruction& sent) {
   if (!before) return before.error();
   if (!is_of_slot(sent.call, before->account)) return book::hold_missing(sent.payment.id());
   if (auto own = check_account(sent.call, before->account, Right::pay); !own) return own.error();
-  const auto hold = session.void_hold(sent.payment.id());
-  if (!hold) return hold.error();
-  return Receipt{hold->ended, hold->ended_ms, before->state != HoldState::open};
+  const auto receipt_of = [was_open =
+                               before->state == HoldState::open](const Result<HoldInfo>& hold) {
+    return hold ? Result(Receipt{hold->ended, hold->ended_ms, !was_open}) : hold.error();
+  };
+  if (!sent.call.is_forwarded) return receipt_of(session.void_hold(sent.payment.id()));
+  return forward_instruction(
+      sent, api::VoidCall{sent.payment.id()},
+      [receipt_of](const api::ForwardedCall& done) { return receipt_of(done.answer<HoldInfo>()); });
+}
+
+Result<Receipt> send_payment(Session& session, const Instruction& sent) {
+  if (!sent.call.is_forwarded) return session.pay(sent.payment);
+  return forward_instruction(sent, api::PayCall{{{&sent.payment, 1}}}, [](auto& done) {
+    Result<Receipt> receipt = Code::outcome_unknown;
+    api::read_payment_answers(done, {&receipt, 1});
+    return receipt;
+  });
+}
+
+Result<Receipt> send_hold(Session& session, const Instruction& sent) {
+  if (!sent.call.is_forwarded) return session.hold(sent.payment, sent.ttl);
+  return forward_instruction(sent, compound_of(sent, PaymentKind::hold), read_first_receipt);
+}
+
+Result<Receipt> send_capture(Session& session, const Instruction& sent) {
+  if (!sent.call.is_forwarded) return session.capture(sent.related, sent.payment);
+  return forward_instruction(sent, compound_of(sent, PaymentKind::capture), read_first_receipt);
 }
 
 constexpr PayOption kOfOption{"of", 1, take_related};
 
 Result<void> run_pay(Call& call) {
   static constexpr auto kOptions = pay_options_and();
-  return run_instruction(
-      call, PaymentKind::payment, kOptions,
-      [](Session& session, const Instruction& sent) { return session.pay(sent.payment); });
+  return run_instruction(call, PaymentKind::payment, kOptions, send_payment);
 }
 
 Result<void> run_hold(Call& call) {
   static constexpr auto kOptions = pay_options_and(PayOption{"ttl", 1, take_ttl});
-  return run_instruction(call, PaymentKind::hold, kOptions,
-                         [](Session& session, const Instruction& sent) {
-                           return session.hold(sent.payment, sent.ttl);
-                         });
+  return run_instruction(call, PaymentKind::hold, kOptions, send_hold);
 }
 
 Result<void> run_capture(Call& call) {
   static constexpr auto kOptions = pay_options_and(kOfOption);
-  return run_instruction(call, PaymentKind::capture, kOptions,
-                         [](Session& session, const Instruction& sent) {
-                           return session.capture(sent.related, sent.payment);
-                         });
+  return run_instruction(call, PaymentKind::capture, kOptions, send_capture);
 }
 
 Result<void> run_refund(Call& call) {

@@ -118,12 +118,16 @@ Result<void> run_balance(Call& call) {
   const Position before = log::last_position(call.file->core().store);
   const auto balance = call.file->book().balance(account->account);
   if (!balance) return balance.error();
-  Reply& reply = call.reply.map(call.slot ? 5 : 4);
+  const bool is_confirmed = call.needs_confirmation || call.is_forwarded;
+  const auto staleness = is_confirmed ? std::nullopt : call.file->book().staleness();
+  Reply& reply = call.reply.map(4 + call.slot.has_value() + staleness.has_value());
   if (call.slot) reply.text("group").integer(slots_of(call.service)->head().group);
   reply.text("available").text(format_amount(balance->available, account->scale));
   reply.text("held").text(format_amount(balance->held, account->scale));
   reply.text("ledger").text(account->ledger);
-  return answered(reply.text("position").position(std::max(before, balance->position)));
+  reply.text("position").position(std::max(before, balance->position));
+  if (staleness) reply.text("stale_ms").integer(staleness->count());
+  return {};
 }
 
 // Begins the map of a payment, with room for `more` pairs if its record is held.

@@ -1,5 +1,6 @@
 #include "gateway/commands/receipts.h"
 
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/routing.h"
 
@@ -63,6 +64,15 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt) {
   const uint32_t group = call.slot ? book::SlotTable(call.file->core().store).head().group : 0;
   write_receipt(call.reply, *receipt, call.condition.level, group);
   return {};
+}
+
+void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome) {
+  answer_when_forwarded(call, [outcome = std::move(outcome)](Reply& reply) -> Result<void> {
+    const Result<Receipt> receipt = outcome();
+    if (!receipt) return receipt.error();
+    write_receipt(reply, *receipt, Level::durable, 0);
+    return {};
+  });
 }
 
 Result<void> answer_across(Call& call, const sharding::Order& order) {

@@ -12,4 +12,7 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt);
 // by a promise, once the crossing that it begins or finds has ended.
 Result<void> answer_across(Call& call, const sharding::Order& order);
 
+// Has the request answered when `outcome` can tell what became of the payment that it forwarded.
+void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome);
+
 }  // namespace casbook::gateway

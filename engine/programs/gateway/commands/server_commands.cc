@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/options.h"
 
 namespace casbook::gateway {
@@ -39,7 +40,10 @@ std::string describe_server(Service& service) {
   field("total_error_replies", counters.errors);
   field("acl_access_denied_auth", counters.logins_refused);
   section("Replication");
-  field("role", topology.leads() ? "master" : "slave");
+  field("role", topology.leads() || serves_as_any_host(service) ? "master" : "slave");
+  field("casbook_leads", topology.leads() ? 1 : 0);
+  const auto staleness = service.file() ? service.file()->book().staleness() : std::nullopt;
+  field("casbook_stale_ms", staleness ? staleness->count() : 0);
   field("casbook_confirmation_rounds", counters.confirmation_rounds);
   section("Cluster");
   field("cluster_enabled", 1);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/commands/client.h"
+#include "gateway/commands/forwarder.h"
 #include "gateway/commands/grants.h"
 #include "gateway/commands/topology.h"
 #include "gateway/lua/scripts.h"
@@ -27,6 +28,9 @@ struct Service {
   uint64_t crossing_begun_ms = 0;           // the last one
   Topology topology{config};
   SharedPeerState peer_state{};
+  Forwarder forwarder{loop};
+  LeaderProbe leader_probe{loop};
+  bool does_host_forward = false;  // as of the last file
 
   Users users{};
   VerifiedPasswords passwords{};
@@ -41,6 +45,7 @@ struct Service {
   BookFile* file() const { return attached ? attached->get() : nullptr; }
   Topology& observe_topology() {
     topology.observe(file(), loop.now_ms());
+    if (file()) does_host_forward = file()->core().forwards();
     return topology;
   }
   std::shared_ptr<const User> find_user(std::string_view name) const {

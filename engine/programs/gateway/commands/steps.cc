@@ -1,5 +1,6 @@
 #include "gateway/commands/steps.h"
 
+#include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
@@ -51,7 +52,7 @@ Result<Transaction::Watch> read_watch(Call& call, std::string_view key) {
 Result<void> run_watch(Call& call) {
   Transaction& transaction = call.client.transaction;
   if (transaction.is_open) return redis_error("ERR WATCH inside MULTI is not allowed");
-  auto watches = transaction.watches;
+  auto& watches = transaction.next_watches;
   const auto note_versions = [&](Call&) -> Result<void> {
     watches = transaction.watches;
     for (const std::string_view key : call.words.subspan(1)) {
@@ -64,9 +65,9 @@ Result<void> run_watch(Call& call) {
     return answered(call.reply.ok());
   };
   // The first step may commit an expiry, which changes the version that it has read.
-  for (int step = 0; step < 2; ++step)
+  for (uint32_t& steps = call.client.finished_steps; steps < 2; ++steps)
     if (auto noted = run_step(call, note_versions); !noted) return noted;
-  transaction.watches = std::move(watches);
+  transaction.watches = std::exchange(watches, {});
   return {};
 }
 
@@ -156,6 +157,56 @@ Result<void> run_script(Call& call) {
   return {};
 }
 
+// One run of a step's work. `changes` and the call's reply get its results.
+Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work, LeaseStep& step,
+                      std::optional<StepChanges>& changes) {
+  call.reply.clear();
+  call.free_keys.clear();
+  call.step = &step;
+  call.changes = &changes.emplace(call.client.id);
+  auto done = work(call);
+  call.step = nullptr;
+  call.changes = nullptr;
+  return done;
+}
+
+// The result is durable already, so the answer waits for nothing.
+Result<void> finish_forwarded_step(Call& call, const Result<Position>& position) {
+  const std::shared_ptr<ForwardedStep> step = std::exchange(call.client.step, nullptr);
+  call.condition = {.is_forwarded = true};
+  if (position) {
+    call.reply = std::move(step->reply);
+    step->changes->finish(*position, call.reply, call.service.grants);
+    return {};
+  }
+  // The connection ends, as it does on a leader (answer_queue.h).
+  if (position.error().code == Code::outcome_unknown)
+    call.condition = {
+        .level = Level::durable,
+        .effect = step->remote.may_have_written() ? Effect::changes_leases : Effect::reads,
+        .lsn = UINT64_MAX,
+        .is_forwarded = true};
+  return without_redirect(position.error());
+}
+
+// The request stays postponed beyond its deadline, because the call ends by itself then.
+Error await_forwarded_step(Call& call) {
+  call.client.awaited = call.client.step->remote.call();
+  call.file = nullptr;
+  call.is_postponed = true;
+  return {.code = Code::wait_timeout};
+}
+
+Result<void> forward_step(Call& call, const std::function<Result<void>(Call&)>& work) {
+  if (!call.client.step) call.client.step = std::make_shared<ForwardedStep>(deadline_ns_of(call));
+  ForwardedStep& step = *call.client.step;
+  const auto result = step.remote.run(
+      call.file->core(), call.service.forwarder.caller(),
+      [&](LeaseStep& remote) { return run_work(call, work, remote, step.changes); });
+  step.reply = call.reply;
+  return result ? finish_forwarded_step(call, *result) : await_forwarded_step(call);
+}
+
 constexpr Command kStepCommands[] = {
     {"evalsha", -3, run_evalsha, kInStep | kQueueable | kCountsKeys | kWrites},
     {"eval", -3, run_eval, kInStep | kQueueable | kCountsKeys | kWrites},
@@ -172,24 +223,23 @@ constexpr Command kStepCommands[] = {
 Commands step_commands() { return kStepCommands; }
 
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
+  if (call.client.step) {
+    api::RemoteStep& remote = call.client.step->remote;
+    if (!remote.call()->is_done()) return await_forwarded_step(call);
+    if (const auto result = remote.take_answer()) return finish_forwarded_step(call, *result);
+  }
   if (!call.routing_key.empty() && slots_of(call.service)) call.slot = slot_of(call.routing_key);
   if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
   call.service.scripts.renew_budget();
+  if (call.is_forwarded) return forward_step(call, work);
   uint32_t tries = 0;
   std::optional<StepChanges> changes;
   const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
-    if (++tries > kStepTriesMax)
-      return redis_error(
-          "TRYAGAIN other processes keep changing these keys. Nothing was changed, so send the "
-          "request again");
-    call.reply.clear();
-    call.free_keys.clear();
-    call.step = &step;
-    call.changes = &changes.emplace(call.client.id);
-    return work(call);
+    if (++tries <= kStepTriesMax) return run_work(call, work, step, changes);
+    return redis_error(
+        "TRYAGAIN other processes keep changing these keys. Nothing was changed, so send the "
+        "request again");
   });
-  call.step = nullptr;
-  call.changes = nullptr;
   if (position) {
     changes->finish(*position, call.reply, call.service.grants);
     if (changes->needs_commit()) call.needs_confirmation = false;
@@ -205,7 +255,7 @@ Result<void> queue_command(Call& call, const Command& command) {
     return base::bad_argument("MULTI: a transaction can contain only lock commands. Send " +
                               base::quoted(command.name) + " outside MULTI");
   const BookFile* const file = call.service.file();
-  if (command.is(kInStep) && file && !file->leads()) return Code::not_leader;
+  if (command.is(kInStep) && file && !file->leads() && !may_forward(call)) return Code::not_leader;
   size_t bytes = transaction.queue_bytes;
   for (const std::string_view word : call.words) bytes += sizeof(std::string) + word.size();
   if (bytes > kQueueBytesMax) return base::bad_argument("MULTI: expected at most 1MiB of commands");

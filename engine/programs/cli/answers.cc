@@ -1,6 +1,7 @@
 #include "cli/answers.h"
 
 #include "base/quote.h"
+#include "cli/asked_to_write.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -109,9 +110,11 @@ ExitCode refuse_usage(const Common& common, std::string detail) {
   return refuse(common, Error{.code = Code::bad_argument, .detail = std::move(detail)});
 }
 
-Result<Writer> open_writer(const std::string& name, const Common& common) {
+Result<Writer> open_writer(const std::string& name, const Common& common,
+                           std::chrono::milliseconds timeout) {
   auto book = Book::attach(name, common.directory);
   if (!book) return book.error();
+  if (auto current = catch_up_if_forwarding(*book, timeout); !current) return current.error();
   auto session = book->open_session();
   if (!session) return session.error();
   return Writer{std::move(*book), std::move(*session)};

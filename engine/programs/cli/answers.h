@@ -30,6 +30,7 @@ struct Writer {
   Book book;
   Session session;
 };
-Result<Writer> open_writer(const std::string& book, const Common& common);
+Result<Writer> open_writer(const std::string& book, const Common& common,
+                           std::chrono::milliseconds timeout = Until{}.timeout);
 
 }  // namespace casbook::cli

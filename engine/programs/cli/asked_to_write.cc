@@ -1,5 +1,8 @@
 #include "cli/asked_to_write.h"
 
+#include "api/book_impl.h"
+#include "base/error.h"
+
 namespace casbook::cli {
 
 Error asked_to_write(const Book& book, const Error& error) {
@@ -7,12 +10,21 @@ Error asked_to_write(const Book& book, const Error& error) {
       error.code != Code::hold_missing && error.code != Code::payment_missing)
     return error;
   const ClusterStatus cluster = book.status().cluster;
-  if (!cluster.clustered || cluster.leads) return error;
+  if (!cluster.clustered || cluster.leads || cluster.forwards) return error;
   const bool is_known = cluster.leader != 0 && cluster.leader != cluster.node;
   return {.code = Code::not_leader,
           .detail = is_known ? "node " + std::to_string(cluster.leader) + " at " +
                                    cluster.leader_address + " leads"
                              : "no leader is known"};
+}
+
+Result<void> catch_up_if_forwarding(const Book& book, std::chrono::milliseconds timeout) {
+  const auto core = BookAccess::core_of(book);
+  if (!core->forwards() || api::check_leading(*core)) return {};
+  const auto position = book.confirm_read(timeout);
+  if (position) return {};
+  const Error& error = position.error();
+  return error.code == Code::wait_timeout ? base::error_of(Code::not_leader, error.detail) : error;
 }
 
 }  // namespace casbook::cli

@@ -62,6 +62,8 @@ Json cluster_json(const ClusterStatus& status) {
           {"quorum", std::to_string(status.quorum.value)},
           {"durable", std::to_string(status.durable.value)},
           {"lag", status.lag},
+          {"forwards", status.forwards},
+          {"stale_ms", status.staleness ? status.staleness->count() : 0},
           {"wait_p50_us", status.wait_p50_us},
           {"wait_p99_us", status.wait_p99_us},
           {"wait_max_us", status.wait_max_us},
@@ -82,6 +84,8 @@ void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {
       (cluster.role == "leading" && !cluster.leads ? ", not currently confirmed by a majority"
                                                    : "");
   object["leader"] = leader_text(cluster);
+  if (cluster.staleness)
+    object["stale"] = "reads may be " + std::to_string(cluster.staleness->count()) + " ms old";
   object["quorum"] =
       position_text(cluster.quorum) + ", " + std::to_string(cluster.lag) + " records behind";
   object["on_disks"] = position_text(cluster.durable);

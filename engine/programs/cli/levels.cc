@@ -1,5 +1,6 @@
 #include "cli/levels.h"
 
+#include "api/book_impl.h"
 #include "api/live_resize.h"
 #include "base/duration.h"
 #include "base/error.h"
@@ -15,6 +16,11 @@ std::string name_of_level(Level level) {
 }
 
 }  // namespace
+
+Until LevelOptions::to_send_in(const Book& book) const {
+  if (is_given() || !BookAccess::core_of(book)->forwards()) return required();
+  return {Level::durable, timeout};
+}
 
 void add_level_flags(CLI::App& command, LevelOptions& options) {
   CLI::Option* durable = command.add_flag(

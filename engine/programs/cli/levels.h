@@ -23,6 +23,9 @@ struct LevelOptions {
   Until required() const {
     return {is_durable ? Level::durable : is_quorum ? Level::quorum : Level::memory, timeout};
   }
+  // Returns the level at which to send. On a host that forwards, the library itself waits for the
+  // best level, because only then does it send again what a failover has undone.
+  Until to_send_in(const Book& book) const;
 };
 
 // Adds --durable, --quorum and --memory.

@@ -42,6 +42,7 @@ id = )"
   for (size_t i = 0; i < plan.nodes.size(); ++i)
     out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
   out << "]\nkey_file = " << toml_string(plan.files + ".key") << R"(
+forward = true             # every host takes payments and leases, which the leader carries out
 mode = "unicast"           # works on every network, while "multicast" sends each entry only once
 )";
 }
@@ -71,7 +72,7 @@ address = "127.0.0.1:)"
 # address of this host to "listen", and set tls_certificate and tls_key.
 )";
   if (!plan.nodes.empty())
-    out << "# In a cluster, do this on every host: followers redirect clients to the leader.\n";
+    out << "# In a cluster, do this on every host: each of them serves any client.\n";
   out << R"([gateway]
 listen = ["127.0.0.1:)"
       << plan.gateway_port << "\"]\nusers = " << toml_string(plan.files + ".users") << '\n';

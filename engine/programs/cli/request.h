@@ -58,17 +58,19 @@ class Sender {
   // time of the order names both times.
   Result<Receipt> send(const Request& request);
   Result<std::vector<Receipt>> send_linked(std::span<const Request> requests);
+  // For a refusal of a payment that was sent in another way.
+  Error explain(Error error, const Payment& payment);
+  void set_level(Until until) { until_ = until; }
 
  private:
   Result<Receipt> dispatch(const Request& request);
   Result<Receipt> refund(const Request& request);
   Result<Receipt> void_hold(const PaymentId& id);
-  Error explain(Error error, const Payment& payment);
 
   const Book& book_;
   Session& session_;
   PaymentFinder& finder_;
-  const Until until_;
+  Until until_;
   uint32_t searches_left_ = 10;  // in the journal, to explain conflicts: each reads a segment
 };
 

@@ -13,6 +13,7 @@
 #include "cli/apply/apply_crew.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_summary.h"
+#include "cli/apply/cluster_turn.h"
 #include "cli/apply/earlier_rejects.h"
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
@@ -116,18 +117,25 @@ Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
   return {.code = Code::not_leader, .detail = explain_leader(arguments.book, common.directory)};
 }
 
+struct MessageLock {
+  arena::OsFile of_host;
+  std::unique_ptr<ClusterTurn> of_cluster;
+};
+
 // Compares a pain.001 or its rejects with the book. Returns the lock of its messages, which must be
 // held until the rows are sent.
-Result<arena::OsFile> match_pain_rows(const ApplyArguments& arguments, const Common& common,
-                                      Plan& plan) {
-  arena::OsFile lock;
+Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const Common& common,
+                                    Plan& plan) {
+  MessageLock lock;
   if (plan.message_tags.empty()) return lock;
   const auto book = Book::observe(arguments.book, common.directory);
   if (!book) return book.error();
   if (!arguments.plan.only_checks) {
     auto locked = lock_messages(plan, book->status().path);
-    if (!locked) return locked;
-    lock = std::move(*locked);
+    if (!locked) return locked.error();
+    auto turn = ClusterTurn::take(*book, arguments.book, common.directory);
+    if (!turn) return turn.error();
+    lock = {std::move(*locked), std::move(*turn)};
     // A follower may lack transfers that are paid, and may lead by the time that rows are sent.
     if (!leads_in_time(*book, arguments)) return other_host_leads(arguments, common);
   }

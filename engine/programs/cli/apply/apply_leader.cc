@@ -30,6 +30,11 @@ bool await_leading(const Book& book, std::chrono::steady_clock::time_point until
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
     const ClusterStatus cluster = book.activity().cluster;
     if (!cluster.clustered || cluster.leads) return true;
+    if (cluster.forwards) {
+      const auto left = until - std::chrono::steady_clock::now();
+      return static_cast<bool>(
+          book.confirm_read(std::chrono::ceil<std::chrono::milliseconds>(left)));
+    }
     if (does_another_lead(cluster) || std::chrono::steady_clock::now() >= until) return false;
   }
 }
@@ -41,7 +46,7 @@ std::string explain_leader(const std::string& book, const std::string& directory
   if (!cluster.clustered)
     return "the rows were not synced to disk in time (daemon: " + status.journal.state +
            "): apply the same file again";
-  if (cluster.leads)
+  if (cluster.leads || (cluster.forwards && does_another_lead(cluster)))
     return "a majority of the cluster did not acknowledge the rows in time: apply the same file "
            "again";
   if (does_another_lead(cluster))

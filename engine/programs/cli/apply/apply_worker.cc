@@ -1,11 +1,11 @@
 #include "cli/apply/apply_worker.h"
 
-#include <array>
 #include <chrono>
 #include <thread>
 
 #include <casbook/session.h>
 
+#include "api/forward/session_forwarding.h"
 #include "cli/apply/apply_leader.h"
 #include "shared/exit_code.h"
 
@@ -43,6 +43,12 @@ struct PreparedStep {
   uint64_t end = 0;  // in the spool
   Step step;
   std::vector<Request> requests;
+  std::optional<Result<Receipt>> answer;  // if it was forwarded together with its neighbours
+
+  bool is_plain_payment() const {
+    return requests.size() == 1 && requests[0].kind == PaymentKind::payment &&
+           requests[0].absent.empty();
+  }
 };
 
 bool is_of_a_change_of_leader(Code code) {
@@ -66,8 +72,7 @@ class Worker {
   // Progress: each round confirms a row, or uses up patience.
   Result<void> run() {
     for (;; std::this_thread::sleep_for(kBackpressurePause)) {
-      level_ = chosen_level_.value_or(book_.activity().cluster.clustered ? Level::quorum
-                                                                         : Level::memory);
+      choose_way();
       auto done = send_share();
       if (auto confirmed = confirm(); done) done = std::move(confirmed);
       if (done || !is_of_a_change_of_leader(done.error().code)) return done;
@@ -79,16 +84,51 @@ class Worker {
   }
 
  private:
+  // The leader sends without a timeout, so that a change of leader brings it back here.
+  void choose_way() {
+    const ClusterStatus cluster = book_.activity().cluster;
+    level_ = chosen_level_.value_or(cluster.clustered ? Level::quorum : Level::memory);
+    is_forwarding_ = cluster.forwards && !cluster.leads;
+    if (is_forwarding_)
+      sender_.set_level({Level::durable, patience_});
+    else if (cluster.forwards)
+      sender_.set_level({Level::memory, {}});
+    prepared_.resize(is_forwarding_ ? api::kPayCallPaymentsMax : kPreparedStepsMax);
+  }
+
+  // Pays the plain payments at the front of `steps` by one call.
+  void forward_together(std::span<PreparedStep> steps) {
+    std::vector<Payment> payments;
+    for (size_t i = 0; i < steps.size() && steps[i].is_plain_payment(); ++i)
+      payments.push_back(steps[i].requests[0].payment);
+    if (payments.size() < 2) return;
+    SessionAccess::Impl& session = SessionAccess::impl_of(session_);
+    const api::CallPtr call =
+        session.caller().submit(api::PayCall{{payments}, true}, {api::deadline_after(patience_)});
+    const bool had_sent = mine_.has_sent.load_relaxed() != 0;
+    mine_.has_sent.store_relaxed(1);
+    session.await(*call);
+    if (const auto outcome = call->outcome();
+        !outcome && outcome.error().code != Code::outcome_unknown)
+      mine_.has_sent.store_relaxed(had_sent ? 1 : 0);
+    std::vector<Result<Receipt>> answers(payments.size(), Receipt{});
+    api::read_payment_answers(*call, answers);
+    for (size_t i = 0; i < answers.size(); ++i) steps[i].answer = std::move(answers[i]);
+  }
+
   Result<void> send_share() {
     SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
     while (!steps.is_at_end() && !is_stopping()) {
       size_t count = 0;
       const auto prepared = prepare(steps, count);
-      for (PreparedStep& next : std::span(prepared_).first(count)) {
-        if (is_stopping()) return {};
+      for (size_t i = 0; i < count; ++i) {
+        PreparedStep& next = prepared_[i];
+        if (!next.answer && is_stopping()) return {};
+        if (!next.answer && is_forwarding_)
+          forward_together(std::span(prepared_).subspan(i, count - i));
         std::swap(step_, next.step);
         std::swap(requests_, next.requests);
-        if (auto sent = send(next.end); !sent) return sent;
+        if (auto sent = send(next.end, next.answer); !sent) return sent;
         if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
         if (auto confirmed = confirm(); !confirmed) return confirmed;
       }
@@ -108,6 +148,7 @@ class Worker {
       if (Step::worker_of(*bytes) != worker_) continue;
       PreparedStep& next = prepared_[count];
       next.end = steps.offset();
+      next.answer.reset();
       next.step.decode(*bytes);
       auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, find, next.requests);
       if (!made) return made;
@@ -118,14 +159,15 @@ class Worker {
     return {};
   }
 
-  Result<void> send(uint64_t end) {
+  Result<void> send(uint64_t end, const std::optional<Result<Receipt>>& answer) {
     if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
-    const auto receipt = pay();
+    const auto receipt = answer ? take(*answer) : pay();
     const size_t rows = step_.rows.size();
     if (receipt)
       return note(
           {end, rows, receipt->position, receipt->replayed ? Answer::replayed : Answer::executed});
     const Error& error = receipt.error();
+    if (is_forwarding_ && error.code == Code::outcome_unknown) mine_.has_sent.store_relaxed(1);
     // format_older is about the row: it asks for what the book's format lacks.
     if (is_of_a_change_of_leader(error.code) ||
         (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older))
@@ -195,6 +237,12 @@ class Worker {
     }
   }
 
+  Result<Receipt> take(const Result<Receipt>& answer) {
+    if (answer) return answer;
+    if (answer.error().code == Code::backpressure) return pay();
+    return sender_.explain(answer.error(), requests_[0].payment);
+  }
+
   Result<Receipt> pay_list() {
     const auto receipts = sender_.send_linked(requests_);
     if (!receipts) return receipts.error();
@@ -211,7 +259,8 @@ class Worker {
   Session session_;
   PaymentFinder finder_;
   Sender sender_;
-  std::array<PreparedStep, kPreparedStepsMax> prepared_;
+  std::vector<PreparedStep> prepared_;
+  bool is_forwarding_ = false;
   Step step_;
   std::vector<Request> requests_;
   milliseconds waited_{0};

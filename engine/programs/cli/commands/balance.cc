@@ -12,9 +12,10 @@ constexpr CommandText kBalanceText{
     "The printed position is the last commit that changed the account, or the\n"
     "position that --at selects.\n"
     "\n"
-    "With --linearizable, a majority of the cluster first confirms that this host is\n"
-    "the leader. The balance then includes every payment that any host has\n"
-    "acknowledged, and a failover cannot undo it.\n"
+    "With --linearizable, a majority of the cluster first confirms the leader. The\n"
+    "balance then includes every payment that any host has acknowledged, and a\n"
+    "failover cannot undo it. A follower needs the key cluster.forward for this.\n"
+    "Otherwise a host that has lost contact prints stale_ms, the age of its book.\n"
     "\n"
     "Examples:\n"
     "  casbook balance demo alice\n"
@@ -49,7 +50,7 @@ ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
   if (!book) return refuse(common, book.error());
   Position at = arguments.at.position;
   if (arguments.is_linearizable) {
-    auto confirmed = book->confirm_leading(arguments.timeout);
+    auto confirmed = book->confirm_read(arguments.timeout);
     if (!confirmed) return refuse(common, confirmed.error());
     at = *confirmed;
   }
@@ -60,7 +61,11 @@ ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
   if (arguments.at.before_ms || (has_left_ring && !arguments.at.is_now()))
     balance = read_old_balance(arguments, common, *account);
   if (!balance) return refuse(common, balance.error());
-  print_object(balance_json(Names(*book).of(*account), *balance), common.json);
+  Json object = balance_json(Names(*book).of(*account), *balance);
+  const bool is_plain = !arguments.is_linearizable && arguments.at.is_now();
+  if (const auto staleness = is_plain ? book->staleness() : std::nullopt)
+    object["stale_ms"] = staleness->count();
+  print_object(object, common.json);
   return ExitCode::done;
 }
 
@@ -93,11 +98,10 @@ void add_balance_command(Menu& menu) {
   add_book(command, arguments->book);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
   CLI::Option* at = add_moment(command, arguments->at);
-  CLI::Option* linearizable =
-      command
-          .add_flag("--linearizable", arguments->is_linearizable,
-                    "Confirm the balance with a majority (run this on the leader)")
-          ->excludes(at);
+  CLI::Option* linearizable = command
+                                  .add_flag("--linearizable", arguments->is_linearizable,
+                                            "Confirm the balance with a majority of the cluster")
+                                  ->excludes(at);
   add_duration(command, "--timeout", arguments->timeout, "How long to wait for the majority")
       ->default_str("5s")
       ->needs(linearizable);

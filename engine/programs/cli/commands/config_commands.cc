@@ -144,7 +144,7 @@ ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
     const auto user = gateway::parse_user(key.substr(gateway::kUserSettingPrefix.size()), *value);
     if (!user) return refuse(common, user.error());
   }
-  auto writer = open_writer(arguments.book, common);
+  auto writer = open_writer(arguments.book, common, arguments.timeout);
   if (!writer) return refuse(common, writer.error());
   std::optional<Position> expected;
   if (arguments.if_position) expected = Position{*arguments.if_position};

@@ -143,12 +143,12 @@ ExitCode print_hold(const Book& book, const Result<HoldInfo>& hold, const Common
 }
 
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   const LevelWait wait(book, arguments.book, common.directory, arguments.level);
-  const auto hold =
-      writer->session.void_hold(payment_id(arguments.related), arguments.level.required());
+  const auto hold = writer->session.void_hold(payment_id(arguments.related),
+                                              arguments.level.to_send_in(writer->book));
   if (!hold && hold.error().code == Code::hold_ended)
     return refuse_at_level(common, book, wait,
                            name_in_detail(hold.error(), "hold", arguments.related));
@@ -216,7 +216,7 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
 }
 
 ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   const Until required = arguments.level.required();

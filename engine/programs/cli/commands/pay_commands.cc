@@ -129,7 +129,7 @@ struct LinkArguments : PayArguments {
 };
 
 ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   std::vector<Request> requests;
@@ -143,7 +143,7 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   PaymentFinder finder(book, arguments.book, common.directory);
   const LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto receipts =
-      Sender(book, writer->session, finder, arguments.level.required()).send_linked(requests);
+      Sender(book, writer->session, finder, arguments.level.to_send_in(book)).send_linked(requests);
   if (!receipts) {
     Error error = asked_to_write(book, receipts.error());
     Json subject = Json::object();

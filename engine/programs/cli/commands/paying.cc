@@ -221,7 +221,7 @@ Result<void> Draft::post_all() {
 
 ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
                      const std::function<Result<void>(Draft&)>& complete) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   const auto order = parse_order_head({.payment_id = arguments.id,
@@ -242,7 +242,7 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
     payment.guard(lease_by_name(book, arguments.lease, arguments.token));
   const LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto receipt =
-      Sender(book, writer->session, finder, arguments.level.required()).send(draft.request);
+      Sender(book, writer->session, finder, arguments.level.to_send_in(book)).send(draft.request);
   if (!receipt)
     return refuse_at_level(
         common, book, wait,

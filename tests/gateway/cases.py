@@ -123,12 +123,15 @@ class BookCase(Case):
 class GroupCase(Case):
     """Three hosts with gateways. A busy machine may cause an election at any time: no test counts on who leads."""
     election_timeout = "500ms"
+    host_class = Host
+    cluster_keys = ""
 
     def setUp(self) -> None:
         super().setUp()
-        self.hosts = Group(Host(self, node) for node in (1, 2, 3))
+        self.hosts = Group(self.host_class(self, node) for node in (1, 2, 3))
         self.hosts.configure(election_timeout=self.election_timeout)
         for host in self.hosts:
+            host.configure(self.cluster_keys)
             host.start()
         for host in self.hosts:
             host.start_gateway(listen=host.gateway_endpoint)

@@ -1,0 +1,142 @@
+"""With cluster.forward, the gateway of any host serves plain clients."""
+import re
+import signal
+import sys
+
+from cases import (HERE, WITH_CLIENTS, GroupCase, Host, ask_once, needs, needs_new_redis_py, needs_node, payment)
+from harness.addresses import REDIS_PORT
+from harness.wire import encode, fields
+from manual import read_blocks
+from scene import Process, own_address, until
+
+RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
+
+
+class ForwardingHost(Host):
+    has_page = True
+
+    def leads(self):
+        return "casbook_leads:1" in str(ask_once(self, "INFO"))
+
+
+class ForwardingCase(GroupCase):
+    host_class = ForwardingHost
+    cluster_keys = "forward = true"
+
+    def followers(self):
+        leader = self.leader()
+        return [host for host in self.hosts if host is not leader]
+
+
+class PlainClients(ForwardingCase):
+    def test_a_follower_takes_payments_in_the_order_of_a_pipeline(self):
+        redis = self.followers()[0].gateway.connect()
+        requests = []
+        for n in range(3000):
+            requests += [payment(f"in{n}"), payment(f"out{n}", payer="alice", payee="shop")]
+        requests += [payment("over", payer="alice", payee="shop"), "CASBOOK.BALANCE shop", payment("in0")]
+        redis.send_bytes(b"".join(map(encode, requests)))
+        *receipts, over, balance, again = [redis.read() for _ in requests]
+        positions = [int(fields(receipt)["position"]) for receipt in receipts]
+        self.assertEqual(positions, sorted(set(positions)))
+        self.assert_refused(over, 'insufficient_available.*debit account "alice"')
+        self.assertEqual(fields(balance)["available"], "3000.00")
+        self.assertEqual(fields(again), {**fields(receipts[0]), "replayed": 1})
+
+    def test_holds_refunds_and_batches_may_change_hosts_between_requests(self):
+        one, other = (host.gateway.connect() for host in self.followers())
+        self.leader().casbook("account open b carol --ledger EUR")
+        batch = " ".join(f"b{n} bank carol 1" for n in range(600))
+        results = one(f"CASBOOK.PAYBATCH EUR 601 {batch} lost bank nobody 1")
+        self.assertEqual([result.split()[0] for result in results[:600]], ["paid"] * 600)
+        self.assert_refused(results[600], 'account_missing.*credit account "nobody"')
+        for name in "h1", "h2":
+            self.assertEqual(fields(other(f"CASBOOK.HOLD {name} EUR DEBIT carol 100 TTL 60000"))["level"], "durable")
+        self.assertEqual([fields(wire("CASBOOK.VOID h2"))["replayed"] for wire in (one, other)], [0, 1])
+        one("CASBOOK.CAPTURE c1 EUR OF h1 DEBIT carol 80 CREDIT shop 80")
+        other("CASBOOK.REFUND r1 EUR OF c1 AMOUNT 30")
+        balance = fields(one("CASBOOK.BALANCE carol"))
+        self.assertEqual((balance["available"], balance["held"]), ("550.00", "0.00"))
+
+    def test_locks_are_the_same_on_all_hosts(self):
+        leader = self.leader().gateway.connect()
+        one, other = (host.gateway.connect() for host in self.followers())
+        token = one("CASBOOK.ACQUIRE door mine TTL 60000")
+        self.assertEqual([wire("SET door yours NX") for wire in (leader, other)], [None, None])
+        self.assertEqual((other("GET door"), one("CASBOOK.TOKEN door")), ("mine", token))
+        self.assertTrue(0 < other("PTTL door") < 60000)
+        self.assertEqual((one("PEXPIRE door 90000"), leader("PTTL door") > 60000), (1, True))
+        self.assertIsInstance(other(payment("guarded") + f" GUARD door {token}"), list)
+        self.assertEqual([other("EVAL", RELEASE, 1, "door", value) for value in ("yours", "mine")], [0, 1])
+        self.assert_refused(one(payment("late") + f" GUARD door {token}"), "lease_missing")
+        self.assertEqual(one("SET brief v PX 1"), "OK")
+        until(lambda: other("SET brief w NX") == "OK")
+        for disturbs in True, False:
+            self.assertEqual((one("WATCH door"), one("MULTI"), one("SET door again")), ("OK", "OK", "QUEUED"))
+            if disturbs:
+                other("SET door theirs")
+            self.assertEqual(one("EXEC"), None if disturbs else ["OK"])
+        self.assertEqual(leader("GET door"), "again")
+
+    def test_a_follower_hides_a_failover_and_tells_a_stale_read(self):
+        leader, (follower, other) = self.leader(), self.followers()
+        redis, stale = follower.gateway.connect(), follower.gateway.connect()
+        redis("SET door mine")
+        leader.daemon.pause()
+        requests = [payment(n) for n in range(500)] + ["DEL door", "CASBOOK.BALANCE alice"]
+        redis.send_bytes(b"".join(map(encode, requests)))
+        leader.kill()
+        *receipts, released, balance = [redis.read() for _ in requests]
+        self.assertEqual([type(receipt) for receipt in receipts], [list] * 500)
+        self.assertEqual((released, fields(balance)["available"]), (1, "500.00"))
+        other.daemon.pause()
+        stale("READONLY")
+        until(lambda: isinstance(answer := stale("CASBOOK.BALANCE alice"), list) and "stale_ms" in answer)
+        self.assert_refused(redis("CASBOOK.BALANCE alice TIMEOUT 100"), "^CLUSTERDOWN|wait_timeout")
+        other.daemon.send_signal(signal.SIGCONT)
+
+
+@needs_node
+@needs_new_redis_py
+class RealClients(ForwardingCase):
+    def pay_across(self, kind, endpoint, disturb):
+        clients = {"alice": Process(self, sys.executable, HERE / f"{kind}_payer.py", endpoint, env=WITH_CLIENTS),
+                   "shop": Process(self, "node", HERE / f"{kind}_payer.js", endpoint, env=WITH_CLIENTS)}
+        for client in clients.values():
+            client.expect("paid", 10)
+        disturb()
+        for client in clients.values():
+            client.expect("paid", client.count("paid") + 20)
+        for client in clients.values():
+            client.end()
+        return {account: client.count("paid") for account, client in clients.items()}
+
+    @needs("haproxy")
+    def test_plain_clients_behind_haproxy_outlast_the_leader(self):
+        (text,) = (block.text for block in read_blocks("engine/docs/gateway.md") if "http-check" in block.text)
+        endpoint = f"{own_address()}:{REDIS_PORT}"
+        text = re.sub(r"bind \S+", f"bind {endpoint}", text)
+        for host in self.hosts:
+            text = text.replace(f"10.0.0.{host.node}:6390", host.gateway_endpoint)
+        (config := self.folder / "haproxy.cfg").write_text(text.replace("port 9464", f"port {self.hosts[0].url[-4:]}"))
+        Process(self, "haproxy", "-db", "-f", config)
+        ip, port = endpoint.split(":")
+        until(lambda: self.is_answering((ip, int(port))))
+        survivor = self.followers()[0]
+        for account, count in self.pay_across("plain", endpoint, self.leader().kill).items():
+            available = fields(ask_once(survivor, f"CASBOOK.BALANCE {account}"))["available"]
+            self.assertIn(available, (f"{count}.00", f"{count + 1}.00"))
+
+    def is_answering(self, address):
+        try:
+            return self.connect(address)("PING") == "PONG"
+        except OSError:
+            return False
+
+    def test_cluster_clients_go_to_the_leader_and_outlast_its_gateway(self):
+        leader, follower = self.leader(), self.followers()[0]
+        redis = follower.gateway.connect()
+        self.assertEqual(redis("CLUSTER SLOTS")[0][2][0], leader.address)
+        until(lambda: redis("GET foo") == f"MOVED 12182 {leader.gateway_endpoint}")
+        self.pay_across("cluster", follower.gateway_endpoint, leader.gateway.end)
+        self.assertEqual((redis("CLUSTER SLOTS")[0][2][0], redis("GET foo")), (follower.address, None))

@@ -1,0 +1,300 @@
+"""Every host of a cluster takes every call, and a change of leader stays invisible."""
+import itertools
+import os
+import signal
+import socket
+import struct
+import threading
+import time
+import urllib.error
+
+from any_host import TIMEOUT, AnyHostScene, sale
+from scene import BUILD, Process, main, payment, until
+
+import casbook
+from casbook import Level, Payment
+
+
+class Payers:
+    """Pays on each of these books until it is stopped, singly and in batches, and reads its own writes."""
+
+    def __init__(self, books):
+        self.paid = [0] * len(books)
+        self.errors = []
+        self.is_stopped = False
+        self.threads = [threading.Thread(target=self.pay, args=pair) for pair in enumerate(books)]
+        for thread in self.threads:
+            thread.start()
+
+    def pay(self, index, book):
+        try:
+            for turn in itertools.takewhile(lambda _: not self.is_stopped, itertools.count()):
+                names = [f"{index}-{turn}-{n}" for n in range(1 if turn % 2 else 20)]
+                if len(names) == 1:
+                    receipts = [book.pay(sale(names[0]), timeout=TIMEOUT)]
+                else:
+                    receipts = book.pay_batch([sale(name) for name in names], timeout=TIMEOUT)
+                self.errors += [receipt for receipt in receipts if isinstance(receipt, casbook.Error)]
+                self.paid[index] += len(names)
+                time.sleep(0.002)
+        except casbook.Error as error:
+            self.errors.append(error)
+
+    def await_progress(self):
+        before = list(self.paid)
+        until(lambda: self.errors or all(now > then + 40 for now, then in zip(self.paid, before)))
+
+    def stop(self):
+        self.is_stopped = True
+        for thread in self.threads:
+            thread.join()
+
+
+class Calls(AnyHostScene):
+    def test_a_follower_does_what_the_leader_does_and_reads_its_own_writes(self):
+        book = self.attach(self.hosts.follower())
+        book.open_ledger("USD", 2)
+        book.open_account("till-1", "EUR", min_available=0)
+        long_id = "order:" + "x" * 100
+        invoice = Payment(long_id, reference="invoice 7").debit("bank", 1000).credit("till-1", 1000)
+        receipt = book.pay(invoice)
+        self.assertEqual((receipt.replayed, book.balance("till-1").available), (False, 1000))
+        self.assertEqual(book.lookup(long_id).reference, "invoice 7")
+        self.assertEqual(book.pay(invoice).position, receipt.position)
+        self.assert_code("payment_conflict", book.pay, sale(long_id, 1))
+        self.assert_code("insufficient_available", book.pay, Payment("x").debit("bob", 1).credit("bank", 1))
+        book.pay(sale("at-memory"), level=Level.MEMORY)
+        book.hold(Payment("h1").debit("till-1", 300), 60)
+        book.hold(Payment("h2").debit("till-1", 100), 60)
+        self.assertEqual(book.balance("till-1").held, 400)
+        book.capture("h1", Payment("c1").debit("till-1", 200).credit("bob", 200))
+        book.void("h2")
+        book.refund("c1", Payment("r1"), 50)
+        book.pay_linked([sale("l1", 5, "bob"), Payment("l2").debit("bob", 155).credit("till-1", 155)])
+        self.assertEqual([(each.available, each.held) for each in book.balances("till-1", "bob")], [(1005, 0), (0, 0)])
+        results = book.pay_batch([sale(n, 1) for n in range(700)] + [sale(0, 2)])
+        self.assertEqual([result.position for result in results[:700]], sorted({r.position for r in results[:700]}))
+        self.assertEqual((results[700].code, book.balance("alice").available), ("payment_conflict", 800))
+        book.freeze("alice")
+        self.assert_code("account_frozen", book.pay, sale("frozen"))
+        book.close_account("bob")
+        self.assertTrue(book.account("bob").closed)
+
+    def test_the_command_and_apply_work_on_a_follower(self):
+        first, second = self.followers()
+        first.run("account open till carol --ledger EUR --min-available 0")
+        self.assertEqual(second.ask(payment("p1", level="", to="carol"))[0]["level"], "durable")
+        first.run("config set till app.motto=thrift")
+        self.assertIn("thrift", first.run("config get till app.motto").stdout)
+        # Each row spends what the one before it has brought, so they must keep their order.
+        rows = [f"in{n},bank,carol,2,EUR\nout{n},carol,bob,2,EUR" for n in range(1500)]
+        file = self.folder / "rows.csv"
+        file.write_text("\n".join(["payment_id,debit_account,credit_account,amount,ledger", *rows,
+                                   "over,carol,bob,5,EUR\n"]))
+        summary = second.ask(f"apply till {file} --processes 1 --timeout 30s", 1)[0]
+        self.assertEqual((summary["executed"], summary["reasons"]), (3000, {"insufficient_available": 1}))
+        self.assertEqual(first.ask(f"apply till {file} --timeout 30s", 1)[0]["replayed"], 3000)
+        self.expect_balance_everywhere("bob", "3000.00")
+
+    def test_a_read_on_a_follower_includes_what_another_host_has_acknowledged(self):
+        payer, reader = self.attach(self.hosts.leader()), self.attach(self.hosts.follower())
+        for count in range(1, 200):
+            position = payer.pay(sale(count, 1), level=Level.QUORUM, timeout=TIMEOUT).position
+            self.assertGreaterEqual(reader.confirm_read(timeout=TIMEOUT), position)
+            self.assertEqual(reader.balance("alice").available, count)
+
+    def test_a_host_without_contact_refuses_calls_and_says_how_stale_it_is(self):
+        lonely, other = self.followers()
+        book = self.attach(lonely)
+        until(lambda: "stale_ms" not in lonely.ask("balance till alice")[0])
+        absent = [self.hosts.leader(), other]
+        began = time.monotonic()
+        for host in absent:
+            host.daemon.pause()
+        self.assert_code(("wait_timeout", "not_leader"), book.confirm_read, timeout=0.2)
+        stale_ms = until(lambda: lonely.ask("balance till alice")[0].get("stale_ms"))
+        self.assertGreater(stale_ms, 1000)
+        self.assertGreater(book.staleness, time.monotonic() - began - 1)
+        until(lambda: lonely.ask("cluster status till")[0]["cluster"]["leader"] == 0)
+        self.assert_code("not_leader", book.pay, sale("never"), timeout=0.2)
+        self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
+        for host in absent:
+            host.daemon.send_signal(signal.SIGCONT)
+        until(lambda: book.staleness == 0)
+        self.expect_balance_everywhere("alice", "0.00")
+
+    def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):
+        follower = self.hosts.follower()
+        book = self.attach(follower)
+        head = struct.Struct("<QQIIIHBB")
+        call, answer, queue_full = 1, 3, 4
+        with socket.socket(socket.AF_UNIX) as flooder, socket.socket(socket.AF_UNIX) as vandal:
+            for line in flooder, vandal:
+                line.connect(str(follower.shm / ".casbook-calls.till"))
+            # Reads wait for a round, so more of them are outstanding than a caller may have.
+            flooder.sendall(b"".join(head.pack(n, 0, 0, 0, 0, 0, call, 1) for n in range(1, 60001)))
+            vandal.sendall(b"\xff" * 100)
+            self.assertEqual(vandal.recv(1), b"")
+            book.pay(sale("beside-the-flood"), timeout=TIMEOUT)
+            with flooder.makefile("rb") as answers:
+                kinds = {fields[6] for fields in head.iter_unpack(answers.read(60000 * head.size))}
+        self.assertEqual(kinds, {answer, queue_full})
+
+    def assert_code(self, codes, call, *arguments, **options):
+        with self.assertRaises(casbook.Error) as raised:
+            call(*arguments, **options)
+        self.assertIn(raised.exception.code, [codes] if isinstance(codes, str) else codes)
+
+
+class Failovers(AnyHostScene):
+    def pay_through(self, disturbances):
+        payers = Payers([self.attach(host) for host in self.hosts])
+        self.addCleanup(payers.stop)
+        for disturb in disturbances:
+            payers.await_progress()
+            disturb()
+        payers.await_progress()
+        payers.stop()
+        self.assertEqual(payers.errors, [])
+        self.expect_balance_everywhere("alice", f"{sum(payers.paid)}.00")
+
+    def pause_leader(self):
+        leader = self.hosts.leader()
+        leader.daemon.pause()
+        until(lambda: any(host.leads() for host in self.hosts if host is not leader))
+        leader.daemon.send_signal(signal.SIGCONT)
+
+    def stop_leader(self):
+        leader = self.hosts.leader()
+        leader.daemon.stop()
+        self.await_current(leader.start())
+
+    def test_no_caller_on_any_host_sees_a_change_of_leader(self):
+        self.pay_through([lambda: self.restart(self.hosts.leader()), self.transfer_lead, self.pause_leader,
+                          lambda: self.restart(self.hosts.follower()), self.stop_leader,
+                          lambda: self.hosts.run("resize till --accounts 5000")])
+
+    def test_a_payment_happens_once_at_whichever_step_a_daemon_dies(self):
+        steps = {"forward_before_relay": False, "forward_before_run": True, "forward_after_run": True,
+                 "forward_before_reply": False}
+        caller, other = self.hosts[:2]
+        book = self.attach(caller)
+        for point, is_of_leader in steps.items():
+            victim = other if is_of_leader else caller
+            victim.daemon.stop()
+            victim.daemon = Process(self, BUILD / "tests/casbook-instrumented", "serve", victim.config,
+                                    env={**victim.env, "CASBOOK_FAULT": point})
+            self.transfer_lead(other)
+            book.balance("alice")
+            paying = threading.Thread(target=book.pay, args=[sale(point)], kwargs={"timeout": TIMEOUT})
+            paying.start()
+            self.assertEqual(victim.daemon.wait(TIMEOUT), -signal.SIGKILL, point)
+            victim.start()
+            paying.join()
+            self.assertEqual(book.lookup(point).id, point)
+        self.expect_balance_everywhere("alice", f"{len(steps)}.00")
+
+
+class Leases(AnyHostScene):
+    def hold(self, host, name, ttl="10m", options=""):
+        return host.spawn(f"lease run till {name} --ttl {ttl} {options} -- sh -c 'echo running; exec sleep 600'")
+
+    def holders(self):
+        return {lease["name"]: lease for lease in self.hosts.leader().ask("lease list till")}
+
+    def test_waiters_of_all_hosts_stand_in_one_line(self):
+        leader, (first, second) = self.hosts.leader(), self.followers()
+        jobs = [self.hold(first, "batch")]
+        jobs[0].await_words("running")
+        for waiters, host in enumerate([second, leader, first, second, leader], 1):
+            jobs.append(self.hold(host, "batch", options="--wait 5m"))
+            until(lambda: self.holders()["batch"]["waiters"] == waiters)
+        jobs.pop(3).end()  # A waiter that dies leaves the line.
+        until(lambda: self.holders()["batch"]["waiters"] == 4)
+        for place, job in enumerate(jobs):
+            job.await_words("running")
+            self.assertEqual([later.count("running") for later in jobs[place + 1:]], [0] * (4 - place))
+            job.stop()
+
+    def test_the_lease_of_a_dead_process_is_freed_also_after_its_host_has_rebuilt_the_book(self):
+        host = self.hosts.leader()
+        job = self.hold(host, "batch")
+        job.await_words("running")
+        self.transfer_lead()
+        self.await_current(host)
+        self.assertIn("batch", self.holders())
+        job.end()
+        until(lambda: "batch" not in self.holders())
+
+    def test_the_lease_of_a_host_that_is_gone_lasts_for_its_ttl(self):
+        host = self.hosts.follower()
+        job = self.hold(host, "batch", ttl="6s")
+        job.await_words("running")
+        host.daemon.end()
+        job.end()
+        self.hosts.leader().run("lease acquire till batch --ttl 1s", 1)
+        self.hosts.leader().run("lease acquire till batch --ttl 1s --wait 50s")
+
+    def test_jobs_on_all_hosts_outlast_changes_of_leader(self):
+        jobs = [self.hold(host, f"job-{host.node}", ttl="12s") for host in self.hosts]
+        for job in jobs:
+            job.await_words("running")
+        tokens = {name: lease["token"] for name, lease in self.holders().items()}
+        until_renewed = time.monotonic() + 13
+        self.transfer_lead()
+        self.restart(self.hosts.leader())
+        self.hosts.run("resize till --leases 2000")
+        time.sleep(max(0, until_renewed - time.monotonic()))
+        self.assertEqual([job.poll() for job in jobs], [None] * 3, [job.said() for job in jobs])
+        self.assertEqual({name: lease["token"] for name, lease in self.holders().items()}, tokens)
+        for host in self.hosts:
+            host.run(payment(f"p{host.node}") + f" --lease job-1 --token {tokens['job-1']}")
+
+    def test_a_revocation_from_one_follower_ends_the_job_on_another(self):
+        first, second = self.followers()
+        job = self.hold(first, "batch")
+        job.await_words("running")
+        token = self.holders()["batch"]["token"]
+        self.assertEqual(second.ask("lease revoke till batch --grace 40s")[0]["taken"], 0)
+        self.assertEqual(job.wait(TIMEOUT), 124)
+        self.assertIn("lease_missing", first.run(payment("late") + f" --lease batch --token {token}", 1).stderr)
+
+    def test_a_forked_child_does_not_keep_its_parents_lease_alive(self):
+        script = ("import casbook, os, sys, time\n"
+                  "lease = casbook.Book.attach('till', sys.argv[1]).lease('batch', ttl=600).__enter__()\n"
+                  "print('child' if os.fork() == 0 else 'parent', flush=True)\n"
+                  "time.sleep(600)")
+        holder = Process(self, "/usr/bin/python3", "-c", script, self.hosts.follower().shm)
+        self.addCleanup(os.killpg, holder.pid, signal.SIGKILL)
+        holder.expect("child|parent", 2)
+        holder.kill()
+        until(lambda: "batch" not in self.holders())
+
+
+class PreferredLeader(AnyHostScene):
+    cluster_keys = "forward = true\npreferred_leader = 3"
+
+    def test_the_lead_returns_once_the_node_has_been_healthy_for_a_while(self):
+        preferred = self.hosts[2]
+        until(preferred.leads)
+        preferred.daemon.end()
+        self.hosts.run(payment("meanwhile"))
+        began = time.monotonic()
+        until(preferred.start().leads)
+        self.assertGreater(time.monotonic() - began, 5)
+
+    def test_a_quarantined_node_does_not_get_it(self):
+        preferred = self.hosts[2]
+        self.transfer_lead(self.hosts[0])
+        preferred.run("quarantine till on")
+        until(lambda: not preferred.leads())
+        book = self.attach(self.hosts.leader())
+        self.assertIn("quarantined", preferred.run(payment("here"), None).stderr)
+        for number in range(70):
+            book.pay(sale(number), timeout=TIMEOUT)
+            self.assertFalse(preferred.leads())
+            time.sleep(0.1)
+
+
+if __name__ == "__main__":
+    main()

@@ -32,7 +32,10 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
   head.cost = base::cost_of_call(body.size());
   const auto known = costs_.find(caller);
   if (head.kind == CallKind::cancel) {
-    if (known != costs_.end()) base::append_call_frame(stream_->outgoing(), head);
+    // Cancellations cost nothing, so a flood of them is bounded here.
+    if (known != costs_.end() &&
+        stream_->outgoing().size() < size_t{4} * kCostMax * base::kCallCostUnitBytes)
+      base::append_call_frame(stream_->outgoing(), head);
     return;
   }
   if (head.kind != CallKind::call || leader_ == 0) {

@@ -52,7 +52,7 @@ void CallRunner::run_one(const CallHead& head, std::span<const std::byte> body,
   base::fault_point(base::FaultPoint::forward_after_run);
   Result<void> refusal = call ? Result<void>() : call.error();
   if (end == CallEnd::must_wait) refusal = begin_waiting(answers.link, head, std::move(*call));
-  if (!refusal) CallWriter{answer_}(refusal);
+  if (!refusal) CallWriter{answer_}(Result<void>(in_view_of_attempts(refusal.error(), head)));
   answers.has_lost_lead = end == CallEnd::lost_lead || (!refusal && is_shut(refusal.error()));
   if (answers.has_lost_lead || answer_.empty()) return;
   CallHead answer_head = head;
@@ -110,6 +110,12 @@ void CallRunner::cancel(uint64_t link, const CallHead& head) {
 // Whatever the call has seen or done stands at or before the end of the log as read here.
 void CallRunner::append_answer(CallHead head, std::span<const std::byte> body,
                                CallBatch& answers) const {
+  Bytes substitute;
+  if (body.size() > base::kCallBodyBytesMax) {
+    CallWriter{substitute}(
+        Result<void>(base::error_of(Code::outcome_unknown, "the answer is too long")));
+    body = substitute;
+  }
   head.kind = base::CallKind::answer;
   head.position = log::last_position(core_->store).value;
   base::append_call_frame(answers.frames, head, body);

@@ -63,6 +63,8 @@ class CallExecution {
       session_.pay_batch(payments, answers);
     for (const Result<Receipt>& answer : answers)
       if (!answer && is_shut(answer.error())) return answer.error();
+    for (Result<Receipt>& answer : answers)
+      if (!answer) answer = in_view_of_attempts(answer.error(), context_.head);
     return answers;
   }
 
@@ -240,13 +242,26 @@ class CallExecution {
 
 }  // namespace
 
+Error in_view_of_attempts(const Error& refusal, const base::CallHead& head) {
+  const Code code = refusal.code;
+  const bool has_not_looked = code == Code::backpressure || code == Code::slot_moved ||
+                              code == Code::slot_moving || code == Code::not_admitted ||
+                              code >= Code::book_missing;
+  if ((head.flags & base::kCallMayHaveRun) == 0 || !has_not_looked) return refusal;
+  return base::error_of(Code::outcome_unknown,
+                        "the call was repeated after a change of leader, and "
+                        "then failed with " +
+                            refusal.message());
+}
+
 CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer) {
   return std::visit(
       [&](const auto& one) {
         using Answer = typename std::remove_cvref_t<decltype(one)>::Answer;
-        const Result<Answer> result = CallExecution(context)(one);
+        Result<Answer> result = CallExecution(context)(one);
         if (!result && result.error().code == kCallMustWait) return CallEnd::must_wait;
         if (!result && is_shut(result.error())) return CallEnd::lost_lead;
+        if (!result) result = in_view_of_attempts(result.error(), context.head);
         CallWriter{answer}(result);
         return is_own_commit(result) ? CallEnd::committed : CallEnd::answered;
       },

@@ -21,6 +21,10 @@ enum class CallEnd {
   lost_lead,  // The book takes no commits. A batch may have been paid in part.
 };
 
+// Turns a refusal that says nothing about an earlier attempt into outcome_unknown, if there was
+// such an attempt. The caller does not know of it, and would conclude that nothing was done.
+Error in_view_of_attempts(const Error& refusal, const base::CallHead& head);
+
 // Appends the encoded answer, if there is one.
 CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer);
 

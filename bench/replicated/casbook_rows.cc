@@ -151,6 +151,7 @@ bool add_cluster_rows(const Place& place, const Effort& effort, const Rows& rows
 void add_casbook_rows(const Place& place, const Effort& effort, const Rows& rows, Table& table) {
   if (!add_cluster_rows(place, effort, rows, table)) return;
   if (rows.have("loss")) add_loss(place, effort, table);
+  if (rows.have("any-host")) add_any_host_rows(place, effort, table);
   if (rows.have("bytes")) add_wire_bytes(place, effort, table);
 }
 

@@ -7,7 +7,7 @@
 //                    [--small-book]
 //
 // TABLE is one of followers, joining, catching-up: of those of growth this alone.
-// ROW is one of quorum, durable, together, failover, loss, bytes: these of casbook's rows alone.
+// ROW is one of quorum, durable, together, failover, loss, any-host, bytes: these rows alone.
 // --small-book: as many accounts and ids as with --tiny, but as many payments as without.
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.

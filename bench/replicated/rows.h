@@ -17,8 +17,8 @@ class Rows {
  public:
   // False: there is no such row.
   bool add(const std::string& name) {
-    static const std::vector<std::string> kNames = {"quorum",   "durable", "together",
-                                                    "failover", "loss",    "bytes"};
+    static const std::vector<std::string> kNames = {"quorum", "durable", "together", "failover",
+                                                    "loss",   "bytes",   "any-host"};
     named_.push_back(name);
     return std::find(kNames.begin(), kNames.end(), name) != kNames.end();
   }
@@ -33,6 +33,8 @@ class Rows {
 
 // {what, floor, casbook, ratio}
 void add_casbook_rows(const Place& place, const Effort& effort, const Rows& rows, Table& table);
+// The same columns, for a caller on a follower.
+void add_any_host_rows(const Place& place, const Effort& effort, Table& table);
 // The floors alone, where there is no casbook to compare with.
 void add_floor_rows(const Place& place, const Effort& effort, const std::string& why, Table& table);
 // {what, bridge, switch, ratio}: what the wire of the tests costs.

@@ -32,6 +32,8 @@ std::string arena_lines(const ServedShape& shape) {
 bool leads(const std::string& name) {
   auto book = Book::attach(name);
   if (!book) return false;
+  if (const ClusterStatus cluster = book->activity().cluster; cluster.forwards)
+    return cluster.leads;
   auto session = book->open_session();
   return session && session->open_ledger("EUR", 2) &&
          session->open_ledger("probe" + std::to_string(getpid()), 2);
@@ -112,7 +114,8 @@ std::string ServedCluster::config_of(uint32_t host) const {
        .key_file = key_file(),
        .arena = arena_lines(shape_),
        .more = shape_.has_default_checkpoints ? "" : checkpoints,
-       .cluster = "catch_up_bytes_per_second = \"" + copy_rate_ + "\"\n" + lag,
+       .cluster = "catch_up_bytes_per_second = \"" + copy_rate_ + "\"\n" + lag +
+                  (shape_.forwards ? "forward = true\n" : ""),
        .members = members_,
        .mode = shape_.mode,
        .election_timeout_ms = shape_.election_timeout_ms});

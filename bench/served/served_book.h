@@ -30,6 +30,7 @@ struct ServedShape {
   std::string mode = "multicast";
   uint32_t election_timeout_ms = 150;
   std::string lag_hard_bytes{};  // empty: the daemon's default
+  bool forwards = false;
 };
 
 class ServedBook {

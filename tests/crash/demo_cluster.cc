@@ -85,6 +85,7 @@ TEST_F(DemoCluster, EveryClaimHoldsAndNothingIsLeft) {
   EXPECT_THAT(ended.out, HasSubstr("killing the leader"));
   EXPECT_THAT(ended.out, HasSubstr("ok      another host takes over"));
   EXPECT_THAT(ended.out, HasSubstr("ok      every acknowledged payment is on all three"));
+  EXPECT_THAT(ended.out, HasSubstr("ok      no payer on any host saw an error"));
   EXPECT_THAT(ended.out, HasSubstr("ok      the audit is the same on all three"));
   EXPECT_THAT(ended.out, HasSubstr("All checks passed"));
   EXPECT_THAT(ended.out, Not(HasSubstr("FAILED")));
@@ -104,7 +105,8 @@ TEST_F(DemoCluster, FailsWhenAnAnsweredPaymentIsNowhere) {
 TEST_F(DemoCluster, AnInterruptOrADeathEndsIt) {
   for (const int number : {SIGINT, SIGKILL}) {
     const auto demo = start(test_support::command_path());
-    ASSERT_TRUE(await([&] { return demo->out_so_far().find("four payers") != std::string::npos; }));
+    ASSERT_TRUE(
+        await([&] { return demo->out_so_far().find("a payer on each") != std::string::npos; }));
     EXPECT_TRUE(has_processes());
     test_support::signal_process(demo->pid(), number);
     EXPECT_EQ(demo->wait().exit_code, -1);

@@ -117,7 +117,7 @@ class RealClients(ForwardingCase):
         endpoint = f"{own_address()}:{REDIS_PORT}"
         text = re.sub(r"bind \S+", f"bind {endpoint}", text)
         for host in self.hosts:
-            text = text.replace(f"10.0.0.{host.node}:6390", host.gateway_endpoint)
+            text = text.replace(f"10.0.0.{host.node}:7379", host.gateway_endpoint)
         (config := self.folder / "haproxy.cfg").write_text(text.replace("port 9464", f"port {self.hosts[0].url[-4:]}"))
         Process(self, "haproxy", "-db", "-f", config)
         ip, port = endpoint.split(":")

@@ -4,7 +4,7 @@ import signal
 import sys
 
 from cases import (HERE, WITH_CLIENTS, GroupCase, Host, ask_once, needs, needs_new_redis_py, needs_node, payment)
-from harness.addresses import REDIS_PORT
+from harness.addresses import METRICS_PORT, REDIS_PORT
 from harness.wire import encode, fields
 from manual import read_blocks
 from scene import Process, own_address, until
@@ -44,8 +44,9 @@ class PlainClients(ForwardingCase):
         self.assertEqual(fields(again), {**fields(receipts[0]), "replayed": 1})
 
     def test_holds_refunds_and_batches_may_change_hosts_between_requests(self):
-        one, other = (host.gateway.connect() for host in self.followers())
-        self.leader().casbook("account open b carol --ledger EUR")
+        one, other = (host.start_gateway("--socket", "none", "--max-arguments", "4096").connect()
+                      for host in self.followers())
+        self.hosts[0].casbook("account open b carol --ledger EUR")
         batch = " ".join(f"b{n} bank carol 1" for n in range(600))
         results = one(f"CASBOOK.PAYBATCH EUR 601 {batch} lost bank nobody 1")
         self.assertEqual([result.split()[0] for result in results[:600]], ["paid"] * 600)
@@ -118,7 +119,7 @@ class RealClients(ForwardingCase):
         text = re.sub(r"bind \S+", f"bind {endpoint}", text)
         for host in self.hosts:
             text = text.replace(f"10.0.0.{host.node}:7379", host.gateway_endpoint)
-        (config := self.folder / "haproxy.cfg").write_text(text.replace("port 9464", f"port {self.hosts[0].url[-4:]}"))
+        (config := self.folder / "haproxy.cfg").write_text(text.replace("port 9464", f"port {METRICS_PORT}"))
         Process(self, "haproxy", "-db", "-f", config)
         ip, port = endpoint.split(":")
         until(lambda: self.is_answering((ip, int(port))))

@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import struct
+import sys
 import threading
 import time
 import urllib.error
@@ -199,6 +200,16 @@ class Leases(AnyHostScene):
     def hold(self, host, name, ttl="10m", options=""):
         return host.spawn(f"lease run till {name} --ttl {ttl} {options} -- sh -c 'echo running; exec sleep 600'")
 
+    def hold_in_process(self, host, ttl=600, then="print('holding', flush=True)"):
+        """Holds a lease that is bound to the life of its process, which `lease run` does not do."""
+        script = ("import casbook, os, sys, time\n"
+                  f"lease = casbook.Book.attach('till', sys.argv[1]).lease('batch', ttl={ttl}).__enter__()\n"
+                  f"{then}\n"
+                  "time.sleep(600)")
+        holder = Process(self, sys.executable, "-c", script, host.shm)
+        holder.await_words("holding")
+        return holder
+
     def holders(self):
         return {lease["name"]: lease for lease in self.hosts.leader().ask("lease list till")}
 
@@ -218,8 +229,7 @@ class Leases(AnyHostScene):
 
     def test_the_lease_of_a_dead_process_is_freed_also_after_its_host_has_rebuilt_the_book(self):
         host = self.hosts.leader()
-        job = self.hold(host, "batch")
-        job.await_words("running")
+        job = self.hold_in_process(host)
         self.transfer_lead()
         self.await_current(host)
         self.assertIn("batch", self.holders())
@@ -228,8 +238,7 @@ class Leases(AnyHostScene):
 
     def test_the_lease_of_a_host_that_is_gone_lasts_for_its_ttl(self):
         host = self.hosts.follower()
-        job = self.hold(host, "batch", ttl="6s")
-        job.await_words("running")
+        job = self.hold_in_process(host, ttl=8)
         host.daemon.end()
         job.end()
         self.hosts.leader().run("lease acquire till batch --ttl 1s", 1)
@@ -260,13 +269,9 @@ class Leases(AnyHostScene):
         self.assertIn("lease_missing", first.run(payment("late") + f" --lease batch --token {token}", 1).stderr)
 
     def test_a_forked_child_does_not_keep_its_parents_lease_alive(self):
-        script = ("import casbook, os, sys, time\n"
-                  "lease = casbook.Book.attach('till', sys.argv[1]).lease('batch', ttl=600).__enter__()\n"
-                  "print('child' if os.fork() == 0 else 'parent', flush=True)\n"
-                  "time.sleep(600)")
-        holder = Process(self, "/usr/bin/python3", "-c", script, self.hosts.follower().shm)
+        holder = self.hold_in_process(self.hosts.follower(), then="print(os.fork(), 'holding', flush=True)")
         self.addCleanup(os.killpg, holder.pid, signal.SIGKILL)
-        holder.expect("child|parent", 2)
+        holder.expect("holding", 2)
         holder.kill()
         until(lambda: "batch" not in self.holders())
 

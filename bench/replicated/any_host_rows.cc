@@ -24,6 +24,7 @@ class AnyHostTurns {
       : cluster_(cluster),
         effort_(effort),
         leader_(leader),
+        calls_(effort.blocks * effort.rounds / kAnyHostTurns + 1),
         floor_(hosts, {.record_bytes = kRecordBytesAbout}) {
     pin_floor(floor_, hosts.count());
   }
@@ -34,6 +35,7 @@ class AnyHostTurns {
     series_ += kCallers + 1;
     pin_daemons(true);
     const bool has_timed = cluster_.run_on(host, [&] { time_one_caller(host, figures[0]); });
+    figures[0].round_trip_us = time_round_trip();
     pin_daemons(false);
     const bool has_paid = cluster_.run_on(host, [&] { pay_in_batches(figures[0]); });
     return has_timed && has_paid ? figures[0] : HostFigures{};
@@ -47,25 +49,27 @@ class AnyHostTurns {
       pin_process(cluster_.daemon(host), is_pinned ? core_of(host) : -1);
   }
 
-  void time_one_caller(uint32_t host, HostFigures& figures) {
-    const uint64_t calls = uint64_t{effort_.blocks} * effort_.rounds / kAnyHostTurns + 1;
+  double time_round_trip() {
+    const Pinned with_floor(kCallerCore);
+    Latencies round_trips;
+    time_floor(floor_, calls_, round_trips);
+    return round_trips.p50();
+  }
+
+  void time_one_caller(uint32_t host, HostFigures& figures) const {
     Book book = must(Book::attach(cluster_.name()));
     Session session = must(book.open_session());
     const std::vector<Account> accounts = accounts_of(book, cluster_.accounts());
     Random random(series_);
-    Latencies payments, reads, round_trips;
-    {
-      const Pinned with_floor(kCallerCore);
-      time_floor(floor_, static_cast<uint32_t>(calls), round_trips);
-    }
+    Latencies payments, reads;
     const Pinned with_daemon(core_of(host));
-    for (uint64_t i = 1; i <= calls; ++i) {
+    for (uint64_t i = 1; i <= calls_; ++i) {
       const Payment payment = transfer(accounts, random, series_, i);
       payments.time([&] { must(session.pay(payment, Level::durable, kAnyHostPatience)); });
     }
-    for (uint64_t i = 1; i <= calls; ++i)
+    for (uint64_t i = 1; i <= calls_; ++i)
       reads.time([&] { must(book.confirm_read(kAnyHostPatience)); });
-    figures = {payments.p50(), reads.p50(), round_trips.p50()};
+    figures = {payments.p50(), reads.p50()};
   }
 
   void pay_in_batches(HostFigures& figures) const {
@@ -95,6 +99,7 @@ class AnyHostTurns {
   const ServedCluster& cluster_;
   const Effort& effort_;
   const uint32_t leader_;
+  const uint32_t calls_;  // of one kind in a turn
   NetworkFloor floor_;
   uint64_t series_ = 1000;
 };

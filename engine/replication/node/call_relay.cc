@@ -7,6 +7,14 @@ namespace casbook::replicate {
 using base::CallHead;
 using base::CallKind;
 
+namespace {
+
+// In place of a caller's cost: its connection is being closed, and what it still sends is dropped.
+// A later call would otherwise overtake those that the caller has to send again.
+constexpr uint32_t kCostOfDismissedCaller = UINT32_MAX;
+
+}  // namespace
+
 void CallRelay::aim_at(uint64_t leader, uint64_t term) {
   if (leader == leader_ && term == term_) return;
   end_link();
@@ -14,8 +22,12 @@ void CallRelay::aim_at(uint64_t leader, uint64_t term) {
   term_ = term;
 }
 
+// A caller that has all its answers is dismissed too, because the next leader may undo them.
 void CallRelay::end_link() {
-  for (const auto& [caller, cost] : std::exchange(costs_, {})) mail_[caller].must_close = true;
+  for (auto& [caller, cost] : costs_) {
+    cost = kCostOfDismissedCaller;
+    mail_[caller].must_close = true;
+  }
   stream_.reset();
   cost_ = 0;
 }
@@ -31,6 +43,7 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
   head.caller = caller;
   head.cost = base::cost_of_call(body.size());
   const auto known = costs_.find(caller);
+  if (known != costs_.end() && known->second == kCostOfDismissedCaller) return;
   if (head.kind == CallKind::cancel) {
     // Cancellations cost nothing, so a flood of them is bounded here.
     if (known != costs_.end() &&
@@ -39,6 +52,7 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
     return;
   }
   if (head.kind != CallKind::call || leader_ == 0) {
+    if (leader_ == 0) costs_[caller] = kCostOfDismissedCaller;
     mail_[caller].must_close = true;
     return;
   }
@@ -58,7 +72,8 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
 
 void CallRelay::forget(uint32_t caller) {
   mail_.erase(caller);
-  if (costs_.erase(caller) == 0) return;
+  const auto known = costs_.extract(caller);
+  if (!known || known.mapped() == 0 || known.mapped() == kCostOfDismissedCaller) return;
   base::append_call_frame(stream_->outgoing(),
                           {.number = base::kAllCalls, .caller = caller, .kind = CallKind::cancel});
 }
@@ -79,9 +94,8 @@ void CallRelay::take_answer(const CallHead& head, std::span<const std::byte> bod
   cost_ -= std::min<uint32_t>(cost_, head.cost);
   answered_lsn_ = Position{head.position}.lsn();
   const auto known = costs_.find(head.caller);
-  if (known == costs_.end()) return;
+  if (known == costs_.end() || known->second == kCostOfDismissedCaller) return;
   known->second -= std::min<uint32_t>(known->second, head.cost);
-  if (known->second == 0) costs_.erase(known);
   base::append_call_frame(mail_[head.caller].frames, head, body);
 }
 

@@ -138,6 +138,7 @@ void Caller::lose_line() {
   out_.clear();
   in_.clear();
   cost_ = 0;
+  is_restarting_ = true;  // An answered call may be undone, and no later one may overtake it.
   for (const CallPtr& call : std::exchange(sent_, {})) {
     if (call->is_done()) continue;
     call->options_.may_have_run = true;
@@ -185,8 +186,6 @@ void Caller::give_up(ForwardedCall& call, const Error& reason) {
 
 Result<void> Caller::open_line(const Core& core) {
   if (auto known = expect_known_leader(core); !known) return known;
-  // The daemon may have closed a line that was idle, and no call is in doubt because of that.
-  if (is_line_open_ && sent_.empty()) exchange();
   if (is_line_open_) return {};
   if (auto opened = line_->open(core); !opened) return opened;
   is_line_open_ = true;
@@ -198,6 +197,8 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   const auto is_unsent = [](const CallPtr& call) { return call->state_ == State::unsent; };
   auto next = std::ranges::find_if(calls_, is_unsent);
   if (next == calls_.end() || now_ns < next_attempt_ns_) return;
+  // The daemon may have closed a line that was idle, and no call is in doubt because of that.
+  if (is_line_open_ && sent_.empty()) exchange();
   if (is_restarting_ && !std::ranges::all_of(calls_, is_unsent)) return;
   if (const auto opened = open_line(core); !opened) {
     obstacle_ = opened.error();

@@ -91,6 +91,7 @@ void CallReader::get(PaymentList& payments) {
     for (uint64_t left = get_number(kPaymentPostingsMax); left > 0; --left) {
       Posting posting;
       get(posting);
+      is_good_ &= posting.side == Side::debit || posting.side == Side::credit;
       payment.add(posting);
     }
     if (get_number(1) != 0) payment.add({});

@@ -23,6 +23,10 @@ Error unknown_after_failover() {
                         "the leader changed, and the call cannot be repeated safely");
 }
 
+Error incomplete_call(const std::string& lacking) {
+  return base::error_of(Code::damaged, "a forwarded call has no " + lacking);
+}
+
 // Returns whether a result reports nothing but commits of the call itself. A deposed leader's
 // commit reaches no majority, so such a result needs no confirmation round.
 bool is_own_commit(const Error& error) { return error.recorded && !error.replayed; }
@@ -121,6 +125,7 @@ class CallExecution {
 
   Result<AcquireCall::Answer> operator()(const AcquireCall& call) {
     using std::chrono::milliseconds;
+    if (call.holder.word == 0 && !call.options.detached) return incomplete_call("holder");
     AcquireOptions options = call.options;
     const bool waits = options.wait.count() > 0;
     const milliseconds left =
@@ -143,6 +148,7 @@ class CallExecution {
 
   // The first attempt would have ended the token.
   Result<Grant> operator()(const DowngradeCall& call) {
+    if (call.holder.word == 0) return incomplete_call("holder");
     impl_.holder = call.holder;
     auto grant = session_.downgrade(call.lease, call.permits);
     const Code code = grant ? Code{} : grant.error().code;
@@ -161,6 +167,7 @@ class CallExecution {
   }
 
   Result<LeaseStepCall::Answer> operator()(const LeaseStepCall& call) {
+    if (call.operation_id == 0) return incomplete_call("operation ID");
     LeaseStepCall::Answer answer;
     bool is_applied = false;
     const auto position = session_.change_leases([&](LeaseStep& any_step) -> Result<void> {

@@ -20,6 +20,7 @@ struct Seeded {
   bool is_calm = false;      // found sooner where less goes wrong
   bool must_change = false;  // needs changes of the members
   bool has_blackouts = false;
+  bool forwards = false;
 };
 
 std::string name_of(const Seeded& seeded) {
@@ -39,6 +40,7 @@ std::string hunt(const Seeded& seeded) {
                                          .is_rough = !seeded.is_calm,
                                          .must_change = seeded.must_change,
                                          .has_blackouts = seeded.has_blackouts,
+                                         .forwards = seeded.forwards,
                                          .bug = seeded.bug});
       if (!report.violation.empty())
         return "seed " + std::to_string(seed) + ": " + report.violation;
@@ -79,6 +81,7 @@ TEST(Blackouts, LoseNothingWithoutAMutant) {
 //   copy_installed_unruled       copies.cc: the old leader has to stand still in the middle of a
 //   copy
 //                                until another leads, and to go on unseen by that one
+//   forward_read_unconfirmed     forwarded_scenes.cc
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7
     {.mutant = Mutant::seal_skipped},
@@ -87,6 +90,9 @@ constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::configuration_not_kept, .must_change = true},
     {.mutant = Mutant::transport_first_key_only, .is_calm = true},
     {.mutant = Mutant::transport_numbers_anew, .is_calm = true},
+    {.mutant = Mutant::forward_answer_unsettled, .is_calm = true, .forwards = true},
+    {.mutant = Mutant::forward_undone_kept, .forwards = true},
+    {.mutant = Mutant::forward_resend_anew, .forwards = true},
     {.mutant = Mutant::none, .bug = SimBug::undone_in_place, .name = "undone_in_place"},
     {.mutant = Mutant::none,
      .bug = SimBug::positions_without_term,

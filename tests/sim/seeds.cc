@@ -58,6 +58,23 @@ TEST(Rotation, ComesInTheMiddleOfCopiesToo) {
   EXPECT_GT(loaded_in_copies, 0u);
 }
 
+TEST(ForwardedCalls, AreResentAndUndoneInOrdinarySeeds) {
+  SimHostClients::Counts all;
+  const auto count_rarest = [&] {
+    return std::min({all.paid, all.guarded, all.reads, all.resent, all.undone});
+  };
+  for (uint64_t seed = 1; seed <= 80 && count_rarest() < 5; ++seed) {
+    const SimReport report = simulate({.seed = seed});
+    EXPECT_EQ(report.violation, "") << describe(report);
+    all.paid += report.forwarded.paid;
+    all.guarded += report.forwarded.guarded;
+    all.reads += report.forwarded.reads;
+    all.resent += report.forwarded.resent;
+    all.undone += report.forwarded.undone;
+  }
+  EXPECT_GE(count_rarest(), 5u) << all.resent << " resent, " << all.undone << " undone";
+}
+
 TEST(Replay, TheSameSeedIsTheSameRun) {
   for (const uint64_t seed : {3, 4, 7}) {
     const SimReport one = simulate({.seed = seed}), other = simulate({.seed = seed});

@@ -58,6 +58,7 @@ class SimBook final : public replicate::HostedBook {
   }
   bool is_open() const { return arena_.core != nullptr; }
   const commit::Store& store() const { return arena_.core->store; }
+  const std::shared_ptr<api::Core>& core() const { return arena_.core; }
   uint64_t next_lsn() const;
   Position position() const;
   journal::BookShape shape() const;

@@ -21,6 +21,8 @@ using test_support::ScratchDirectory;
 constexpr int64_t kProgressNs = 5 * kSimSecond;
 constexpr uint64_t kPaymentsWell = 200;  // when all is well again
 constexpr int64_t kQuietNs = 1500 * kSimMs;
+// The preferred node asks after 5 s, and transfers that failed earlier make the leader pause.
+constexpr int64_t kPreferenceNs = 45 * kSimSecond;
 
 // An assert of the engine ends the process: it has to say which run it was.
 uint64_t running_seed = 0;
@@ -82,12 +84,17 @@ class Cluster {
   void begin();
   void heal();
   void rotate_keys();
+  void await_preferred_leader();
+  void finish_forwarding();
   void end();
   void check_answers();
   void check_answer(const SimAnswer& answer);
   void check_books();
   void check_book(SimNode& node, const SimNode& other);
   bool is_member(const SimNode& node) { return members_->is_member(node.id()); }
+  uint64_t preferred_leader() const {
+    return options_.forwards && options_.seed % 13 == 0 ? 1 + options_.seed % voter_count_ : 0;
+  }
   SimReport report();
 
   const SimOptions options_;
@@ -99,6 +106,7 @@ class Cluster {
   SimNetwork network_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::unique_ptr<SimPayers> payers_;
+  std::unique_ptr<SimHostClients> host_clients_;
   std::unique_ptr<SimFaults> faults_;
   std::unique_ptr<SimMembers> members_;
   std::unique_ptr<SimKeys> keys_;
@@ -147,7 +155,8 @@ void Cluster::begin() {
                        .is_compacting = options_.seed % 2 == 0,
                        .bug = options_.bug,
                        .directory = directory_.path() + "/" + std::to_string(id),
-                       .key_file = keys_ ? keys_->file(id) : std::string()}));
+                       .key_file = keys_ ? keys_->file(id) : std::string(),
+                       .preferred_leader = preferred_leader()}));
   truth_.set_holds([this](uint64_t node, uint64_t index,
                           uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
                    [this](uint64_t node, uint64_t index, uint64_t term) {
@@ -157,11 +166,17 @@ void Cluster::begin() {
       events_, truth_, nodes_,
       SimPayersOptions{
           .seed = random_.next(), .pause_ns = (5 + some(30)) * kSimMs, .bug = options_.bug});
+  if (options_.forwards)
+    host_clients_ = std::make_unique<SimHostClients>(events_, truth_, *payers_, ~options_.seed);
   faults_ = std::make_unique<SimFaults>(events_, network_, nodes_, random_.next());
   members_ = std::make_unique<SimMembers>(events_, nodes_, random_.next());
   for (auto& node : nodes_) {
     node->set_peers([this](uint64_t other) { return nodes_[other - 1].get(); });
-    node->on_power_lost = [this, id = node->id()] { payers_->lose_host(id); };
+    node->on_power_lost = [this, id = node->id()] {
+      payers_->lose_host(id);
+      if (host_clients_) host_clients_->lose_host(id);
+    };
+    if (host_clients_) host_clients_->add(*node);
     node->start();
   }
   payers_->begin();
@@ -190,6 +205,8 @@ void Cluster::heal() {
                        members_->last_error());
   run_until(events_.now() + kSimSecond / 2);
   if (keys_ && is_ok()) rotate_keys();
+  if (host_clients_ && is_ok()) finish_forwarding();
+  if (preferred_leader() != 0 && is_ok()) await_preferred_leader();
   payers_->finish();
   const bool is_done = run_until(events_.now() + kProgressNs, [&] { return payers_->is_idle(); });
   if (!is_done) return truth_.fail("a payment has no answer 5 s after everything is well");
@@ -221,6 +238,27 @@ void Cluster::rotate_keys() {
   keys_->end();
 }
 
+// Every member serves its caller. Calls on other hosts end by their deadlines.
+void Cluster::finish_forwarding() {
+  host_clients_->finish();
+  for (const auto& node : nodes_)
+    if (is_member(*node)) host_clients_->expect_service(node->id(), kProgressNs);
+  if (!run_until(events_.now() + 2 * kProgressNs, [&] { return host_clients_->is_idle(); }))
+    truth_.fail("a forwarded call outlasts its deadline");
+}
+
+void Cluster::await_preferred_leader() {
+  const auto is_settled = [this] {
+    return std::ranges::any_of(nodes_, [this](const auto& node) {
+      return node->is_leading() &&
+             (node->id() == preferred_leader() ||
+              !node->replicator().rules().configuration().has_voter(preferred_leader()));
+    });
+  };
+  if (!run_until(events_.now() + kPreferenceNs, is_settled))
+    truth_.fail("the preferred node does not get the lead though everything is well");
+}
+
 void Cluster::end() {
   run_until(events_.now() + kQuietNs / 5);  // what is under way arrives
   uint64_t term = 0, repaired = 0;
@@ -244,6 +282,7 @@ void Cluster::end() {
 
 void Cluster::check_answers() {
   for (const SimAnswer& answer : payers_->answers()) check_answer(answer);
+  if (host_clients_) host_clients_->check_answers();
 }
 
 void Cluster::check_answer(const SimAnswer& answer) {
@@ -274,6 +313,7 @@ void Cluster::check_books() {
       truth_.fail("the audit of node " + std::to_string(node->id()) +
                   (audit ? "" : ": " + audit.error().message()));
     workload::Reconciler reconciler(book);
+    if (host_clients_) host_clients_->list_payments(reconciler);
     payers_->reconcile(reconciler);
     if (reconciler.result().wrong() != 0)
       return truth_.fail("node " + std::to_string(node->id()) + ": " +
@@ -313,6 +353,7 @@ SimReport Cluster::report() {
                    .progress_ns = progress_ns_};
   for (auto& node : nodes_)
     report.repair_bytes += node->repair_bytes(), report.copies += node->copies();
+  if (host_clients_) report.forwarded = host_clients_->counts();
   if (keys_) {
     report.rotations = keys_->counts().rotations;
     report.loaded_in_copies = keys_->counts().loaded_in_copies;
@@ -345,6 +386,10 @@ std::string describe(const SimReport& r) {
   if (r.rotations != 0)
     more = ", " + std::to_string(r.rotations) + " rotations of keys, " +
            std::to_string(r.loaded_in_copies) + " loaded in a copy";
+  if (r.forwarded.paid != 0)
+    more += ", " + std::to_string(r.forwarded.paid) + " forwarded payments, " +
+            std::to_string(r.forwarded.resent) + " calls resent, " +
+            std::to_string(r.forwarded.undone) + " answers undone";
   return text + more + (r.violation.empty() ? std::string() : "\n  " + r.violation);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sim/support/sim_faults.h"
+#include "sim/support/sim_host_clients.h"
 #include "sim/support/sim_payers.h"
 
 namespace casbook::test {
@@ -13,6 +14,7 @@ struct SimOptions {
   bool is_rough = false;  // longer, and more goes wrong at once
   bool must_change = false;  // its members; otherwise by chance
   bool has_blackouts = false;  // all nodes lose their power often, over slow disks
+  bool forwards = true;        // each host has a client of its own, and some seeds prefer a leader
   SimBug bug = SimBug::none;
 };
 
@@ -24,6 +26,7 @@ struct SimReport {
   uint64_t confirmed = 0, guarded = 0, replayed = 0, lost_bytes = 0, repair_bytes = 0;
   uint64_t copies = 0;  // of journals, that took the place of others
   uint64_t rotations = 0, loaded_in_copies = 0;  // of keys, in every third seed
+  SimHostClients::Counts forwarded{};
   int64_t virtual_ns = 0, progress_ns = 0;
 };
 

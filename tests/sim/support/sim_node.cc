@@ -187,6 +187,7 @@ Result<replicate::NodeOptions> SimNode::node_options() {
   options.transport.reads_packed_entries = boot % 5 != 0;
   options.entry_bytes_max = options_.entry_bytes_max;
   options.window_entries = options_.window_entries;
+  options.preferred_leader = options_.preferred_leader;
   if (options_.is_compacting) options.lag = {.soft_bytes = 16 << 10, .hard_bytes = 128 << 10};
   return options;
 }
@@ -198,6 +199,7 @@ void SimNode::end_life() {
   if (log_)
     for (uint64_t i = 1; i <= log_->last_index(); ++i) terms_at_death_.push_back(log_->term_at(i));
   copying_.reset();
+  end_calls();
   node_.reset();
   log_.reset();
   held_.clear(), socket_.clear();
@@ -425,6 +427,8 @@ void SimNode::settle(const Result<void>& done) {
   }
   observe();
   look_for_copy();
+  deliver_mail();
+  wake_runner();
   schedule();
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "api/forward/call_runner.h"
 #include "daemon/cluster/live_keys.h"
 #include "journal/copy_source.h"
 #include "journal/copy_target.h"
@@ -28,6 +29,14 @@ struct SimNodeOptions {
   SimBug bug = SimBug::none;
   std::string directory;
   std::string key_file{};  // read at each start, and again when it is told to; none: one key for good
+  uint64_t preferred_leader = 0;
+};
+
+// What stands for the socket between a caller and its host's daemon.
+struct SimConnection {
+  base::Bytes to_daemon, to_caller;
+  bool is_closed = false;  // by either end
+  std::function<void()> wake_caller;
 };
 
 raft::Configuration sim_configuration(uint64_t nodes);
@@ -57,6 +66,10 @@ class SimNode {
   uint64_t dropped_forged() const { return node_ ? node_->transport().counts().dropped_forged : 0; }
   // Somebody who pays waits for an answer.
   void demand();
+  // Returns a new connection for a caller, or null if the daemon is down.
+  std::shared_ptr<SimConnection> connect();
+  // Has the daemon look at its connections soon.
+  void notice_callers();
   // Between these, clocks are this host's.
   void enter() const;
 
@@ -126,6 +139,15 @@ class SimNode {
   void on_task_done();
   Result<void> carry_out_task();
 
+  // --- sim_calls.cc
+  using Connections = std::map<uint32_t, std::shared_ptr<SimConnection>>;
+  void on_callers();
+  void deliver_mail();
+  void end_calls();
+  void wake_runner();
+  void on_run_calls();
+  void on_calls_run();
+
   // --- sim_catch_up.cc
   // A copy on its way here, from a life of another node.
   struct Copying {
@@ -190,6 +212,11 @@ class SimNode {
   raft::Role role_seen_ = raft::Role::follower;
   replicate::Standing standing_seen_ = replicate::Standing::following;
   Position durable_seen_, quorum_seen_;
+  Connections connections_;
+  uint32_t last_caller_ = 0;
+  std::optional<api::CallRunner> runner_;
+  base::CallBatch answers_;  // that the runner has yet to hand to the node
+  bool is_callers_scheduled_ = false, is_runner_busy_ = false;
 };
 
 }  // namespace casbook::test

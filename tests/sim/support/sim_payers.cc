@@ -18,10 +18,6 @@ constexpr int64_t kPatienceNs = 400 * kSimMs;
 constexpr int64_t kSleepNs = 1500 * kSimMs;
 constexpr const char* kLease = "till";
 
-AccountId account_name(uint32_t index) {
-  return {*ExternalId::parse("account " + std::to_string(index))};
-}
-
 // The one payer that is being stopped: hooks are plain functions.
 struct Sleeper {
   Coroutine* coroutine = nullptr;
@@ -50,7 +46,7 @@ struct SimPayers::Place {
     if (!accounts.empty()) return true;
     std::vector<Account> found;
     for (uint32_t i = 0; i < kSimAccounts; ++i) {
-      auto account = core->accounts.find(account_name(i));
+      auto account = core->accounts.find(sim_account_id(i));
       if (!account) return false;
       found.push_back(*account);
     }
@@ -221,7 +217,7 @@ bool SimPayers::open_all(const Place& place) {
   for (uint32_t i = 0; i < kSimAccounts && is_done; ++i) {
     AccountOptions options{.ledger = "EUR"};
     if (i != 0) options.limits.min_available = 0;
-    is_done = place.core->accounts.open(writer, account_name(i), options, now_ms).operator bool();
+    is_done = place.core->accounts.open(writer, sim_account_id(i), options, now_ms).operator bool();
   }
   place.core->attachment->close_session(*slot);
   return is_done;

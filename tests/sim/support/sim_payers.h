@@ -22,6 +22,10 @@ namespace casbook::test {
 
 constexpr uint32_t kSimAccounts = 6;
 
+inline AccountId sim_account_id(uint64_t index) {
+  return {*ExternalId::parse("account " + std::to_string(index))};
+}
+
 struct SimPayersOptions {
   uint64_t seed = 1, payments_max = 600;
   uint64_t clients = 5;            // the last of them only reads
@@ -51,6 +55,8 @@ class SimPayers {
   void allow(uint64_t payments) { allowed_ += payments; }
   // Nobody begins another payment.
   void finish() { is_finishing_ = true; }
+  // Returns whether the opening of the accounts is durable.
+  bool is_set_up() const { return is_set_up_; }
   // All know what became of theirs.
   bool is_idle() const;
   // The host lost its memory: whoever paid there is gone with it.

@@ -161,6 +161,15 @@ uint64_t SimTruth::word(commit::Unit unit, uint32_t word) const {
   return found == words_.end() ? 0 : found->second.value;
 }
 
+bool SimTruth::is_held_by(uint64_t operation_id) const {
+  for (uint64_t cell = 0; cell < lease_cells_.count; ++cell) {
+    const commit::Unit unit = lease_cells_.first_unit + cell * 8;
+    if (word(unit, lease::kHolder) != 0 && word(unit, lease::kAcquireOperation) == operation_id)
+      return true;
+  }
+  return false;
+}
+
 void SimTruth::told_durable(Position position) {
   if (position.value != 0 && !has(position))
     fail(text(position) + " was told to be durable, and the history ends at " + text(end()) +

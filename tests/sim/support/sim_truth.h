@@ -66,6 +66,8 @@ class SimTruth {
   };
   std::optional<Paid> paid(uint64_t id) const;
   bool has(Position position) const;
+  // Returns whether the acquisition with this operation ID holds a lease at the history's end.
+  bool is_held_by(uint64_t operation_id) const;
   // The value of a word as of the end of the history.
   uint64_t word(commit::Unit unit, uint32_t word) const;
 

@@ -61,7 +61,7 @@ Frame any_frame(Random& random, const Bytes& body) {
   const auto n32 = [&] { return static_cast<uint32_t>(any_number(random)); };
   const auto n16 = [&] { return static_cast<uint16_t>(any_number(random)); };
   const auto n8 = [&] { return static_cast<uint8_t>(any_number(random)); };
-  switch (random.below(12)) {
+  switch (random.below(14)) {
     case 0: {
       DataFrame data{.term = random.below(4), .index = random.below(300), .first_lsn = n()};
       data.type = static_cast<journal::EntryType>(random.below(5));
@@ -105,6 +105,16 @@ Frame any_frame(Random& random, const Bytes& body) {
       return ProbeSeenFrame{n16()};
     case 10:
       return IntroductionFrame{random.one_in(2) ? "10.0.0.1:7400" : "a node\n"};
+    case 11: {
+      CallData data{.term = random.below(4), .boot = n(), .link = n(), .received = n()};
+      data.is_of_leader = random.one_in(2);
+      data.is_closed = random.one_in(2);
+      data.offset = n();
+      data.bytes = random_bytes(random, random.below(200));
+      return data;
+    }
+    case 12:
+      return LeadWanted{n()};
     default:
       return VoteRequest{n8(), n(), n(), n(), n(), random.one_in(2), random.one_in(2)};
   }

@@ -90,6 +90,10 @@ Digest digest_frame() {
           .blocks = {{8, {9, 10}}, {11, {12, 13}}}};
 }
 
+CallData call_data_frame() {
+  return {1, 2, 3, true, false, true, 4, 5, 6, {std::byte{0xab}, std::byte{0xcd}}};
+}
+
 std::vector<Frame> one_of_each() {
   return {data_frame(),
           reference_frame(),
@@ -113,7 +117,9 @@ std::vector<Frame> one_of_each() {
           HistoryQuestion{1, 2, {3}, {4, 5, 6}},
           HistoryAnswer{1, 2, {3, 4, 5}, {6, 7, 8}, true},
           DiskNotice{true, 2, {3}, {4}},
-          Applied{1, 2}};
+          Applied{1, 2},
+          call_data_frame(),
+          LeadWanted{1}};
 }
 
 TEST(Wire, CarriesEveryFieldOfEveryFrame) {
@@ -206,6 +212,25 @@ TEST(Wire, HasTheBytesThatTheProtocolSays) {
             "0500000000000000");
 }
 
+TEST(Wire, HasTheBytesOfForwarding) {
+  EXPECT_EQ(hex(encoded(call_data_frame())),
+            "18"
+            "3500"
+            "0100000000000000"
+            "0200000000000000"
+            "0300000000000000"
+            "010001"
+            "0400000000000000"
+            "0500000000000000"
+            "0600000000000000"
+            "abcd");
+  EXPECT_EQ(encoded(call_data_frame()).size(), kCallDataHeadBytes + call_data_frame().bytes.size());
+  EXPECT_EQ(hex(encoded(LeadWanted{1})),
+            "19"
+            "0800"
+            "0100000000000000");
+}
+
 // D7: without it a pre-vote's answer counts as a vote.
 TEST(Wire, CarriesTheVersionOfRaftMessages) {
   const auto versions_travel = [] {
@@ -237,7 +262,8 @@ TEST(Wire, RefusesFramesThatAreCutOrHaveBytesLeft) {
     for (size_t n = 1; n < bytes.size(); ++n)
       EXPECT_FALSE(decoded(std::span(bytes).first(n))) << frame.index() << " " << n;
     // These take all there is, and look at it.
-    if (std::holds_alternative<DataFrame>(frame) || std::holds_alternative<ProbeFrame>(frame))
+    if (std::holds_alternative<DataFrame>(frame) || std::holds_alternative<ProbeFrame>(frame) ||
+        std::holds_alternative<CallData>(frame))
       continue;
     Bytes longer = bytes;
     longer.push_back({});
@@ -375,6 +401,13 @@ TEST(Wire, RefusesHolesThatContradictThemselves) {
       HelloFrame{1, 2, 3}, [](auto& f) { f.challenge = 0; }, "no challenge");
   expect_refused(
       WelcomeFrame{1, 2, 3}, [](auto& f) { f.answer = 0; }, "no answer");
+}
+
+TEST(Wire, RefusesCallDataThatCannotBe) {
+  expect_refused(
+      call_data_frame(), [](auto& f) { f.link = 0; }, "no link");
+  expect_refused(
+      call_data_frame(), [](auto& f) { f.offset = UINT64_MAX - 1; }, "overflow");
 }
 
 TEST(Wire, ReadsFramesOneAfterTheOther) {

@@ -1,0 +1,75 @@
+// One forwarded call of each kind, with every field set, for the tests of their bytes.
+#pragma once
+
+#include "api/forward/calls.h"
+#include "support/small_book.h"
+
+namespace casbook::test_support {
+
+// What the calls refer to. With handles of a book, most of the calls succeed there.
+struct SampleHandles {
+  Account payer{1, 0}, payee{2, 0}, spare{3, 0};
+  Lease lease{800, {9}};
+  arena::HolderName holder{arena::kHostHolderMark << 48 | 5, 6};
+};
+
+// Returns them encoded, in the order of api::AnyCall. Several kinds have more than one.
+inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
+  using std::chrono::milliseconds;
+  using Write = api::StepWrite::Kind;
+  std::vector<api::Bytes> calls;
+  const auto add = [&](const api::AnyCall& call) { calls.push_back(api::encode_call(call)); };
+  const auto transfer = [&](std::string_view id) {
+    return Payment(payment_id(id)).debit(of.payer, 25).credit(of.payee, 25);
+  };
+  const Payment paid[] = {transfer("1").code(7).user_data(8, 9).reference("invoice 10"),
+                          transfer(std::string(100, 'x')).guard(of.lease),
+                          transfer(" 0f8fad5b-d9cb-469f-a165-70867728950e")};
+  const Payment linked[] = {transfer("first"), transfer("second")};
+  const Payment held[] = {Payment(payment_id("hold")).debit(of.payer, 25)};
+  const Payment captured[] = {transfer("capture")};
+  const Payment refunded[] = {Payment(payment_id("refund"))};
+  const PaymentInfo original{.id = payment_id(1),
+                             .executed = true,
+                             .position = Position::of(1, 12),
+                             .record_held = true,
+                             .posting_count = 2,
+                             .postings = paid[0].postings()};
+  const AcquireOptions acquisition{.ttl = milliseconds(60'000),
+                                   .owner_id = 3,
+                                   .operation_id = 4,
+                                   .wait = milliseconds(5),
+                                   .value = "job"};
+  add(api::PayCall{{paid}, true});
+  add(api::CompoundCall{PaymentKind::payment, {linked}});
+  add(api::CompoundCall{PaymentKind::hold, {held}, {}, milliseconds(60'000)});
+  add(api::CompoundCall{PaymentKind::capture, {captured}, payment_id("hold")});
+  add(api::CompoundCall{PaymentKind::refund, {refunded}, {}, {}, Refund{payment_id(1), 5}});
+  const Refund with_original{payment_id(1), 5, original};
+  add(api::CompoundCall{PaymentKind::refund, {refunded}, {}, {}, with_original});
+  add(api::VoidCall{payment_id("hold")});
+  add(api::ExpireHoldsCall{});
+  add(api::ForgetRefundsCall{{2}});
+  add(api::OpenLedgerCall{"CZK", 2});
+  add(api::OpenAccountCall{account_id("new"), {"EUR", {-5, 500}, 6, {7, 8}}});
+  add(api::ChangeAccountCall{of.spare, {AccountLimits{-1, 100}, 2, Frozen::debits}});
+  add(api::CloseAccountCall{of.spare});
+  add(api::ConfigureCall{{{"app.colour", "red"}, {"app.size"}}, Position{}, 1000});
+  add(api::AcquireCall{{"one"}, false, acquisition, of.holder});
+  add(api::AcquireCall{{"two", "three"}, true, acquisition, of.holder});
+  add(api::RenewCall{of.lease, milliseconds(70'000), true});
+  add(api::ReleaseCall{of.lease, 11});
+  add(api::FreeCall{of.lease});
+  add(api::DowngradeCall{of.lease, 3, of.holder});
+  add(api::PermitsCall{"one", 4});
+  add(api::RevokeCall{"one", {milliseconds(12), of.lease.token}, true});
+  add(api::RevokeCall{"two", {}, true});
+  add(api::LeaseStatusCall{"one", of.lease.token});
+  add(api::LeaseStepCall{13,
+                         {{"key"}},
+                         {{Write::grant, "key", "value", milliseconds(60'000)},
+                          {Write::set_deadline, "key", {}, milliseconds(50'000)}}});
+  return calls;
+}
+
+}  // namespace casbook::test_support

@@ -20,7 +20,7 @@ Position position_of_answer(const Result<Receipt>& answer) {
 
 // Returns whether faults of the cluster or the work of other clients can cause this failure.
 bool is_expected_failure(Code code) {
-  return code == Code::outcome_unknown || code == Code::not_leader || code == Code::not_served ||
+  return code == Code::outcome_unknown || code == Code::not_leader ||
          code == Code::level_unavailable || code == Code::backpressure ||
          code == Code::insufficient_available || code == Code::lease_held ||
          code == Code::lease_missing || code == Code::lease_superseded;

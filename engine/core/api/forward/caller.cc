@@ -187,7 +187,11 @@ void Caller::give_up(ForwardedCall& call, const Error& reason) {
 Result<void> Caller::open_line(const Core& core) {
   if (auto known = expect_known_leader(core); !known) return known;
   if (is_line_open_) return {};
-  if (auto opened = line_->open(core); !opened) return opened;
+  const auto opened = line_->open(core);
+  // A daemon that starts attaches the book before it listens.
+  if (!opened && opened.error().code == Code::not_served)
+    return base::error_of(Code::level_unavailable, opened.error().detail);
+  if (!opened) return opened.error();
   is_line_open_ = true;
   ++lines_opened_;
   return {};

@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/probe.h"
 #include "stress/support/history_cluster.h"
 #include "stress/support/history_tally.h"
 #include "support/history_window.h"
@@ -31,7 +32,7 @@ class ClusterHistories : public testing::Test {
  protected:
   void begin(uint64_t seed, uint32_t accounts) {
     cluster.reset();
-    cluster.emplace(hosts, seed, founders);
+    cluster.emplace(hosts, seed, founders, forwards);
     if (!cluster->load().hosts().are_there())
       GTEST_SKIP() << "no hosts here: " << cluster->load().hosts().why_not();
     ASSERT_TRUE(cluster->begin(accounts)) << cluster->load().all_events();
@@ -75,6 +76,7 @@ class ClusterHistories : public testing::Test {
   }
 
   uint32_t hosts = kHosts, founders = 0;  // 0: all are members for good
+  bool forwards = false;
   uint64_t additions = 0, removals = 0;
   std::optional<HistoryCluster> cluster;
   uint64_t kills = 0, cuts = 0, stops = 0, storms = 0, hand_overs = 0;
@@ -218,6 +220,52 @@ TEST_F(LargeClusterHistories, OfMembersThatChangeAreWhatTheLogSays) {
         if (now == 3) return harm_leader(leader, chance, false, 900'000);
         change_members(kTurns[now], leader, chance);
       });
+}
+
+// The callers of all hosts pay, lock and read throughout. Every other fault strikes a follower.
+TEST_F(LargeClusterHistories, OfForwardedCallsAreWhatTheLogSays) {
+  forwards = true;
+  uint32_t turn = 0;
+  expect_what_the_log_says(
+      [&] {
+        return kills > 1 && cuts > 0 && tally.replays > seconds() &&
+               tally.forwarded_grants > seconds() / 2 &&
+               std::min(tally.forwarded_payments, tally.forwarded_reads) > 5 * seconds();
+      },
+      [&](uint32_t) {
+        const uint32_t leader = cluster->await_leader();
+        const uint32_t host = turn % 2 == 0 ? leader : leader % hosts + 1;
+        if (turn++ % 4 != 2 || leader == 0) return harm_leader(host, chance, turn <= 2, 900'000);
+        cluster->isolate(host);
+        ++cuts;
+        sleep_us(900'000);
+        cluster->heal();
+      });
+}
+
+// The caller pays and reads until a balance lacks its own payment.
+TEST_F(LargeClusterHistories, ForwardedCallsThatReturnEarlyAreFound) {
+  forwards = true;
+  ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 2));
+  if (IsSkipped()) return;
+  const auto pay_and_read = [&](HistoryCaller& caller) {
+    base::probes.mutant = base::Mutant::forward_answer_unsettled;
+    for (int i = 0; i < 200; ++i) {
+      if (caller.pay(++at->ids) != CallEnd::done) continue;
+      const uint64_t paid = cluster->world().shown;
+      if (caller.peek(1) == CallEnd::done && cluster->world().shown < paid) _exit(0);
+    }
+    _exit(1);
+  };
+  const std::vector accounts{cluster->account(0), cluster->account(1)};
+  bool is_stale = false;
+  for (int i = 0; i < 100 && !is_stale; ++i) {
+    const uint32_t follower = cluster->await_leader() % kHosts + 1;
+    is_stale = cluster->start_caller(follower, ++starts, false, accounts, pay_and_read).succeeded();
+  }
+  std::printf("%llu payments\n", static_cast<unsigned long long>(at->ids));
+  EXPECT_THAT(cluster->problems(),
+              testing::Optional(testing::Contains(HasSubstr("which had been answered"))));
 }
 
 // A caller reads where it is, without asking whether it leads there: on a host that is cut off.

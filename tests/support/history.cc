@@ -10,6 +10,7 @@ namespace casbook::test_support {
 namespace {
 
 constexpr size_t kProblemsMax = 10;
+constexpr uint64_t kForwardedRunsMax = 8;  // of one call: the failovers that fit into its timeout
 using RecordKind = WitnessRecord::Kind;
 
 class Checker {
@@ -239,6 +240,11 @@ class Checker {
       const HistoryCall& call = calls_[i];
       const bool may_be_grant = call.kind == CallKind::acquire || call.kind == CallKind::reenter;
       if (may_be_grant && call.end == CallEnd::unknown) ++unknown[call.lease];
+      // An acquisition that is sent again finds its first grant only until that expires.
+      const bool may_outlast_grant =
+          call.end == CallEnd::unknown || call.returned_ns - call.called_ns >= call.ttl_ns;
+      if (may_be_grant && call.may_repeat && may_outlast_grant)
+        unknown[call.lease] += kForwardedRunsMax - 1;
       if (call.kind != CallKind::pay) continue;
       const size_t earliest = first.emplace(call.id, i).first->second;
       if (call.called_ns < calls_[earliest].called_ns) first[call.id] = i;

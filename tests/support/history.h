@@ -60,6 +60,8 @@ struct HistoryCall {
   int64_t ttl_ns = 0;        // of a grant, a renewal, a re-entry
   bool is_bound = false;     // a grant that ends with its process
   bool is_replayed = false;  // it had been done under an earlier call with this id
+  bool may_repeat = false;   // its host forwards calls, and sends them again after a failover
+  bool is_forwarded = false;  // it began on a follower that forwards
 };
 
 // A record of the log, as far as histories know it.

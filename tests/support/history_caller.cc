@@ -2,6 +2,8 @@
 
 #include <cstdio>
 
+#include "api/book_impl.h"
+
 namespace casbook::test_support {
 namespace {
 
@@ -26,6 +28,8 @@ HistoryCaller::HistoryCaller(HistoryWorld& world, Book& book, Session session,
 template <class Make>
 CallEnd HistoryCaller::record(HistoryCall call, Make&& make) {
   call.process = options_.process;
+  call.may_repeat = options_.forwards;
+  call.is_forwarded = options_.forwards && !api::check_leading(*BookAccess::core_of(book_));
   const uint64_t slot = world_.board.begin(call);
   if (slot == HistoryBoard::kCallsMax) return CallEnd::turned_away;
   must_look_anew_ = false;
@@ -148,9 +152,12 @@ CallEnd HistoryCaller::reenter(milliseconds ttl) {
   return record(asked, [&](HistoryCall& call) {
     AcquireOptions options = held_as_;
     options.ttl = ttl;
+    options.operation_id = draw_operation_id();
     const auto grant = session_.try_acquire(lease_of(held_number_), options);
     if (!grant) return lease_refusal(grant.error());
     if (grant->lease == *held_) {
+      // A replay has the position of the lease's last commit, which may be another call's.
+      if (grant->replayed) return CallEnd::unknown;
       call.position = grant->position.value, call.count = grant->count;
       return once_safe(grant->position, CallEnd::done);
     }
@@ -176,8 +183,9 @@ CallEnd HistoryCaller::renew(milliseconds ttl) {
       return once_safe(renewed->position, CallEnd::done);
     }
     // Of what is renewed the TTL is not over yet; else it may have been renewed, and be over again.
-    const bool is_too_late = renewed.error().code == Code::lease_expired &&
-                             std::chrono::steady_clock::now() - start < ttl;
+    // A forwarded call counts the leader's own time twice.
+    const auto passed = (std::chrono::steady_clock::now() - start) * (options_.forwards ? 2 : 1);
+    const bool is_too_late = renewed.error().code == Code::lease_expired && passed < ttl;
     return is_too_late ? CallEnd::refused : lease_refusal(renewed.error());
   });
 }
@@ -187,15 +195,21 @@ CallEnd HistoryCaller::release() {
   const HistoryCall asked{
       .kind = CallKind::release, .lease = held_number_, .token = lease.token.value};
   return record(asked, [&](HistoryCall& call) {
-    const auto released = session_.release(lease);
+    const auto released = session_.release(lease, draw_operation_id());
     if (!released) return lease_refusal(released.error());
+    if (released->replayed) return CallEnd::unknown;  // as in reenter()
     call.position = released->position.value, call.count = released->count;
     return once_safe(released->position, CallEnd::done);
   });
 }
 
+uint64_t HistoryCaller::draw_operation_id() const {
+  return options_.forwards ? uint64_t{options_.process} << 32 | ++attempts_ : 0;
+}
+
 Result<Position> HistoryCaller::latest() {
   if (options_.is_unconfirmed) return book_.position();
+  if (options_.forwards) return book_.confirm_read(options_.patience);
   return book_.confirm_leading(options_.patience);
 }
 
@@ -222,13 +236,19 @@ CallEnd HistoryCaller::read_at(uint32_t account, Position position) {
   });
 }
 
+// In a cluster, it is the plain read that Book::confirm_read() makes linearizable.
 CallEnd HistoryCaller::peek(uint32_t account) {
   return record({.kind = CallKind::peek, .account = account}, [&](HistoryCall& call) {
-    const auto balance = book_.balance(accounts_[account]);
     call.account = accounts_[account].index;
+    const auto file = BookAccess::core_of(book_);
+    if (options_.forwards)
+      if (const auto confirmed = latest(); !confirmed) return end_of(confirmed.error());
+    const auto balance = book_.balance(accounts_[account]);
+    // A file that was rebuilt meanwhile may not have reached the confirmed position yet.
+    if (options_.forwards && file->has_retired()) return CallEnd::turned_away;
     if (!balance) return end_of(balance.error());
     call.position = balance->position.value, call.amount = balance->available;
-    return CallEnd::done;
+    return options_.forwards ? once_safe(balance->position, CallEnd::done) : CallEnd::done;
   });
 }
 
@@ -253,7 +273,8 @@ CallEnd HistoryCaller::call_at_random(test::Random& random, uint64_t id, uint32_
       if (world_.shown != 0) return read_at(account, {world_.shown});
       return read_latest(account);
     case 2:
-      return options_.level == Level::memory ? peek(account) : read_latest(account);
+      return options_.level == Level::memory || options_.forwards ? peek(account)
+                                                                  : read_latest(account);
     case 3:
     case 4:
       if (held_) return tend_held(random);

@@ -25,6 +25,7 @@ struct CallerOptions {
   Level level = Level::memory;  // that an answer has to reach to count as one
   std::chrono::milliseconds patience{1000};
   bool is_unconfirmed = false;  // a bug of the caller: it does not ask whether its host leads
+  bool forwards = false;        // its host has the key cluster.forward
 };
 
 class HistoryCaller {
@@ -64,6 +65,8 @@ class HistoryCaller {
   CallEnd tend_held(test::Random& random);
   CallEnd once_safe(Position position, CallEnd end);
   Result<Position> latest();
+  // Returns an operation ID where calls may be repeated, so that their answers show it; else 0.
+  uint64_t draw_operation_id() const;
   CallEnd read(HistoryCall& call, Position at);
 
   HistoryWorld& world_;

@@ -15,6 +15,7 @@ struct HistoryTally {
   uint64_t resolved = 0;  // replays of what an earlier call under the id had no answer about
   uint64_t guarded = 0, stale = 0;  // payments under a token: done, and refused
   uint64_t grants = 0, releases = 0, renewals = 0, re_entries = 0, reads = 0, reads_at = 0;
+  uint64_t forwarded_payments = 0, forwarded_grants = 0, forwarded_reads = 0;  // that were done
 
   void take(const std::vector<HistoryCall>& list) {
     std::map<uint64_t, int64_t> open;  // payment ids without an answer, and since when
@@ -39,6 +40,9 @@ struct HistoryTally {
     line("refused under an old one", stale), line("grants", grants), line("releases", releases);
     line("renewals", renewals), line("re-entries", re_entries);
     line("linearizable reads", reads), line("reads as of a position", reads_at);
+    line("payments on followers", forwarded_payments);
+    line("grants on followers", forwarded_grants);
+    line("linearizable reads on followers", forwarded_reads);
   }
 
  private:
@@ -56,6 +60,10 @@ struct HistoryTally {
     re_entries += call.kind == CallKind::reenter;
     reads += call.kind == CallKind::read_latest || call.kind == CallKind::peek;
     reads_at += call.kind == CallKind::read_at;
+    if (!call.is_forwarded) return;
+    forwarded_payments += call.kind == CallKind::pay;
+    forwarded_grants += call.kind == CallKind::acquire;
+    forwarded_reads += call.kind == CallKind::read_latest || call.kind == CallKind::peek;
   }
 };
 

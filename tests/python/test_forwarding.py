@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 import urllib.error
+from concurrent.futures import ThreadPoolExecutor
 
 from any_host import TIMEOUT, AnyHostScene, sale
 from scene import BUILD, Process, main, payment, until
@@ -274,6 +275,25 @@ class Leases(AnyHostScene):
         holder.expect("holding", 2)
         holder.kill()
         until(lambda: "batch" not in self.holders())
+
+
+class LeasesOnDisk(AnyHostScene):
+    def make_folder(self, where):
+        return super().make_folder("/var/tmp")  # A write to a real disk lasts longer than a thread needs to end.
+
+    def test_no_daemon_stops_while_a_lease_is_handed_from_waiter_to_waiter(self):
+        """Each remote waiter has a short-lived thread, and io_uring fails a sync whose thread has ended."""
+        tokens = []
+
+        def take_turns(book):
+            for _ in range(300):
+                with book.lease("batch", ttl=600, wait=10) as lease:
+                    tokens.append(lease.token)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(take_turns, [self.attach(host) for host in self.followers()]))
+        self.assertEqual([host.daemon.count("event=stopped") for host in self.hosts], [0, 0, 0])
+        self.assertEqual(len(set(tokens)), 600)
 
 
 class PreferredLeader(AnyHostScene):

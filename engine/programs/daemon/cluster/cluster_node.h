@@ -73,7 +73,8 @@ class ClusterNode {
   void stop_threads();
 
   // The node, for what one thread has to say to it. Whom that gives work is woken when the next one
-  // can have the node, and not to wait for it.
+  // can have the node, and not to wait for it. Only a thread that outlives settle_disk() may take a
+  // turn, because a turn can begin a sync.
   class Turn {
    public:
     explicit Turn(ClusterNode& node) : node_(node), lock_(node.mutex_) {}
@@ -112,6 +113,7 @@ class ClusterNode {
   void free_dead_holders(const api::Core& core);
   void run_calls();
   void finish_calls(base::CallBatch&& answers);
+  void hand_to_runner(base::CallBatch&& answers);
 
   // --- cluster_node_threads.cc
   void receive();
@@ -152,6 +154,7 @@ class ClusterNode {
   base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
   Bell worker_;
   Bell runner_bell_;
+  std::vector<base::CallBatch> waiters_answers_;  // for the runner to finish
   std::unique_ptr<CallerSocket> callers_;  // null without cluster.forward; it has its own mutex
   base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
   api::DeadHolders dead_holders_;          // main thread

@@ -58,6 +58,15 @@ void ClusterNode::finish_calls(base::CallBatch&& answers) {
   settle(done);
 }
 
+// A waiter's thread is about to end, so it must not take a turn: the turn could begin a sync.
+void ClusterNode::hand_to_runner(base::CallBatch&& answers) {
+  {
+    const std::lock_guard lock(mutex_);
+    waiters_answers_.push_back(std::move(answers));
+  }
+  runner_bell_.ring();
+}
+
 // Calls run without the node's mutex, because one may have to read an old payment ID from disk.
 void ClusterNode::run_calls() {
   const auto start_waiter = [](std::function<void()> body) {
@@ -66,19 +75,22 @@ void ClusterNode::run_calls() {
   std::optional<api::CallRunner> runner;
   while (!must_stop()) {
     std::optional<base::CallBatch> calls;
+    std::vector<base::CallBatch> waiters_answers;
     uint64_t led_term = 0;
     std::shared_ptr<ServedArena> served;
     {
       const std::lock_guard lock(mutex_);
       calls = node_->take_calls();
+      waiters_answers.swap(waiters_answers_);
       if (node_->standing() == replicate::Standing::leading) led_term = node_->book().led_term();
       served = arena_->served();
     }
+    for (base::CallBatch& answers : waiters_answers) finish_calls(std::move(answers));
     // It holds the file, whose memory the next one may need.
     if (runner && runner->term() != led_term) runner.reset();
     if (calls && calls->term == led_term && !runner)
       runner.emplace(served->core(), led_term, start_waiter,
-                     std::bind_front(&ClusterNode::finish_calls, this));
+                     std::bind_front(&ClusterNode::hand_to_runner, this));
     served.reset();
     if (!calls)
       runner_bell_.wait_for(kCallsIdle);

@@ -249,9 +249,8 @@ class Addresses(Scene):
     def test_init_adds_the_default_port(self) -> None:
         if self.ran_in_namespaces():
             return
-        self.replace_in_etc("passwd", "casbook:x:0:0::/:\n")  # the configuration names this user and group
-        self.replace_in_etc("group", "casbook:x:0:\n")
         host = Host(self)
+        self.replace_in_etc("passwd", "root:x:0:0::/:\n")  # The files may be written where casbook is no user.
         host.run(f"init shop --dir {self.folder} --nodes [fd00::1]:7500,Pay-2.example,fd00::3,pay-4:7501,[fd00::5]")
         nodes = tomllib.loads((self.folder / "shop-hosts/1/shop.toml").read_text())["cluster"]["nodes"]
         self.assertEqual([node["address"] for node in nodes],

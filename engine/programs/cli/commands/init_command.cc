@@ -5,6 +5,7 @@
 #include <sodium.h>
 
 #include "base/error.h"
+#include "base/file_rights.h"
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
@@ -232,6 +233,8 @@ Result<void> write_cluster(HostPlan plan, const std::filesystem::path& folder) {
     if (auto added = files.add(stem + ".users", format_users(plan, login->hash), 0600); !added)
       return added;
     if (auto added = files.add(stem + ".toml", format_config(plan), 0644); !added) return added;
+    // The file names the service's user and group, which only the cluster's hosts need to have.
+    if (!base::parse_user("casbook") || !base::parse_group("casbook")) continue;
     if (const auto config = daemon::read_config(stem + ".toml"); !config) return config.error();
   }
   if (auto added = files.add(folder / (plan.book + ".password"), login->password + "\n", 0600);

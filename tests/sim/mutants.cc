@@ -81,7 +81,7 @@ TEST(Blackouts, LoseNothingWithoutAMutant) {
 //   copy_installed_unruled       copies.cc: the old leader has to stand still in the middle of a
 //   copy
 //                                until another leads, and to go on unseen by that one
-//   forward_read_unconfirmed     forwarded_scenes.cc
+//   forward_read_unconfirmed, forward_resend_anew: forwarded_scenes.cc
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7
     {.mutant = Mutant::seal_skipped},
@@ -92,7 +92,6 @@ constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_numbers_anew, .is_calm = true},
     {.mutant = Mutant::forward_answer_unsettled, .is_calm = true, .forwards = true},
     {.mutant = Mutant::forward_undone_kept, .forwards = true},
-    {.mutant = Mutant::forward_resend_anew, .forwards = true},
     {.mutant = Mutant::none, .bug = SimBug::undone_in_place, .name = "undone_in_place"},
     {.mutant = Mutant::none,
      .bug = SimBug::positions_without_term,

@@ -212,8 +212,9 @@ journal::BookShape SimBook::shape() const {
 
 // --- as the node sees it ---
 
+// As in the daemon, a term that is still to be opened is sealed when its promotion ends.
 void SimBook::seal(uint64_t term) {
-  if (!is_open()) return;
+  if (!is_open() || store().control().gate.load_acquire() >> 1 < term) return;
   commit::Executor(store()).seal(term);
   replicate::announce_role(store(), ReplicaRole::sealed);
 }

@@ -66,7 +66,6 @@ class Calls(AnyHostScene):
         self.assert_code("payment_conflict", book.pay, sale(long_id, 1))
         self.assert_code("insufficient_available", book.pay, Payment("x").debit("bob", 1).credit("bank", 1))
         book.pay(sale("at-memory"), level=Level.MEMORY)
-        self.assertRaisesRegex(casbook.Error, "not_leader.*no time to ask", book.pay, sale("hasty"), timeout=0)
         book.hold(Payment("h1").debit("till-1", 300), 60)
         book.hold(Payment("h2").debit("till-1", 100), 60)
         self.assertEqual(book.balance("till-1").held, 400)

@@ -184,11 +184,10 @@ struct ForwardingLines {
   alignas(64) base::AtomicU64 current_ms;
   base::AtomicU64 tolerated_lag_ms;  // reads are reported as stale after this time
 };
-constexpr uint64_t kForwardingOffset = 512;
-static_assert(sizeof(FixedHeader) <= kForwardingOffset && sizeof(ForwardingLines) == 128);
+constexpr uint64_t kForwardingOffset = 768;  // between the two arrays of refusal_counts.h
+static_assert(sizeof(ForwardingLines) == 128);
 
 constexpr uint64_t kControlOffset = 1024;
-static_assert(kForwardingOffset + sizeof(ForwardingLines) <= kControlOffset);
 static_assert(kControlOffset + sizeof(ControlLines) <= kPageBytes);
 
 // Durations by powers of two: bucket i counts those below 2^i units, the last one all others. The

@@ -25,7 +25,8 @@ constexpr Code kCountedDenials[] = {Code::account_closed, Code::account_frozen,
                                     Code::insufficient_available, Code::ceiling_exceeded};
 constexpr uint64_t kRefusalsOffset = 512, kDenialsOffset = 896;
 static_assert(sizeof(FixedHeader) <= kRefusalsOffset &&
-              kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kDenialsOffset &&
+              kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kForwardingOffset &&
+              kForwardingOffset + sizeof(ForwardingLines) <= kDenialsOffset &&
               kDenialsOffset + 8 * std::size(kCountedDenials) <= kControlOffset);
 
 inline base::AtomicU64* find_count(std::byte* first, std::span<const Code> codes, Code code) {

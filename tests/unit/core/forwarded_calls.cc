@@ -252,9 +252,13 @@ TEST_F(RepeatedCall, OfAStepIsInDoubtIfItsHolderHasLeft) {
 }
 
 TEST_F(RepeatedCall, WithoutItsOperationIdOrHolderIsRefused) {
-  EXPECT_EQ(code_of(repeat(acquisition("key", {}, 1))), Code::damaged);
-  EXPECT_EQ(code_of(repeat(api::DowngradeCall{take("other"), 2, {}})), Code::damaged);
-  EXPECT_EQ(code_of(repeat(step(0, api::StepWrite::Kind::grant))), Code::damaged);
+  const auto expect_refused = [](const auto& answer) {
+    ASSERT_EQ(code_of(answer), Code::outcome_unknown);
+    EXPECT_NE(answer.error().detail.find("damaged"), std::string::npos);
+  };
+  expect_refused(repeat(acquisition("key", {}, 1)));
+  expect_refused(repeat(api::DowngradeCall{take("other"), 2, {}}));
+  expect_refused(repeat(step(0, api::StepWrite::Kind::grant)));
 }
 
 TEST_F(RepeatedCall, OfARevocationNeedsAToken) {

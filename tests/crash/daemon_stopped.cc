@@ -45,6 +45,10 @@ TEST(DaemonStopped, HoldsUpNoPaymentOfLevelMemory) {
         (point >= FaultPoint::recover_after_load && point <= FaultPoint::recover_before_rename))
       continue;
     if (point == FaultPoint::cluster_committed) continue;  // a gateway's
+    // This book neither spills nor forwards.
+    if ((point >= FaultPoint::spill_before_rename && point <= FaultPoint::spill_after_publish) ||
+        (point >= FaultPoint::forward_before_relay && point <= FaultPoint::forward_before_reply))
+      continue;
     SCOPED_TRACE(base::fault_point_name(point));
     ServedBook served;
     served.expect_kept(ServedBook::End::kill);

@@ -154,7 +154,9 @@ TEST_F(TaskLimit, IsSaidAtTheStartAndWaitedOutUntilSigterm) {
 }
 
 TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
-  start_with(2);
+  // These three run before the recovery, which then cannot take a task for io_uring: the main
+  // thread, the history service and the reporter.
+  start_with(3);
   ASSERT_TRUE(comes("thread_refused", "ulimit -u") && allow(needed_));
   ASSERT_TRUE(is_paid_through());
   EXPECT_TRUE(comes("io_uring_refused", "pwrite and fdatasync"));

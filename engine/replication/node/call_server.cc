@@ -68,8 +68,8 @@ std::optional<CallBatch> CallServer::take_calls() {
   if (queue_.empty()) return std::nullopt;
   CallBatch calls = std::move(queue_.front());
   queue_.pop_front();
-  std::ranges::stable_partition(queue_,
-                                [&](const CallBatch& next) { return next.link != calls.link; });
+  std::stable_partition(queue_.begin(), queue_.end(),
+                        [&](const CallBatch& next) { return next.link != calls.link; });
   return calls;
 }
 

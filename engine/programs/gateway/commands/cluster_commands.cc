@@ -1,5 +1,8 @@
 // CLUSTER: the same topology in the three forms that clients read. A shard's first peer is its
 // master.
+#include <algorithm>
+#include <functional>
+
 #include "base/hash.h"
 #include "gateway/commands/commands.h"
 #include "gateway/commands/forwarding.h"
@@ -112,7 +115,9 @@ Result<void> run_cluster(Call& call) {
   if (call.is_postponed) return {};
   const auto shards = [&] {
     Shards all = list_shards(call.service, call.client.here);
-    if (stands_in) std::ranges::stable_partition(all.front().peers, &Peer::is_self);
+    if (!stands_in) return all;
+    auto& peers = all.front().peers;
+    std::stable_partition(peers.begin(), peers.end(), std::mem_fn(&Peer::is_self));
     return all;
   };
   // Some plain clients ask for CLUSTER NODES too.

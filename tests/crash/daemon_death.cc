@@ -132,7 +132,7 @@ TEST_P(DaemonDeath, LosesNothingThatWasDurable) {
       if (HasFatalFailure()) return;
     }
   // Others may have helped or waited once by chance: some points are not met again.
-  EXPECT_GE(deaths, strikes * 3 / 4) << "not met again:" << missed;
+  EXPECT_GE(deaths, strikes * 9 / 10) << "not met again:" << missed;
   std::printf("%llu deaths, not met again:%s\n", static_cast<unsigned long long>(deaths),
               missed.c_str());
 }

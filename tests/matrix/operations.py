@@ -166,7 +166,9 @@ class Restore(Operation):
             host.run(f"backup {host.book} {directory}")
             return directory
 
-        backup = Backup(trial.steadily(back_up), trial.snapshot())
+        directory = trial.steadily(back_up)
+        note_checkpoint(trial)  # a backup takes one
+        backup = Backup(directory, trial.snapshot())
         trial.grow()
         restore_on_all_hosts(trial, backup)
 

@@ -44,13 +44,22 @@ RestoreNote::RestoreNote(const std::string& journal_directory, const BookShape& 
   name_ = ".casbook-restores-" + std::to_string(base::hash_bytes(&seed, sizeof seed));
 }
 
-uint64_t RestoreNote::skip_earlier_restores(uint64_t term, uint64_t last_skipped) const {
+uint64_t RestoreNote::read() const {
   const auto storage = DirectoryStorage::observe(directory_);
-  if (!storage) return last_skipped;
+  if (!storage) return 0;
   const auto note = read_block_of<RestoreNoteBlock>(**storage, describe_note(name_));
-  if (!note || note->last_skipped_term >= last_skipped + (kRestoresKeptApart - 1) * kTermStarts)
+  return note ? note->last_skipped_term : 0;
+}
+
+uint64_t RestoreNote::skip_earlier_restores(uint64_t term, uint64_t last_skipped) const {
+  const uint64_t noted = read();
+  if (noted == 0 || noted >= last_skipped + (kRestoresKeptApart - 1) * kTermStarts)
     return last_skipped;
-  return last_term_to_skip(term, std::max(last_skipped, note->last_skipped_term + kTermStarts));
+  return last_term_to_skip(term, std::max(last_skipped, noted + kTermStarts));
+}
+
+Result<void> RestoreNote::raise_to(uint64_t last_skipped) const {
+  return read() >= last_skipped ? Result<void>() : write(last_skipped);
 }
 
 Result<void> RestoreNote::write(uint64_t last_skipped) const {

@@ -1,8 +1,8 @@
 // The terms that a restore skips, so that the restored book repeats no position or fencing token.
 //
 // It skips the terms that the original may have opened since the backup. It also skips those that
-// earlier restores of the book handed out, which it learns from a note beside the journal. That
-// protects callers who keep a position without its incarnation.
+// earlier restores and recoveries of the book handed out, which it learns from a note beside the
+// journal. That protects callers who keep a position without its incarnation.
 #pragma once
 
 #include <string>
@@ -26,8 +26,12 @@ class RestoreNote {
   uint64_t skip_earlier_restores(uint64_t term, uint64_t last_skipped) const;
   // Syncs the note. Errors: those of the disk.
   Result<void> write(uint64_t last_skipped) const;
+  // Writes the note unless it has that term or a later one already.
+  Result<void> raise_to(uint64_t last_skipped) const;
 
  private:
+  uint64_t read() const;  // 0 if there is no note
+
   std::string directory_, name_;
 };
 

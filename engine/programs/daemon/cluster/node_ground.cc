@@ -8,6 +8,7 @@
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/opening.h"
 #include "journal/entry_reader.h"
+#include "journal/restore_terms.h"
 #include "shared/service_manager.h"
 
 namespace casbook::daemon {
@@ -55,6 +56,16 @@ Result<journal::BookShape> find_shape(Ground& ground, journal::Storage& storage,
   return ground.arena->served()->shape();
 }
 
+// A host that has joined a restored or recovered cluster has not written the note itself.
+void note_skipped_terms(const journal::Storage& storage, const journal::BookShape& shape) {
+  if (!shape.is_restored()) return;
+  const auto noted = journal::RestoreNote(storage.describe(), shape).raise_to(shape.restored_term);
+  if (noted) return;
+  log_event(Severity::warn, "restore_not_noted",
+            {{"error", noted.error().message()},
+             {"hint", "a later restore on this host can repeat fencing tokens of this cluster"}});
+}
+
 // A follower's arena holds what was committed, so its log has it.
 bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
   // In an earlier format it could not apply all of the leader's records, or serve all calls itself.
@@ -99,6 +110,7 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   if (!log) return log.error();
   ground.log = std::move(*log);
   ground.shape = *shape;
+  note_skipped_terms(storage, *shape);
   const auto arena = ground.arena->served();
   ground.is_quarantined = has_book && arena->is_quarantined();
   ground.needs_rebuild =

@@ -45,6 +45,26 @@ uint64_t fittest(const MembershipView& view) {
   return to;
 }
 
+// Returns the refusal if the voters that respond would be no majority without this one.
+std::optional<Error> find_lost_majority(uint64_t removed, const MembershipView& view) {
+  if (!view.configuration.has_voter(removed)) return std::nullopt;
+  uint32_t responding = 0;
+  std::string silent;
+  for (const Server& server : view.configuration.servers) {
+    if (!server.is_voter() || server.id == removed) continue;
+    if (server.id == view.self || view.is_there(server.id))
+      ++responding;
+    else
+      silent += (silent.empty() ? "" : ", ") + node(server.id);
+  }
+  const size_t remaining = view.configuration.voters() - 1;
+  if (2 * responding > remaining) return std::nullopt;
+  return bad_argument("ID " + std::to_string(removed) + ": without " + node(removed) + ", only " +
+                      std::to_string(responding) + " of " + std::to_string(remaining) +
+                      " voters would respond, so payments would stop. Not responding: " + silent +
+                      ". Start or remove what does not respond first, or pass --force");
+}
+
 Result<Configuration> added(const MemberRequest& request, Configuration configuration) {
   const ServerRole role = request.stays_standby ? ServerRole::standby : ServerRole::joining;
   if (const Server* known = configuration.find(request.id)) {
@@ -160,6 +180,7 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
     return answer(error), true;
   }
   if (view.now_ns < asked.request.until_ns) return false;
+  if (asked.lost_majority) return answer(*asked.lost_majority), true;
   Error error{.code = Code::wait_timeout, .detail = {}};
   if (asked.stage == Stage::begin) error.detail = "another membership change is still in progress";
   if (asked.stage == Stage::committing)
@@ -176,7 +197,19 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
   return answer(error), true;
 }
 
+// A leader that was just elected may not have heard every voter yet, so the refusal waits a while.
+bool Membership::keeps_majority(Asked& asked, const MembershipView& view) {
+  if (asked.request.kind != Kind::remove || asked.request.is_forced || !view.may_change)
+    return true;
+  asked.lost_majority = find_lost_majority(asked.request.id, view);
+  if (!asked.lost_majority) return true;
+  if (asked.refused_by_ns == 0) asked.refused_by_ns = view.now_ns + 2 * view.election_timeout_ns;
+  if (view.now_ns >= asked.refused_by_ns) answer(*asked.lost_majority);
+  return false;
+}
+
 MembershipStep Membership::begin(Asked& asked, const MembershipView& view) {
+  if (!keeps_majority(asked, view)) return {};
   const bool is_transfer = asked.request.kind == Kind::transfer;
   if (is_transfer && asked.request.id == view.self) return answer({}), Step{};
   if (is_transfer || (asked.request.kind == Kind::remove && asked.request.id == view.self)) {

@@ -3,7 +3,8 @@
 //   add       stand-by at once; a voter as soon as it has nearly all (unless it shall stay one)
 //   promote   of a stand-by: a voter as soon as it has nearly all
 //   remove    out of the configuration; of the leader itself: no more payments, then out, and with
-//             that committed it steps down in favour of whoever has most
+//             that committed it steps down in favour of whoever has most. Unless it is forced, it
+//             needs a majority of the remaining voters to respond.
 //   transfer  no more payments, all of them into the log, then the lead
 //   move      unasked: a member that is heard at another address has that one from now on
 //
@@ -30,6 +31,7 @@ struct MemberRequest {
   std::string address{};       // of add
   bool stays_standby = false;  // of add
   int64_t until_ns = 0;        // answered by then
+  bool is_forced = false;      // of remove: also if no majority of the remaining voters responds
 };
 
 // Where the node stands.
@@ -81,9 +83,12 @@ class Membership {
     Stage stage = Stage::begin;
     uint64_t index = 0, term = 0;  // of the change
     int64_t drained_by_ns = 0;
+    std::optional<Error> lost_majority{};  // why a removal waits
+    int64_t refused_by_ns = 0;
   };
 
   MembershipStep begin(Asked& asked, const MembershipView& view);
+  bool keeps_majority(Asked& asked, const MembershipView& view);
   MembershipStep advance(Asked& asked, const MembershipView& view);
   MembershipStep drain(Asked& asked, const MembershipView& view);
   MembershipStep promote(Asked& asked, const MembershipView& view);

@@ -50,6 +50,7 @@ MemberRequest SimMembers::choose(const Configuration& all) {
     request.kind = Kind::promote;
   } else {
     request.kind = random_.one_in(3) ? Kind::transfer : Kind::remove;
+    request.is_forced = true;  // safety must not depend on a majority that responds
     if (request.kind == Kind::transfer && random_.one_in(2)) request.id = 0;
   }
   return request;
@@ -116,6 +117,7 @@ bool SimMembers::can_change() {
     for (const Server& server : all.servers)
       if (server.id != node->id() && (!server.is_voter() || all.voters() > raft::kVotersMin))
         request.kind = Kind::remove, request.id = server.id;
+  request.is_forced = true;
   ask(*node, request);
   return false;
 }

@@ -167,6 +167,48 @@ TEST(Remove, OfTheLeaderDrainsAndIsDoneThoughItLeadsNoMore) {
   EXPECT_FALSE(node.membership.holds_payments());
 }
 
+TEST(Remove, IsRefusedIfNoMajorityWouldRespond) {
+  for (const uint64_t id : {1, 2}) {
+    Leader node;
+    node.away = {3};
+    const auto ticket = node.ask({.kind = Kind::remove, .id = id});
+    EXPECT_EQ(node.next().kind, Step::Kind::none);
+    EXPECT_FALSE(node.membership.holds_payments());
+    node.now += 2 * kTimeoutNs;
+    EXPECT_EQ(node.next().kind, Step::Kind::none);
+    EXPECT_THAT(node.answer(*ticket),
+                HasSubstr("only 1 of 2 voters would respond, so payments would stop. Not "
+                          "responding: node 3."));
+  }
+}
+
+TEST(Remove, NamesTheLostMajorityAlsoAfterAShortTimeout) {
+  Leader node;
+  node.away = {3};
+  const auto ticket = node.ask({.kind = Kind::remove, .id = 2, .until_ns = node.now + 1});
+  node.next();
+  ++node.now;
+  node.next();
+  EXPECT_THAT(node.answer(*ticket), HasSubstr("Not responding: node 3."));
+}
+
+TEST(Remove, GoesAheadIfTheVoterRespondsInTimeOrIsTheOneRemovedOrByForce) {
+  Leader late;
+  late.away = {3};
+  ASSERT_TRUE(late.ask({.kind = Kind::remove, .id = 2}));
+  EXPECT_EQ(late.next().kind, Step::Kind::none);
+  late.away = {};
+  EXPECT_EQ(late.next().kind, Step::Kind::change);
+  for (const bool is_forced : {false, true}) {
+    Leader node;
+    node.away = {3};
+    const uint64_t id = is_forced ? 2 : 3;
+    ASSERT_TRUE(node.ask({.kind = Kind::remove, .id = id, .is_forced = is_forced}));
+    node.take(node.next());
+    EXPECT_FALSE(node.configuration.find(id));
+  }
+}
+
 TEST(Remove, WhoseLeadIsLostIsNotKnown) {
   Leader node;
   const auto ticket = node.ask({.kind = Kind::remove, .id = 3});

@@ -31,7 +31,7 @@ constexpr CommandText kRemoveText{
     "remove", "Remove a host from the cluster",
     "Run this on the leader. The host that you remove may be down. It may also be the\n"
     "leader itself, which then stops accepting payments, and another host takes over.\n"
-    "At least two voters must remain.\n"
+    "At least two voters must remain, and a majority of them must be responding.\n"
     "\n"
     "The daemon on the removed host keeps running, but receives no more records. Stop\n"
     "it afterwards.\n"
@@ -61,6 +61,7 @@ struct MemberArguments {
   std::string book, address;
   uint64_t id = 0;
   bool is_standby = false;
+  bool is_forced = false;
   std::chrono::milliseconds timeout = std::chrono::seconds(60);
 };
 using Shared = std::shared_ptr<MemberArguments>;
@@ -80,6 +81,7 @@ ExitCode ask(const char* command, const MemberArguments& arguments, const Common
   daemon::Json request{{"command", command}, {"id", arguments.id}, {"timeout_ms", timeout_ms}};
   if (!arguments.address.empty()) request["address"] = arguments.address;
   if (arguments.is_standby) request["standby"] = true;
+  if (arguments.is_forced) request["force"] = true;
   const auto answer = ask_book(arguments.book, request, arguments.timeout, common);
   if (!answer) return refuse(common, answer.error());
   print_object(members_answer(*answer, common.json), common.json);
@@ -129,6 +131,8 @@ void add_member_commands(Menu& menu, CLI::App& group) {
   add_whole_number(*command, "ID", remove->id, "ID of the node to remove")
       ->required()
       ->type_name("");
+  command->add_flag("--force", remove->is_forced,
+                    "Remove the node even if payments then stop until another host returns");
   const Shared promote = add_command(menu, group, kPromoteText, command);
   add_whole_number(*command, "ID", promote->id, "ID of the standby to promote")
       ->required()

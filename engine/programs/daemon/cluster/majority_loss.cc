@@ -157,7 +157,8 @@ Result<Survey> recover_group(const Config& config) {
       journal::last_term_to_skip(own->last.term(), founding.state.reserved_term + kTermStarts / 2);
   founding.shape.mark_restored(own->last.value, founding.state.reserved_term);
   // The daemon tries again, and reports a failure.
-  (void)!journal::RestoreNote(storage.describe(), own->shape).raise_to(founding.state.reserved_term);
+  (void)!journal::RestoreNote(storage.describe(), own->shape)
+      .raise_to(founding.state.reserved_term);
   founding.shape.founding_digest = make_successor_digest(digest_of(own->shape));
   if (auto founded = found_group(storage, config.cluster, founding); !founded)
     return founded.error();

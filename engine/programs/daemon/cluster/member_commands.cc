@@ -40,6 +40,8 @@ Result<MemberRequest> request_of(Kind kind, const Json& request, const ClusterCo
   if (!timeout_ms || *timeout_ms > kTimeoutMsMax)
     return bad_argument("timeout_ms: expected up to " + std::to_string(kTimeoutMsMax));
   asked.until_ns = base::monotonic_ns() + static_cast<int64_t>(*timeout_ms) * 1'000'000;
+  if (const auto force = request.find("force"); force != request.end())
+    asked.is_forced = *force == Json(true);
   if (kind != Kind::add) return asked;
   const auto address = request.find("address");
   if (address == request.end() || !address->is_string())

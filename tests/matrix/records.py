@@ -82,7 +82,7 @@ class Delivery(NamedTuple):
     """What one run of a feed has added to its target."""
 
     payments: list[tuple[str, tuple[Posting, ...]]]
-    has_gap: bool
+    gap_count: int
 
 
 class Cursor(NamedTuple):
@@ -144,7 +144,12 @@ class Feed(State):
                    and cursor.group in entry.groups.values()]
         actual = [(canonical(id), sorted(each for each in postings if not is_internal(each.account)))
                   for id, postings in delivery.payments if not is_internal(id)]
-        sent = required_part(entries, len(actual), model.history_start) if delivery.has_gap else entries
+        # The archive that a resize leaves can end before the journal begins, so a gap may be anywhere.
+        delivered = {id for id, _ in actual}
+        is_sent = [entry.index >= model.history_start or canonical(entry.request.id) in delivered for entry in entries]
+        hole_count = sum(not is_run_sent for is_run_sent, _ in itertools.groupby(is_sent))
+        self.trial.scene.assertLessEqual(hole_count, delivery.gap_count, f"the gaps in the feed from {cursor.target}")
+        sent = list(itertools.compress(entries, is_sent))
         expected = [(canonical(entry.request.id),
                      sorted(each for each in entry.postings if entry.groups[each.account] == cursor.group))
                     for entry in sent]
@@ -167,7 +172,7 @@ class JsonFeed(Feed):
                     for line in lines if line["type"] == "payment"]
         if lines:
             target = f"--after {lines[-1]['position']} --incarnation {lines[-1]['incarnation']}"
-        return Delivery(payments, any(line["type"] == "gap" for line in lines)), target
+        return Delivery(payments, sum(line["type"] == "gap" for line in lines)), target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         """The former cursor is only a number, so it stays usable."""
@@ -196,7 +201,7 @@ class PostgresFeed(Feed):
                     for (_, id), postings in itertools.groupby(map(str.split, rows), lambda row: row[:2])]
         payments_before, gaps_before = self._row_counts.get(target, (0, 0))
         self._row_counts[target] = len(payments), int(gap_count)
-        return Delivery(payments[payments_before:], int(gap_count) > gaps_before), target
+        return Delivery(payments[payments_before:], int(gap_count) - gaps_before), target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         self.cursors[self.cursors.index(former)] = advanced

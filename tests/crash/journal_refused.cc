@@ -132,9 +132,13 @@ TEST_F(JournalRefused, NewerFormats) {
   const auto with_newer = [&](const std::string& path, Arena arena) {
     SCOPED_TRACE(path);
     const std::string before = bytes_of(path);
-    put(path, kFormatOffset, ninety_nine);
+    const auto put_format = [&](const std::string& format) {
+      put(path, kFormatOffset, format);
+      if (path.ends_with("/state")) put(path, 4096 + kFormatOffset, format);  // its second copy
+    };
+    put_format(ninety_nine);
     expect_refused({"format_newer", "99"}, arena);
-    put(path, kFormatOffset, before.substr(kFormatOffset, 4));
+    put_format(before.substr(kFormatOffset, 4));
   };
   with_newer(place().arena_file(), Arena::is_not);
   with_newer(place().journal + "/state", Arena::is_not);

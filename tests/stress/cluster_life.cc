@@ -264,6 +264,7 @@ class ClusterVersions : public ClusterLife {
     const std::string before = read(file);
     std::string after = before;
     after.replace(at, bytes.size(), bytes);
+    if (file.ends_with("/state")) after.replace(4096 + at, bytes.size(), bytes);  // its second copy
     const auto put = [&](const std::string& all) {
       std::ofstream(file, std::ios::binary | std::ios::trunc) << all;
     };

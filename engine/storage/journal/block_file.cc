@@ -1,10 +1,39 @@
 #include "journal/block_file.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace casbook::journal {
 
 namespace {
+
+constexpr uint64_t kCopies = 2;
+
+struct alignas(kBlockBytes) BlockCopy {
+  std::byte content[kBlockBytes - sizeof(uint64_t)] = {};
+  uint64_t checksum = 0;
+
+  uint64_t compute_checksum() const { return base::hash_bytes(content, sizeof content, kCopies); }
+  bool is_of_earlier_release() const { return checksum == 0 && content[0] != std::byte{0}; }
+};
+static_assert(sizeof(BlockCopy) == kBlockBytes);
+
+// Returns false if that copy is damaged or cannot be read.
+bool read_copy(const File& file, uint64_t number, BlockCopy& copy) {
+  if (!file.read(number * kBlockBytes, std::as_writable_bytes(std::span(&copy, 1)))) return false;
+  return copy.checksum == copy.compute_checksum() || (number == 0 && copy.is_of_earlier_release());
+}
+
+// Without an intact copy it reads the first one, so that the caller can say what is wrong with it.
+Result<void> read_better_copy(const File& file, std::span<std::byte> bytes) {
+  BlockCopy copy;
+  const bool is_stored_twice = file.bytes() >= kCopies * kBlockBytes;
+  if (!is_stored_twice || (!read_copy(file, 0, copy) && !read_copy(file, 1, copy)))
+    return file.read(0, bytes);
+  std::memcpy(bytes.data(), &copy, bytes.size());
+  return {};
+}
 
 std::string temporary_name(const BlockFile& file) { return std::string(file.name) + ".new"; }
 
@@ -32,10 +61,11 @@ Error damaged_block(const Storage& storage, const BlockFile& file) {
 }
 
 Result<void> read_block(const Storage& storage, const BlockFile& file, std::span<std::byte> bytes) {
-  CASBOOK_ASSERT(bytes.size() >= sizeof(uint64_t) + sizeof(uint32_t));
+  CASBOOK_ASSERT(bytes.size() >= sizeof(uint64_t) + sizeof(uint32_t) &&
+                 bytes.size() <= kBlockBytes);
   auto opened = storage.open(file.name, Storage::Access::read);
   if (!opened) return opened.error();
-  if (auto read = (*opened)->read(0, bytes); !read)
+  if (auto read = read_better_copy(**opened, bytes); !read)
     return read.error().code == Code::truncated
                ? error_in(storage, file, Code::damaged, "the file is too short")
                : read.error();
@@ -52,20 +82,46 @@ Result<void> read_block(const Storage& storage, const BlockFile& file, std::span
   return {};
 }
 
+Result<void> write_block_twice(File& file, std::span<const std::byte> bytes) {
+  CASBOOK_ASSERT(!bytes.empty() && bytes.size() <= kBlockBytes);
+  BlockCopy copies[kCopies];
+  for (BlockCopy& copy : copies) {
+    std::memcpy(copy.content, bytes.data(), std::min(bytes.size(), sizeof copy.content));
+    copy.checksum = copy.compute_checksum();
+  }
+  if (auto written = file.write(0, std::as_bytes(std::span(copies))); !written) return written;
+  return file.sync();
+}
+
+Result<bool> mend_block_file(Storage& storage, const std::string& name) {
+  const auto file = storage.open(name, Storage::Access::write);
+  if (!file) return file.error();
+  if ((*file)->bytes() < kCopies * kBlockBytes) return false;
+  BlockCopy copies[kCopies];
+  const bool is_first_intact = read_copy(**file, 0, copies[0]);
+  const bool is_second_intact = read_copy(**file, 1, copies[1]);
+  if (is_first_intact && (is_second_intact || copies[0].is_of_earlier_release())) return false;
+  if (!is_first_intact && !is_second_intact)
+    return Error{.code = Code::damaged,
+                 .detail = storage.describe() + "/" + name + ": both copies are damaged"};
+  const auto intact = std::as_bytes(std::span(&copies[is_first_intact ? 0 : 1], 1));
+  if (auto written = (*file)->write(is_first_intact ? kBlockBytes : 0, intact); !written)
+    return written.error();
+  if (auto synced = (*file)->sync(); !synced) return synced.error();
+  return true;
+}
+
 Result<void> replace_block(Storage& storage, const BlockFile& file,
                            std::span<const std::byte> bytes) {
-  CASBOOK_ASSERT(bytes.size() <= kBlockBytes);
-  alignas(kBlockBytes) std::byte block[kBlockBytes] = {};
-  std::memcpy(block, bytes.data(), bytes.size());
   auto temporary = open_temporary(storage, file);
   if (!temporary) return temporary.error();
-  if (auto done = (*temporary)->write(0, block); !done) return done;
-  if (auto done = (*temporary)->sync(); !done) return done;
+  if (auto done = write_block_twice(**temporary, bytes); !done) return done;
   if (auto done = storage.rename(temporary_name(file), file.name); !done) return done;
   if (auto done = storage.sync_directory(); !done) return done;
   // A failure of this is that of the next one.
   if (file.keeps_room)
-    if (auto room = storage.create(temporary_name(file))) (void)(*room)->allocate(kBlockBytes);
+    if (auto room = storage.create(temporary_name(file)))
+      (void)(*room)->allocate(kCopies * kBlockBytes);
   return {};
 }
 

@@ -3,6 +3,9 @@
 // zeros up to the block's end (FORMAT.md). One is replaced whole: written under a temporary name,
 // synced, renamed, the directory synced; a crash leaves the former or the next, and perhaps the
 // temporary one.
+//
+// The file has the block twice, and each copy ends with a checksum of its own, so a reader can
+// choose an intact one. Releases 0.1 and 0.2 wrote one copy without that checksum.
 #pragma once
 
 #include <cstring>
@@ -27,9 +30,14 @@ struct BlockFile {
 // The first bytes of the file. Errors: book_missing: there is none; damaged: too short, or not of
 // that magic; format_older, format_newer; those of the storage. The checksum is the caller's.
 Result<void> read_block(const Storage& storage, const BlockFile& file, std::span<std::byte> bytes);
-// `bytes`: up to a block.
+// `bytes`: up to a block, whose last 8 bytes are not stored.
 Result<void> replace_block(Storage& storage, const BlockFile& file,
                            std::span<const std::byte> bytes);
+// Writes both copies into a file that is not in use yet, and syncs it.
+Result<void> write_block_twice(File& file, std::span<const std::byte> bytes);
+// Writes a damaged copy again from the intact one, and returns whether it did. The file may be
+// replaced meanwhile. Errors: damaged if neither copy is intact; those of the storage.
+Result<bool> mend_block_file(Storage& storage, const std::string& name);
 Error error_in(const Storage& storage, const BlockFile& file, Code code, const std::string& what);
 // Its checksum does not fit.
 Error damaged_block(const Storage& storage, const BlockFile& file);

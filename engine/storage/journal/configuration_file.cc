@@ -24,7 +24,7 @@ struct ConfigurationHead {
 };
 static_assert(sizeof(ConfigurationHead) == 56 &&
               std::has_unique_object_representations_v<ConfigurationHead>);
-static_assert(sizeof(ConfigurationHead) + kConfigurationBytesMax <= kBlockBytes);
+static_assert(sizeof(ConfigurationHead) + kConfigurationBytesMax + sizeof(uint64_t) <= kBlockBytes);
 
 struct Block {
   alignas(kBlockBytes) std::byte bytes[kBlockBytes] = {};

@@ -6,6 +6,7 @@
 
 #include "base/probe.h"
 #include "journal/backup.h"
+#include "journal/block_file.h"
 #include "journal/configuration_file.h"
 #include "journal/entry_reader.h"
 #include "journal/storage.h"
@@ -116,12 +117,12 @@ Result<void> CopyTarget::take_piece(const CopyPiece& piece) {
 }
 
 Result<void> CopyTarget::take_configuration(const CopyConfiguration& configuration) {
-  if (phase_ != Phase::entries || entries_ != 0 || configuration.bytes.empty())
-    return unsound("the cluster configuration is empty or out of order");
+  if (phase_ != Phase::entries || entries_ != 0 || configuration.bytes.empty() ||
+      configuration.bytes.size() > kBlockBytes)
+    return unsound("the cluster configuration is empty, too large or out of order");
   auto file = incoming_.create(kConfigurationName);
   if (!file) return file.error();
-  if (auto written = write_padded(**file, 0, configuration.bytes); !written) return written;
-  return (*file)->sync();
+  return write_block_twice(**file, configuration.bytes);
 }
 
 Result<void> CopyTarget::begin_entries() {

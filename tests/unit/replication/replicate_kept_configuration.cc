@@ -58,6 +58,7 @@ TEST(KeptConfiguration, RefusesWhatItIsNot) {
   const auto code = [&](size_t at, int change) {
     auto spoiled = content;
     spoiled[at] = static_cast<std::byte>(static_cast<int>(spoiled[at]) + change);
+    spoiled[at + journal::kBlockBytes] = spoiled[at];
     storage.put(journal::kConfigurationName, spoiled);
     const auto read = journal::read_configuration(storage);
     return read ? Code{} : read.error().code;

@@ -77,6 +77,7 @@ TEST(PeerDisks, AreNotReadWhereTheyAreSpoiled) {
        {size_t{0}, size_t{9}, size_t{12}, size_t{16}, size_t{24}, size_t{1040}}) {
     std::vector<std::byte> flipped = content;
     flipped[offset] ^= std::byte{1};
+    flipped[offset + journal::kBlockBytes] ^= std::byte{1};
     storage.put("peers", flipped);
     const auto disks = PeerDisks::open(storage);
     ASSERT_FALSE(disks) << offset;

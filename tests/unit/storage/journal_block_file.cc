@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/hash.h"
+#include "journal/block_file.h"
 #include "journal/state_file.h"
 #include "support/faulty_storage.h"
 #include "support/small_book.h"
@@ -106,8 +107,47 @@ TEST_P(BlockFiles, HaveTheBytesOfTheFormat) {
   EXPECT_EQ(half(block, 8), 1u) << "format";
   const size_t checksum_at = GetParam().checksum_at;
   EXPECT_EQ(word(block, checksum_at), base::hash_bytes(block.data(), checksum_at, word(block, 0)));
-  for (size_t at = checksum_at + 8; at < block.size(); ++at)
-    ASSERT_EQ(block[at], std::byte{0}) << at;
+  constexpr size_t kTrailerAt = kBlockBytes - 8;
+  for (size_t at = checksum_at + 8; at < kTrailerAt; ++at) ASSERT_EQ(block[at], std::byte{0}) << at;
+  EXPECT_EQ(word(block, kTrailerAt), base::hash_bytes(block.data(), kTrailerAt, 2));
+  Bytes twice = block;
+  twice.insert(twice.end(), block.begin(), block.end());
+  EXPECT_TRUE(disk_.content(GetParam().name) == twice);
+}
+
+TEST_P(BlockFiles, SurviveDamageToOneCopyAndAreMended) {
+  const std::string name = GetParam().name;
+  const Bytes sound = disk_.content(name);
+  EXPECT_FALSE(must(journal::mend_block_file(disk_, name)));
+  for (size_t at = 0; at < sound.size(); at += 4) {
+    Bytes damaged = sound;
+    damaged[at] ^= std::byte{4};
+    disk_.put(name, damaged);
+    ASSERT_TRUE(read()) << at;
+    ASSERT_TRUE(must(journal::mend_block_file(disk_, name))) << at;
+    ASSERT_TRUE(disk_.content(name) == sound) << at;
+  }
+  Bytes zeroed = sound;
+  std::fill_n(zeroed.begin(), kBlockBytes, std::byte{0});
+  disk_.put(name, zeroed);
+  EXPECT_TRUE(read());
+  zeroed[kBlockBytes + 20] ^= std::byte{1};
+  disk_.put(name, zeroed);
+  EXPECT_EQ(read().error().code, Code::damaged);
+  EXPECT_EQ(journal::mend_block_file(disk_, name).error().code, Code::damaged);
+}
+
+// An earlier release writes only the first block of the temporary file that it finds.
+TEST(StateFile, OfAnEarlierReleaseWinsOverASecondCopyThatWasLeftThere) {
+  FaultyStorage disk(1);
+  must(journal::write_state(disk, {.journal_id = 7, .reserved_term = 3}));
+  Bytes mixed = disk.content("state");
+  must(journal::write_state(disk, {.journal_id = 7, .reserved_term = 9}));
+  std::copy_n(disk.content("state").begin(), kBlockBytes - 8, mixed.begin());
+  std::fill_n(mixed.begin() + kBlockBytes - 8, 8, std::byte{0});
+  disk.put("state", mixed);
+  EXPECT_FALSE(must(journal::mend_block_file(disk, "state")));
+  EXPECT_EQ(must(journal::read_state(disk)).reserved_term, 9u);
 }
 
 TEST_P(BlockFiles, SayWhatIsWrongWithThem) {

@@ -95,6 +95,15 @@ std::optional<CopyMessage> decode(std::span<const std::byte> bytes) {
 
 }  // namespace
 
+CopyEntry copy_of(const EntryHeader& header, std::span<const std::byte> body) {
+  return {.index = header.index,
+          .first_lsn = header.first_lsn,
+          .count = header.count,
+          .term = header.term,
+          .type = static_cast<EntryType>(header.type),
+          .body = body};
+}
+
 void encode(const CopyMessage& message, std::vector<std::byte>& into) {
   into.clear();
   into.push_back(static_cast<std::byte>(message.index() + 1));

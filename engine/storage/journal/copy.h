@@ -48,6 +48,7 @@ struct CopyEntry {
   EntryType type = EntryType::records;
   std::span<const std::byte> body{};
 };
+CopyEntry copy_of(const EntryHeader& header, std::span<const std::byte> body);
 struct CopyEnd {
   uint64_t entries = 0;
 };

@@ -12,16 +12,6 @@ Error missing(const Storage& storage, const std::string& what) {
   return {.code = Code::damaged, .detail = storage.describe() + ": " + what};
 }
 
-CopyEntry copy_of(const Entry& entry) {
-  const EntryHeader& header = entry.header;
-  return {.index = header.index,
-          .first_lsn = header.first_lsn,
-          .count = header.count,
-          .term = header.term,
-          .type = static_cast<EntryType>(header.type),
-          .body = entry.body};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<CopySource>> CopySource::open(const Storage& storage, uint64_t journal_id,
@@ -149,7 +139,7 @@ Result<bool> CopySource::next_piece(std::vector<std::byte>& into) {
 
 Result<bool> CopySource::next_entry(std::vector<std::byte>& into) {
   if (!entry_) return false;
-  encode(copy_of(*entry_), into);
+  encode(copy_of(entry_->header, entry_->body), into);
   ++entries_;
   const EntryHeader sent = entry_->header;
   entry_.reset();

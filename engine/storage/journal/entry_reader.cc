@@ -60,6 +60,7 @@ Result<std::vector<Segment>> list_segments(const Storage& storage, uint64_t jour
     // Of what is there this one leaves nothing, as when a removal that was under way died.
     if (!segments.empty() && segment->header.first_index <= segments.front().header.first_index)
       segments.clear();
+    segment->needed_lsn = from_lsn;
     segments.push_back(*segment);
   }
   if (!segments.empty() && segments.front().header.next_lsn > std::max<uint64_t>(from_lsn, 1) &&
@@ -169,6 +170,27 @@ Result<bool> EntryReader::is_synced_later(uint64_t offset) {
   return false;
 }
 
+// Moves to the next entry whose header is intact, if no needed record comes before that entry.
+Result<bool> EntryReader::pass_unneeded_damage() {
+  const Segment& segment = segments_[at_ - 1];
+  if (end_.next_lsn >= segment.needed_lsn) return false;
+  for (uint64_t offset = end_.offset + kBlockBytes; offset < segment.header.bytes;
+       offset += kBlockBytes) {
+    const auto bytes = window(offset, sizeof(EntryHeader));
+    if (!bytes) return bytes.error();
+    EntryHeader header;
+    std::memcpy(&header, bytes->data(), sizeof header);
+    if (!is_entry(header, seed_) || header.index <= end_.index + 1) continue;
+    if (header.index >= cut_index_[at_ - 1] || header.first_lsn > segment.needed_lsn) return false;
+    end_.offset = offset;
+    end_.index = header.index - 1;
+    end_.chain = header.chain;
+    end_.next_lsn = header.first_lsn;
+    return true;
+  }
+  return false;
+}
+
 // `why`: nothing readable stands at the end of what was read, which is no cut. In the last segment
 // a torn tail is what nobody says was synced.
 Result<void> EntryReader::end_of_segment(const char* why) {
@@ -184,7 +206,7 @@ Result<void> EntryReader::end_of_segment(const char* why) {
 }
 
 Result<std::optional<Entry>> EntryReader::next() {
-  // Bounded by the segments: each round opens one, or returns.
+  // Bounded by the segments: each round opens one, passes over damage, or returns.
   for (;;) {
     if (file_ && end_.index + 1 < cut_index_[at_ - 1]) {
       auto bytes = entry_window(end_.offset);
@@ -192,6 +214,9 @@ Result<std::optional<Entry>> EntryReader::next() {
       const char* why = "";
       auto entry = entry_in(*bytes, why);
       if (entry) return entry;
+      const auto passed = pass_unneeded_damage();
+      if (!passed) return passed.error();
+      if (*passed) continue;
       if (auto ended = end_of_segment(why); !ended) return ended.error();
     }
     auto opened = open_next();

@@ -16,6 +16,7 @@ namespace casbook::journal {
 struct Segment {
   uint64_t number = 0;
   SegmentHeader header{};
+  uint64_t needed_lsn = 0;  // a reader passes over damage that hides only earlier records
 };
 
 // The segments of a directory, in order, headers checked. `from_lsn`: those that hold nothing from
@@ -57,6 +58,7 @@ class EntryReader {
   Result<void> open_segment_of(uint64_t lsn);
   Result<bool> try_skip_entry_from(uint64_t offset, uint64_t limit, uint64_t lsn);
   void move_behind(const EntryHeader& header, uint64_t offset);
+  Result<bool> pass_unneeded_damage();
   Result<void> end_of_segment(const char* why);
   std::optional<Entry> entry_in(std::span<const std::byte> bytes, const char*& why);
   Result<std::span<const std::byte>> window(uint64_t offset, uint64_t bytes);

@@ -1,0 +1,41 @@
+// Finds damage in a journal's segments, and writes a damaged entry again from another node's copy.
+//
+// The copy is not trusted. It is used only if the header that is made from it has a checksum which
+// this journal still knows, so the mended entry has exactly the bytes that it had before. A crash
+// during the write leaves the entry damaged, and its intact blocks are not written.
+#pragma once
+
+#include <optional>
+
+#include "journal/copy.h"
+
+namespace casbook::journal {
+
+// Returns whether an error means that a file's bytes are wrong.
+constexpr bool is_damage(Code code) {
+  return code == Code::damaged || code == Code::truncated || code == Code::foreign_file;
+}
+
+struct JournalDamage {
+  Error error;
+  std::optional<JournalEnd> after{};  // the last sound entry, unless the segments cannot be listed
+};
+
+struct DamageSearch {
+  uint64_t from_lsn = 0;  // as in list_segments()
+  // The records before this one are committed and synced, and later ones are not read. Without it,
+  // the journal is read to its end, and must not be written meanwhile.
+  std::optional<uint64_t> end_lsn{};
+};
+
+// Returns the first damage. Errors: those of the storage, such as book_missing if a segment was
+// removed meanwhile.
+Result<std::optional<JournalDamage>> find_damage(const Storage& storage, uint64_t journal_id,
+                                                 const DamageSearch& search = {});
+
+// Writes and syncs the entry that follows `after`. Returns false, and changes nothing, unless the
+// journal proves that `copy` is that entry. Errors: those of the storage.
+Result<bool> mend_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,
+                        const CopyEntry& copy);
+
+}  // namespace casbook::journal

@@ -1,0 +1,121 @@
+#include "journal/entry_scan.h"
+
+#include <algorithm>
+#include <cstring>
+#include <functional>
+
+namespace casbook::journal {
+
+namespace {
+
+constexpr uint64_t kScanBytes = 1 << 20;
+
+// Returns false to end the scan.
+using HeaderVisitor = std::function<bool(const EntryHeader& header, uint64_t offset)>;
+
+Result<void> scan_headers(const File& file, uint64_t seed, const HeaderVisitor& visit) {
+  const std::unique_ptr<std::byte, Free> window(
+      static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kScanBytes)));
+  if (!window) return Code::no_memory;
+  const uint64_t end = file.bytes() / kBlockBytes * kBlockBytes;
+  for (uint64_t begin = kBlockBytes; begin < end; begin += kScanBytes) {
+    const uint64_t bytes = std::min(kScanBytes, end - begin);
+    if (auto read = file.read(begin, {window.get(), bytes}); !read) return read;
+    for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
+      EntryHeader header;
+      std::memcpy(&header, window.get() + at, sizeof header);
+      if (is_entry(header, seed) && !visit(header, begin + at)) return {};
+    }
+  }
+  return {};
+}
+
+Result<std::vector<uint64_t>> list_newest_first(const Storage& storage) {
+  const auto names = storage.list();
+  if (!names) return names.error();
+  std::vector<uint64_t> numbers;
+  for (const std::string& name : *names)
+    if (const auto number = segment_number(name)) numbers.push_back(*number);
+  std::reverse(numbers.begin(), numbers.end());
+  return numbers;
+}
+
+Result<std::optional<FoundEntry>> find_in_segment(const File& file, const SegmentHeader& segment,
+                                                  uint64_t index) {
+  FoundEntry found;
+  uint64_t found_at = 0;
+  const auto note = [&](const EntryHeader& header, uint64_t offset) {
+    found.header = header;
+    found_at = offset;
+    return header.index < index;
+  };
+  if (auto scanned = scan_headers(file, seed_of(segment.journal_id, segment.number), note);
+      !scanned)
+    return scanned.error();
+  if (found.header.index != index || found_at + found.header.bytes > file.bytes())
+    return std::optional<FoundEntry>();
+  found.body.resize(found.header.bytes - sizeof(EntryHeader));
+  if (auto read = file.read(found_at + sizeof(EntryHeader), found.body); !read) return read.error();
+  if (!is_body(found.header, found.body)) return std::optional<FoundEntry>();
+  return std::optional(std::move(found));
+}
+
+bool has_lost_its_end(const File& segment) {
+  SegmentHeader header{};
+  if (!segment.read(0, std::as_writable_bytes(std::span(&header, 1)))) return true;
+  const auto checked = check(header, segment.bytes());
+  return !checked && checked.error().code == Code::truncated;
+}
+
+}  // namespace
+
+std::optional<SegmentHeader> read_intact_header(const File& segment) {
+  SegmentHeader header{};
+  if (!segment.read(0, std::as_writable_bytes(std::span(&header, 1)))) return std::nullopt;
+  return check(header, segment.bytes()) ? std::optional(header) : std::nullopt;
+}
+
+Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint64_t index) {
+  const auto numbers = list_newest_first(storage);
+  if (!numbers) return numbers.error();
+  for (const uint64_t number : *numbers) {
+    const auto file = storage.open(segment_name(number), Storage::Access::read);
+    if (!file) return file.error();
+    const auto header = read_intact_header(**file);
+    if (header && index != 0 && header->first_index <= index)
+      return find_in_segment(**file, *header, index);
+  }
+  return std::optional<FoundEntry>();
+}
+
+// An intact segment header ends everything before it, so older segments need no look.
+Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id) {
+  const auto numbers = list_newest_first(storage);
+  if (!numbers) return numbers.error();
+  LogRemains remains;
+  const auto reach = [&](uint64_t index, uint64_t term) {
+    remains.last_index = std::max(remains.last_index, index);
+    remains.last_term = std::max(remains.last_term, term);
+  };
+  const auto note = [&](const EntryHeader& header, uint64_t /*offset*/) {
+    reach(header.index, header.term);
+    return true;
+  };
+  for (const uint64_t number : *numbers) {
+    const auto file = storage.open(segment_name(number), Storage::Access::read);
+    if (!file) return file.error();
+    if (auto scanned = scan_headers(**file, seed_of(journal_id, number), note); !scanned)
+      return scanned.error();
+    if (const auto header = read_intact_header(**file)) {
+      reach(header->first_index - 1, header->term);
+      remains.shape = header->shape;
+      return remains;
+    }
+    if (has_lost_its_end(**file)) reach(UINT64_MAX, 0);
+  }
+  // Neither a header nor an entry tells where this log ended.
+  if (remains.last_index == 0) reach(UINT64_MAX, 0);
+  return remains;
+}
+
+}  // namespace casbook::journal

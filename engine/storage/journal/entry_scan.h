@@ -1,0 +1,35 @@
+// Finds what is still intact in segments that may be damaged anywhere. Unlike EntryReader, it
+// follows no chain, and looks for an entry's header in every block.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "journal/format.h"
+
+namespace casbook::journal {
+
+struct FoundEntry {
+  EntryHeader header{};
+  std::vector<std::byte> body;
+};
+
+// Returns the log's entry of that index, if its header, its body and its segment's header are
+// intact. Errors: those of the storage.
+Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint64_t index);
+
+struct LogRemains {
+  // The log ends at or before this index and this term. The index is UINT64_MAX if a segment has
+  // lost its end, and the term then says nothing.
+  uint64_t last_index = 0;
+  uint64_t last_term = 0;
+  std::optional<BookShape> shape;  // of the newest segment whose header is intact
+};
+
+// Errors: those of the storage.
+Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id);
+
+// Returns the header of a segment, or nothing if it is not intact or the file has another size.
+std::optional<SegmentHeader> read_intact_header(const File& segment);
+
+}  // namespace casbook::journal

@@ -1,6 +1,7 @@
 #include "history/archive_file.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cinttypes>
 #include <cstdio>
 #include <cstring>
@@ -166,12 +167,34 @@ class FrameReader {
   uint64_t next_place_ = 0;
 };
 
+Result<ArchiveHeader> read_named_header(const journal::Storage& storage, const std::string& name) {
+  auto header = read_archive_header(storage, name);
+  if (!header || header->name() == name) return header;
+  return damage_in(storage, name,
+                   "according to its header, the file should be named " + header->name());
+}
+
 }  // namespace
 
-std::string ArchiveHeader::name() const {
+std::string ArchiveBounds::name() const {
   char text[64];
   std::snprintf(text, sizeof text, "records-%020" PRIu64 "-%020" PRIu64, first.value, last.value);
   return text;
+}
+
+std::optional<ArchiveBounds> parse_archive_name(const std::string& name) {
+  constexpr size_t kFirstAt = 8, kLastAt = 29;
+  if (name.size() != ArchiveBounds{}.name().size()) return std::nullopt;
+  ArchiveBounds bounds;
+  std::from_chars(name.data() + kFirstAt, name.data() + kLastAt, bounds.first.value);
+  std::from_chars(name.data() + kLastAt, name.data() + name.size(), bounds.last.value);
+  const bool is_range = bounds.first.lsn() != 0 && bounds.first.lsn() <= bounds.last.lsn();
+  return is_range && bounds.name() == name ? std::optional(bounds) : std::nullopt;
+}
+
+Result<void> verify_archive_file(const journal::Storage& storage, const std::string& name) {
+  const auto header = read_named_header(storage, name);
+  return header ? verify_archive_file(storage, *header) : header.error();
 }
 
 Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage) {
@@ -180,11 +203,8 @@ Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage)
   std::vector<ArchiveHeader> headers;
   for (const std::string& name : *names) {
     if (!name.starts_with("records-") || name.size() != ArchiveHeader{}.name().size()) continue;
-    const auto header = read_archive_header(storage, name);
+    const auto header = read_named_header(storage, name);
     if (!header) return header.error();
-    if (header->name() != name)
-      return damage_in(storage, name,
-                       "according to its header, the file should be named " + header->name());
     headers.push_back(*header);
   }
   return headers;

@@ -15,6 +15,16 @@
 
 namespace casbook::past {
 
+// The first and the last record of a file.
+struct ArchiveBounds {
+  Position first, last;
+
+  // Returns "records-FIRST-LAST", both positions in 20 digits.
+  std::string name() const;
+};
+// Returns nothing for a name that no file of an archive has.
+std::optional<ArchiveBounds> parse_archive_name(const std::string& name);
+
 struct ArchiveHeader {
   uint64_t magic;
   uint32_t format, header_bytes;
@@ -27,8 +37,7 @@ struct ArchiveHeader {
   // as in the files of release 0.2, which ignores these bytes.
   uint64_t incarnation, incarnation_checksum;
 
-  // Returns "records-FIRST-LAST", both positions in 20 digits.
-  std::string name() const;
+  std::string name() const { return ArchiveBounds{first, last}.name(); }
   Range records() const { return {first.lsn(), last.lsn()}; }
 };
 static_assert(offsetof(ArchiveHeader, first) == 16 && offsetof(ArchiveHeader, dates) == 48);
@@ -60,6 +69,7 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
                                Selection& wanted, const WordSink& sink);
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
+Result<void> verify_archive_file(const journal::Storage& storage, const std::string& name);
 
 // Writes a run of records to as many files as it takes. One at a time in a storage.
 //

@@ -209,7 +209,11 @@ Result<void> Node::settle() {
 
 // The disk comes last: followers write meanwhile.
 Result<void> Node::end_event() {
-  if (leadership_ && !wants_to_lead()) leadership_->hand_over();
+  disk_watch_.note(consensus().synced_index(), parts_.log.last_index(), parts_.now_ns);
+  // Only if the others commit without this disk does the cluster have a better leader.
+  const bool is_left_behind =
+      disk_watch_.is_stalled() && rules().commit_index() > consensus().synced_index();
+  if (leadership_ && (!wants_to_lead() || is_left_behind)) leadership_->hand_over();
   if (auto done = settle(); !done) return done;
   return parts_.consensus.write_due(parts_.now_ns);
 }

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "node/call_relay.h"
+#include "node/disk_watch.h"
 #include "node/following.h"
 #include "node/history_check.h"
 #include "node/leadership.h"
@@ -104,6 +105,7 @@ class Node {
   const raft::Rules& rules() const { return parts_.rules(); }
   bool are_members_current() const { return parts_.are_members_current(); }
   const transport::Transport& transport() const { return *parts_.transport; }
+  bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }
   // Its owner calls sync() now and then, and at the end.
@@ -136,6 +138,7 @@ class Node {
   HistoryCheck history_{parts_};
   CallRelay relay_{parts_};
   PreferredLeader preferred_{parts_};
+  DiskWatch disk_watch_;
   int64_t current_ns_ = 0;
   std::vector<std::pair<uint64_t, Message>> inbox_;
   Counts counts_;

@@ -68,7 +68,7 @@ def list_daemon_keys():
     """Returns {key: (type, default)}."""
     header = DAEMON + "runtime/config.h"
     structs = {name: read_struct(header, name.title() + "Config")
-               for name in ("journal", "checkpoint", "cluster", "metrics")}
+               for name in ("journal", "checkpoint", "scrub", "cluster", "metrics")}
     structs["top"] = structs["log"] = read_struct(header, "Config")
     structs["arena"] = read_struct("include/casbook/book.h", "CreateOptions") + structs["top"]
     keys = {}

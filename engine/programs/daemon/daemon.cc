@@ -1,6 +1,7 @@
 #include "daemon/daemon.h"
 
 #include "daemon/cluster/cluster_node.h"
+#include "daemon/cluster/start_repair.h"
 #include "daemon/host_check.h"
 #include "daemon/lone_host.h"
 #include "daemon/metrics/reporter.h"
@@ -15,27 +16,33 @@ namespace casbook::daemon {
 
 namespace {
 
-// `keys` outlive a life: the file may be wrong by now.
-Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& storage,
-                           std::optional<LiveKeys>& keys, Legacy& legacy, const StopSignal& stop) {
+Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, LiveKeys& keys,
+                      Legacy& legacy, const StopSignal& stop) {
   Grown grown = std::exchange(legacy.grown, {});
-  if (!keys) {
-    auto read = LiveKeys::read(config.cluster.key_file);
-    if (!read) return read.error();
-    keys = std::move(*read);
-  }
   // The address comes first, so that a wrong cluster.node is never written into the directory.
   if (!await_own_address(config.cluster, stop)) return Left::stopped;
   auto network = open_network(config.cluster);
   if (!network) return network.error();
-  const auto joined = join_if_new(config, storage, keys->keys(), stop);
+  const auto joined = join_if_new(config, storage, keys.keys(), stop);
   if (!joined) return joined.error();
   if (*joined) return **joined;
   auto ground = find_ground(config, storage);
   if (!ground) return ground.error();
   grown.core.reset();
-  return ClusterNode(config, storage, std::move(*ground), std::move(*network), *keys)
+  return ClusterNode(config, storage, std::move(*ground), std::move(*network), keys)
       .serve(stop, legacy.table_growth);
+}
+
+// `keys` outlive a life: the file may be wrong by now.
+Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& storage,
+                           std::optional<LiveKeys>& keys, Legacy& legacy, const StopSignal& stop) {
+  if (!keys) {
+    auto read = LiveKeys::read(config.cluster.key_file);
+    if (!read) return read.error();
+    keys = std::move(*read);
+  }
+  auto left = run_node(config, storage, *keys, legacy, stop);
+  return left ? left : repair_journal(config, storage, keys->keys(), stop, left.error());
 }
 
 }  // namespace
@@ -60,7 +67,8 @@ Result<void> serve(const Config& at_start) {
   if (!reporter) return reporter.error();
   std::optional<LiveKeys> keys;
   Legacy legacy{TableGrowth(config)};
-  // Progress: each life but the last one lost its file, installed a copy, resized, or grew.
+  // Progress: each life but the last one lost its file, installed a copy, resized, grew, or
+  // repaired its journal.
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {
     const auto left = config.cluster.is_set() ? serve_as_node(config, **storage, keys, legacy, stop)
                                               : serve_alone(config, **storage, stop, legacy);

@@ -21,7 +21,8 @@ constexpr CommandText kListBooksText{
 
 constexpr CommandText kHealthText{
     "health", "Check whether a book is working, for scripts and probes",
-    "This command does not look for damaged data. Use casbook fsck for that.\n"
+    "This command reports the damage that the daemon has found, but does not look for\n"
+    "any itself. Use casbook fsck and casbook journal verify for that.\n"
     "\n"
     "Exit status:\n"
     "  0  The book accepts payments, or this host follows a leader. Warnings are\n"

@@ -7,6 +7,7 @@
 #include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
+#include "journal/configuration_file.h"
 #include "shared/event_log.h"
 #include "spill/run_copy.h"
 
@@ -19,6 +20,7 @@ namespace {
 
 constexpr int64_t kRetryNs = 200'000'000;
 constexpr uint64_t kSegmentsMeanwhile = 1000;
+constexpr uint32_t kFailuresTolerated = 5;
 
 // Whether it is this node's own, and the next server will not help.
 bool is_of_own_disk(const Error& error) {
@@ -98,16 +100,19 @@ Result<uint64_t> segments_before_copy(const journal::Storage& storage) {
   return last == 0 ? 0 : last + kSegmentsMeanwhile;
 }
 
-journal::OfferedLog offered_by(const CopyTarget& copy) {
-  return {.last_index = copy.begin().end_index,
-          .last_term = copy.begin().end_term,
-          .committed_index = copy.begin().committed_index};
+journal::OfferedLog offered_by(const journal::CopyBegin& copy) {
+  return {.last_index = copy.end_index,
+          .last_term = copy.end_term,
+          .committed_index = copy.committed_index};
 }
 
 CatchUp::CatchUp(const ClusterConfig& config, uint64_t segment_bytes,
                  const transport::ClusterKeys& keys, const Node& node)
     : config_(config), segment_bytes_(segment_bytes), keys_(keys), node_(node) {}
-CatchUp::~CatchUp() { stop(); }
+CatchUp::~CatchUp() {
+  stop();
+  clear_trouble("catch_up_failing");
+}
 
 Result<void> CatchUp::serve(CatchUpSupply supply) {
   supply.storage = node_.storage, supply.journal_id = node_.state.journal_id;
@@ -151,27 +156,44 @@ void CatchUp::set_keys(const transport::ClusterKeys& keys) {
   keys_ = keys;
 }
 
+transport::ClusterKeys CatchUp::keys() const {
+  const std::lock_guard lock(mutex_);
+  return keys_;
+}
+
+std::vector<CatchUpQuestion> CatchUp::address_peers(const std::function<bool()>& must_stop) const {
+  std::vector<raft::Server> servers = config_.nodes;
+  if (const auto kept = journal::read_configuration(*node_.storage))
+    if (const auto members = raft::decode_configuration(kept->body))
+      for (const raft::Server& member : members->servers)
+        if (std::ranges::none_of(servers, [&](const raft::Server& known) {
+              return known.id == member.id && known.address == member.address;
+            }))
+          servers.push_back(member);
+  std::vector<CatchUpQuestion> questions;
+  for (const raft::Server& server : servers) {
+    if (server.id == config_.node) continue;
+    questions.push_back(question_of(config_, node_, server, {}));
+    questions.back().channel.must_stop = must_stop;
+  }
+  return questions;
+}
+
 Result<void> CatchUp::fetch_missing_runs(std::span<const book::SpillRange> gaps,
                                          const std::function<bool()>& must_stop) {
-  std::unique_lock lock(mutex_);
-  const transport::ClusterKeys keys = keys_;
-  lock.unlock();
   const auto is_wanted = [&](book::SpillRange run) {
     return std::ranges::any_of(gaps, [&](const book::SpillRange& gap) {
       return run.after < gap.until && gap.after < run.until;
     });
   };
   Result<void> any = Code::not_served;
-  for (const raft::Server& server : config_.nodes) {
-    if (server.id == config_.node) continue;
-    CatchUpQuestion question = question_of(config_, node_, server, {});
-    question.channel.must_stop = must_stop;
+  for (const CatchUpQuestion& question : address_peers(must_stop)) {
     const auto offered =
-        fetch_runs(keys, question, book::id_runs_path(node_.storage->describe()), is_wanted);
+        fetch_runs(keys(), question, book::id_runs_path(node_.storage->describe()), is_wanted);
     if (!offered) continue;
     any = {};
     if (std::ranges::any_of(*offered, is_wanted))
-      log_event(Severity::info, "ids_fetched", {{"from", server.id}});
+      log_event(Severity::info, "ids_fetched", {{"from", question.name.server}});
     const auto is_filled = [&](book::SpillRange gap) { return spill::is_covered(gap, *offered); };
     if (std::ranges::all_of(gaps, is_filled)) break;
   }
@@ -188,7 +210,7 @@ void CatchUp::look(const std::optional<replicate::Node::CatchUp>& wanted, const 
   {
     const std::lock_guard lock(mutex_);
     if (is_fetching_) return;
-    if (copy_ && !may_install(offered_by(*copy_), own)) late = std::move(copy_);
+    if (copy_ && !may_install(offered_by(copy_->begin()), own)) late = std::move(copy_);
     if (copy_) return;
   }
   if (late) {
@@ -196,7 +218,37 @@ void CatchUp::look(const std::optional<replicate::Node::CatchUp>& wanted, const 
     (void)!journal::discard_copy(*node_.storage);
     log_event(Severity::warn, "copy_discarded", {{"last_index", own.last_index}});
   }
+  if (!wanted && std::exchange(failures_, 0) != 0) clear_trouble("catch_up_failing");
   if (wanted && base::monotonic_ns() >= next_ns_) begin(*wanted, own);
+}
+
+Result<void> CatchUp::fetch(const CatchUpQuestion& question) {
+  const int64_t begun = base::monotonic_ns();
+  const auto before = segments_before_copy(*node_.storage);
+  if (!before) return before.error();
+  std::vector<book::SpillRange> runs;
+  auto fetched = fetch_book(*node_.storage, keys(), question,
+                            {.journal_id = node_.state.journal_id,
+                             .shape = node_.shape,
+                             .segments_before = *before,
+                             .segment_bytes = segment_bytes_,
+                             .must_stop = question.channel.must_stop},
+                            runs);
+  if (!fetched) return fetched.error();
+  tell_fetched(question.name.server, **fetched, begun);
+  const std::lock_guard lock(mutex_);
+  copy_ = std::move(*fetched);
+  copy_runs_ = std::move(runs);
+  return {};
+}
+
+// A server that is busy with other nodes will have time later.
+void CatchUp::note_failure(uint64_t from, const Error& error) {
+  log_event(Severity::warn, "copy_failed", {{"from", from}, {"error", error.message()}});
+  if (error.code == Code::backpressure || ++failures_ < kFailuresTolerated) return;
+  raise_trouble({.name = "catch_up_failing",
+                 .text = "this host needs a copy of the book from the leader, and keeps failing to "
+                         "get one. The event copy_failed in its log has the reason"});
 }
 
 void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
@@ -212,30 +264,14 @@ void CatchUp::begin(const replicate::Node::CatchUp& wanted, const OwnLog& own) {
             {{"from", wanted.leader.id},
              {"last_index", own.last_index},
              {"base_index", wanted.base_index}});
-  const auto fetch = [this, question, keys = keys_] {
-    const int64_t begun = base::monotonic_ns();
-    const auto before = segments_before_copy(*node_.storage);
-    std::vector<book::SpillRange> runs;
-    auto fetched = before ? fetch_book(*node_.storage, keys, question,
-                                       {.journal_id = node_.state.journal_id,
-                                        .shape = node_.shape,
-                                        .segments_before = *before,
-                                        .segment_bytes = segment_bytes_,
-                                        .must_stop = question.channel.must_stop},
-                                       runs)
-                          : Result<std::unique_ptr<CopyTarget>>(before.error());
-    if (fetched)
-      tell_fetched(question.name.server, **fetched, begun);
-    else if (!must_stop())
-      log_event(Severity::warn, "copy_failed",
-                {{"from", question.name.server}, {"error", fetched.error().message()}});
+  const auto work = [this, question] {
+    if (const auto fetched = fetch(question); !fetched && !must_stop())
+      note_failure(question.name.server, fetched.error());
     const std::lock_guard lock(mutex_);
     is_fetching_ = false;
-    if (fetched) copy_ = std::move(*fetched);
-    copy_runs_ = std::move(runs);
   };
   next_ns_ = base::monotonic_ns() + kRetryNs;
-  auto thread = try_start_thread({"fetcher", Haste::work, fetch});
+  auto thread = try_start_thread({"fetcher", Haste::work, work});
   const std::lock_guard lock(mutex_);
   if (thread)
     fetcher_ = std::move(*thread);
@@ -248,7 +284,7 @@ Result<bool> CatchUp::install(const OwnLog& own) {
     const std::lock_guard lock(mutex_);
     return std::move(copy_);
   }();
-  if (!copy || !may_install(offered_by(*copy), own)) {
+  if (!copy || !may_install(offered_by(copy->begin()), own)) {
     if (auto discarded = journal::discard_copy(*node_.storage); !discarded)
       return discarded.error();
     return false;

@@ -46,7 +46,15 @@ class CatchUp {
   // The node is closed, and `own` what it had. False: it had more than the copy by then.
   Result<bool> install(const journal::OwnLog& own);
 
-  // Asks the other nodes in turn for ID runs that overlap the gaps. Any thread may call it.
+  // Fetches a copy for install(), and blocks meanwhile.
+  Result<void> fetch(const CatchUpQuestion& question);
+
+  // Returns a question for each other member, and each other node of the configuration file. Any
+  // thread may call this and the next three.
+  std::vector<CatchUpQuestion> address_peers(const std::function<bool()>& must_stop) const;
+  transport::ClusterKeys keys() const;
+  const Node& node() const { return node_; }
+  // Asks the other nodes in turn for ID runs that overlap the gaps.
   Result<void> fetch_missing_runs(std::span<const book::SpillRange> gaps,
                                   const std::function<bool()>& must_stop);
 
@@ -55,6 +63,7 @@ class CatchUp {
 
  private:
   void begin(const replicate::Node::CatchUp& wanted, const journal::OwnLog& own);
+  void note_failure(uint64_t from, const Error& error);
   bool must_stop() const;
   void join();
 
@@ -66,6 +75,7 @@ class CatchUp {
   std::unique_ptr<CatchUpServer> server_;
   std::thread fetcher_;
   int64_t next_ns_ = 0;
+  uint32_t failures_ = 0;  // in a row; the fetcher's while it runs
 
   mutable std::mutex mutex_;  // of all below
   bool is_fetching_ = false, is_stopping_ = false;
@@ -76,7 +86,7 @@ class CatchUp {
 // The numbers of a copy's segments begin behind those that are there, with room for such as are
 // begun while it comes.
 Result<uint64_t> segments_before_copy(const journal::Storage& storage);
-journal::OfferedLog offered_by(const journal::CopyTarget& copy);
+journal::OfferedLog offered_by(const journal::CopyBegin& copy);
 
 // A new node's journal, from any of the nodes of its configuration that gives it one; tried until
 // then. Errors: this node's own disk; foreign_journal: it is known

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "daemon/cluster/run_transfer.h"
+#include "daemon/runtime/throttle.h"
 #include "shared/event_log.h"
 #include "transport/member_address.h"
 
@@ -17,38 +18,9 @@ using arena::OsFile;
 
 namespace {
 
-constexpr int kWaitMs = 50;
 constexpr int kServerNice = 10;  // payments come first
 // Clients in their handshake beside those who are given a copy.
 constexpr size_t kConnectionsMore = 4;
-constexpr int64_t kNsPerSecond = 1'000'000'000;
-
-// Whoever sends no faster than that: sleeps before what would be too early.
-class Throttle {
- public:
-  explicit Throttle(uint64_t bytes_per_second)
-      : bytes_per_second_(bytes_per_second), begun_ns_(base::monotonic_ns()) {}
-
-  void pass(uint64_t bytes, const Acceptor::MustStop& must_stop) {
-    bytes_ += bytes;
-    if (bytes_per_second_ == 0) return;
-    const auto due_ns =
-        begun_ns_ + static_cast<int64_t>(static_cast<double>(bytes_) /
-                                         static_cast<double>(bytes_per_second_) * kNsPerSecond);
-    // Bounded by the time that these bytes are worth.
-    while (!must_stop()) {
-      const int64_t left = due_ns - base::monotonic_ns();
-      if (left <= 0) return;
-      std::this_thread::sleep_for(
-          std::chrono::nanoseconds(std::min<int64_t>(left, kWaitMs * 1'000'000)));
-    }
-  }
-
- private:
-  const uint64_t bytes_per_second_;
-  const int64_t begun_ns_;
-  uint64_t bytes_ = 0;
-};
 
 Error cannot_listen(const std::string& address, const char* call) {
   return {.code = Code::io_error,
@@ -118,6 +90,8 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   bool is_last = false;
   const auto received = channel->receive(plain, is_last);
   if (received && is_runs_request(plain)) return serve_runs(*channel, must_stop);
+  if (const auto repair = received ? decode_repair_request(plain) : std::nullopt)
+    return serve_repair(*channel, *repair, must_stop);
   const auto request = received ? decode_request(plain) : std::nullopt;
   if (!request) return count([](Counts& counts) { ++counts.dropped; });
   Result<void> given;
@@ -134,6 +108,7 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
     log_event(Severity::warn, "copy_refused", {{"to", channel->peer()}, {"why", text_of(answer)}});
     return count([](Counts& counts) { ++counts.refused; });
   }
+  if (is_repeated(*request, channel->peer()) && supply_.suspect_damage) supply_.suspect_damage();
   given = give(*channel, *request, must_stop);
   count([&](Counts& counts) {
     --giving_;
@@ -155,7 +130,27 @@ void CatchUpServer::serve_runs(CatchUpChannel& channel, const MustStop& must_sto
               {{"to", channel.peer()}, {"error", given.error().message()}});
 }
 
+void CatchUpServer::serve_repair(CatchUpChannel& channel, const RepairRequest& request,
+                                 const MustStop& must_stop) {
+  // An entry proves itself to the host that asks. Records do not, and may be of another history.
+  if (request.kind == RepairRequest::Kind::records && request.shape != options_.shape)
+    return count([](Counts& counts) { ++counts.refused; });
+  Throttle throttle(options_.bytes_per_second);
+  // A failure is the other host's to report.
+  (void)!give_repair(channel, *supply_.storage, request,
+                     [&](uint64_t bytes) { throttle.pass(bytes, must_stop); });
+  count([&](Counts& counts) { counts.bytes += channel.sent_bytes(); });
+}
+
+// A node that asks again without having got further could not use the last copy.
+bool CatchUpServer::is_repeated(const CatchUpRequest& request, uint64_t node) {
+  const std::lock_guard lock(mutex_);
+  const auto [known, is_first] = last_index_of_.try_emplace(node, request.last_index);
+  return std::exchange(known->second, request.last_index) == request.last_index && !is_first;
+}
+
 CatchUpAnswer CatchUpServer::judge(const CatchUpRequest& request, uint64_t node) const {
+  if (!supply_.end) return CatchUpAnswer::cannot;
   // A new node names no shape: it takes that of the copy.
   if (request.shape != 0 && request.shape != options_.shape) return CatchUpAnswer::other_shape;
   if (supply_.is_known_disk && !supply_.is_known_disk(node, request.storage_id))

@@ -5,9 +5,10 @@
 // clients is, and the time that a slow or silent one gets.
 #pragma once
 
+#include <map>
 #include <mutex>
 
-#include "daemon/cluster/catch_up_channel.h"
+#include "daemon/cluster/repair_transfer.h"
 #include "daemon/runtime/acceptor.h"
 #include "journal/copy_source.h"
 #include "journal/segment_holds.h"
@@ -19,9 +20,10 @@ struct CatchUpSupply {
   const journal::Storage* storage = nullptr;
   uint64_t journal_id = 0;
   journal::SegmentHolds* holds = nullptr;
-  std::function<journal::CopySource::End()> end;  // of what is synced
+  std::function<journal::CopySource::End()> end;  // of what is synced; none: it gives no copies
   std::function<std::vector<std::byte>(uint64_t base_index)> configuration = {};
   std::function<bool(uint64_t node, uint64_t storage_id)> is_known_disk = {};
+  std::function<void()> suspect_damage = {};  // a copy from this journal was of no use
 };
 
 struct CatchUpServerOptions {
@@ -61,6 +63,9 @@ class CatchUpServer {
   Result<void> give(CatchUpChannel& channel, const CatchUpRequest& request,
                     const MustStop& must_stop);
   void serve_runs(CatchUpChannel& channel, const MustStop& must_stop);
+  void serve_repair(CatchUpChannel& channel, const RepairRequest& request,
+                    const MustStop& must_stop);
+  bool is_repeated(const CatchUpRequest& request, uint64_t node);
   Result<void> refuse(CatchUpChannel& channel, CatchUpAnswer answer);
   CatchUpAnswer judge(const CatchUpRequest& request, uint64_t node) const;
   transport::ClusterKeys keys() const;
@@ -74,6 +79,7 @@ class CatchUpServer {
   transport::ClusterKeys keys_;
   Counts counts_;
   uint32_t giving_ = 0;
+  std::map<uint64_t, uint64_t> last_index_of_;  // in each node's latest request
 
   std::unique_ptr<Acceptor> acceptor_;  // ends before what its threads use
 };

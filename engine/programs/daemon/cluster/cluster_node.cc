@@ -7,6 +7,7 @@
 #include "daemon/cluster/host_settings.h"
 #include "daemon/cluster/member_commands.h"
 #include "daemon/cluster/node_figures.h"
+#include "daemon/cluster/peer_repair.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/introduction.h"
@@ -56,7 +57,8 @@ Result<void> ClusterNode::start() {
   if (ground_.is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
   arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
                      &catch_up_->holds());
-  arena_->tie_to_peers(std::bind_front(&CatchUp::fetch_missing_runs, catch_up_.get()));
+  arena_->tie_to_peers(std::bind_front(&CatchUp::fetch_missing_runs, catch_up_.get()),
+                       offer_peer_repairs(*catch_up_));
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
   if (auto opened = open_control(); !opened) return opened;
   std::vector<ThreadPlan> plans{{"receiver", Haste::answers, [this] { receive(); }},
@@ -124,6 +126,9 @@ CatchUpSupply ClusterNode::supply() const {
     const std::lock_guard lock(mutex_);
     const uint64_t known = node_->disks().known(node);
     return known == 0 || known == storage_id;
+  };
+  supply.suspect_damage = [this] {
+    if (const auto served = arena_->served()) served->hurry_scrub();
   };
   return supply;
 }
@@ -211,6 +216,7 @@ void ClusterNode::look_after() {
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
+  health_.look(*node_, base::monotonic_ns());
   if (!node_->book().quarantine() && served && served->is_quarantined())
     settle(node_->quarantine(base::monotonic_ns()));
   if (served) settle(compact(served->superfluous_index()));

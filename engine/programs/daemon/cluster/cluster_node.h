@@ -30,6 +30,7 @@
 #include "daemon/cluster/network_watch.h"
 #include "daemon/cluster/node_events.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/cluster/node_health.h"
 #include "daemon/cluster/peer_names.h"
 #include "daemon/cluster/published_members.h"
 #include "daemon/runtime/background_job.h"
@@ -159,6 +160,7 @@ class ClusterNode {
   base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
   api::DeadHolders dead_holders_;          // main thread
   Diagnosis diagnosis_{config_, settings_};
+  NodeHealth health_{config_};
   NetworkWatch network_watch_;
   PeerNames peer_names_{config_.cluster};
   PublishedMembers published_members_{config_};

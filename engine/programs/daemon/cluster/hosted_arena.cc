@@ -109,6 +109,7 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   arena.begin_service(storage_, state_.journal_id,
                       [this](Checkpoints& checkpoints) { equip(checkpoints); });
   arena.spilling()->repair_from(fetch_runs_);
+  arena.repair_from(repairs_);
   return {};
 }
 
@@ -261,8 +262,10 @@ void HostedArena::tie_to_log(std::function<uint64_t()> synced_lsn,
   if (arena_ && arena_->checkpoints()) equip(*arena_->checkpoints());
 }
 
-void HostedArena::tie_to_peers(FetchRuns fetch_runs) {
+void HostedArena::tie_to_peers(FetchRuns fetch_runs, PeerRepairs repairs) {
   fetch_runs_ = std::move(fetch_runs);
+  repairs_ = std::move(repairs);
+  if (arena_) arena_->repair_from(repairs_);
   if (arena_ && arena_->spilling()) arena_->spilling()->repair_from(fetch_runs_);
 }
 

@@ -52,8 +52,8 @@ class HostedArena : public replicate::HostedBook {
   // Tells checkpoints up to where this node's own journal is synced, and which segments are being
   // read. Before the node's threads begin.
   void tie_to_log(std::function<uint64_t()> synced_lsn, const journal::SegmentHolds* holds);
-  // Says how damaged ID runs are fetched again. Before the node's threads begin.
-  void tie_to_peers(FetchRuns fetch_runs);
+  // Says how damaged data is fetched again. Before the node's threads begin.
+  void tie_to_peers(FetchRuns fetch_runs, PeerRepairs repairs);
 
   std::shared_ptr<ServedArena> served() const;  // null: there is none yet
   void wake_demand();
@@ -105,6 +105,7 @@ class HostedArena : public replicate::HostedBook {
   std::function<uint64_t()> synced_lsn_{};
   const journal::SegmentHolds* holds_ = nullptr;
   FetchRuns fetch_runs_;
+  PeerRepairs repairs_;
   mutable std::mutex mutex_;  // of what follows
   std::shared_ptr<Arena> arena_;
   bool is_clean_ = false, is_stopping_ = false;

@@ -243,7 +243,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   Config config;
   Section top(file, "", fault);
   top.text("book", config.book);
-  top.refuse_others({"arena", "journal", "checkpoint", "cluster", "metrics", "log", "gateway"});
+  top.refuse_others(
+      {"arena", "journal", "checkpoint", "scrub", "cluster", "metrics", "log", "gateway"});
   read_arena(file, config, fault);
   Section journal(file, "journal", fault);
   journal.text("directory", config.journal.directory);
@@ -259,6 +260,10 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   config.checkpoint.is_proportional = !file["checkpoint"]["every_bytes"];
   checkpoint.duration("every", config.checkpoint.every);
   checkpoint.refuse_others();
+  Section scrub(file, "scrub", fault);
+  scrub.duration("every", config.scrub.every);
+  scrub.bytes("bytes_per_second", config.scrub.bytes_per_second);
+  scrub.refuse_others();
   read_cluster(file, config.cluster, fault);
   Section metrics(file, "metrics", fault);
   metrics.text("address", config.metrics.address);
@@ -315,6 +320,7 @@ MaybeFault find_out_of_range(const Config& config) {
       {"journal.segment", config.journal.segment_bytes, journal::kSegmentBytesMin,
        journal::kSegmentBytesMax, base::format_bytes},
       {"journal.flush_interval", ms_of(config.journal.flush_interval), 1, 10'000, as_duration},
+      {"scrub.every", ms_of(config.scrub.every), 0, uint64_t{365} * 86'400'000, as_duration},
       {"journal.spin_us", config.journal.spin_us, 0, kSpinUsMax, as_number},
   };
   return find_out_of(ranges);

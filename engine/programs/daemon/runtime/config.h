@@ -33,6 +33,11 @@ struct CheckpointConfig {
   bool is_proportional = true;  // `every_bytes` was not configured, and grows with the book
 };
 
+struct ScrubConfig {
+  std::chrono::milliseconds every{std::chrono::hours(1)};  // between two passes; 0: no scrub
+  uint64_t bytes_per_second = 16ull << 20;                 // 0: no limit
+};
+
 // Hosts that keep one book together. The same on all of them but `node`, `bind` and
 // `interface`.
 struct ClusterConfig {
@@ -77,6 +82,7 @@ struct Config {
   uint64_t memory_bytes_max = 0;
   JournalConfig journal{};
   CheckpointConfig checkpoint{};
+  ScrubConfig scrub{};
   MetricsConfig metrics{};
   ClusterConfig cluster{};
   std::string log_level = "info";  // debug, info, warn, error

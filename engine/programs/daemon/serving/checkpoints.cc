@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "daemon/runtime/troubles.h"
 #include "history/archive.h"
+#include "journal/entry_mending.h"
 #include "journal/segment_records.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -20,6 +21,19 @@ constexpr std::chrono::milliseconds kPoll{1};
 constexpr int64_t kCheckpointRetryNs = 60'000'000'000;
 // Checkpoints then add a quarter to what the journal writes, however large the book is.
 constexpr uint64_t kJournalBytesPerCheckpointByte = 4;
+
+Result<void> copy_from_ring(const commit::Store& store, uint64_t from, uint64_t to,
+                            const std::function<void(std::span<const uint64_t>)>& sink) {
+  log::EncodedRecord record;
+  for (; from < to; ++from) {
+    if (log::fetch_encoded(store, from, record) != log::Fetch::got)
+      return Error{.code = Code::overrun,
+                   .detail = "the record at lsn " + std::to_string(from) +
+                             " has left the record ring and is not in the journal"};
+    sink(record.span());
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -106,6 +120,11 @@ bool Checkpoints::has_failed() const {
          static_cast<uint64_t>(arena::JournalState::failed);
 }
 
+uint64_t Checkpoints::readable_end_lsn() const {
+  const uint64_t durable = log::durable_position(store_).lsn();
+  return (synced_lsn_ ? std::min(durable, synced_lsn_()) : durable) + 1;
+}
+
 // The index of the last entry that was read, 0: none was.
 Result<uint64_t> Checkpoints::copy_records(
     uint64_t from, uint64_t to, const std::function<void(std::span<const uint64_t>)>& sink) const {
@@ -115,25 +134,23 @@ Result<uint64_t> Checkpoints::copy_records(
   // the ring has those records: what overwrites them moves the tail on.
   const uint64_t begin =
       std::max(journal_begin_, segments->empty() ? uint64_t{0} : segments->front().header.next_lsn);
-  log::EncodedRecord record;
-  for (; from < std::min(to, begin); ++from) {
-    if (log::fetch_encoded(store_, from, record) != log::Fetch::got)
-      return Error{.code = Code::overrun,
-                   .detail = "the record at lsn " + std::to_string(from) +
-                             " has left the record ring and is not in the journal"};
-    sink(record.span());
-  }
+  if (auto copied = copy_from_ring(store_, from, std::min(to, begin), sink); !copied)
+    return copied.error();
+  from = std::max(from, std::min(to, begin));
   // Progress: the journal's.
-  const auto readable = [&] {
-    const uint64_t durable = log::durable_position(store_).lsn();
-    return (synced_lsn_ ? std::min(durable, synced_lsn_()) : durable) + 1;
-  };
-  while (std::max(readable(), begin) < to) {
+  while (std::max(readable_end_lsn(), begin) < to) {
     if (must_stop() || has_failed()) return Code::wait_cancelled;
     arena::notify(store_.own_event(arena::kDemandEvent));
     std::this_thread::sleep_for(kPoll);
   }
-  return journal::read_records(storage_, journal_id_, from, to, sink);
+  const auto read = journal::read_records(storage_, journal_id_, from, to, [&](auto record) {
+    sink(record);
+    ++from;
+  });
+  // This checkpoint may be the one that replaces a damaged entry, whose records the ring still has.
+  if (read || !journal::is_damage(read.error().code) || from == to) return read;
+  if (!copy_from_ring(store_, from, to - 1, sink)) return read;
+  return journal::read_records(storage_, journal_id_, to - 1, to, sink);
 }
 
 Result<void> Checkpoints::write() {

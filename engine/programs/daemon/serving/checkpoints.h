@@ -44,6 +44,9 @@ class Checkpoints {
   // The last entry that neither a checkpoint nor a reader needs, as of the last look; 0: none.
   uint64_t superfluous_index() const;
 
+  // Returns the LSN before which all records are committed and synced in this host's journal.
+  uint64_t readable_end_lsn() const;
+
   // Begins one when it is due, `bytes_written` being what the journal has got so far. Called now
   // and then; never blocks.
   void begin_if_due(uint64_t bytes_written);

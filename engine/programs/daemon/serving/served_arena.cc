@@ -55,6 +55,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   equip(*checkpoints_);
   checkpoints_->tell_kept();
   indexing_ = std::make_unique<Indexing>(core(), storage.describe());
+  scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);
   spilling_ = std::make_unique<Spilling>(core(), storage.describe(), journal_id);
 }
 
@@ -65,6 +66,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
     if (indexing_) indexing_->begin_if_due();
+    if (scrub_) scrub_->begin_if_due([this] { return checkpoints_->readable_end_lsn(); });
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());
   if (spilling_) spilling_->look(may_commit && store().is_leading());
@@ -90,9 +92,21 @@ void ServedArena::end_checkpoints() {
   // They are destroyed without the mutex, because they wait for their threads.
   std::unique_ptr<Checkpoints> ended;
   std::unique_ptr<Indexing> ended_indexing;
+  std::unique_ptr<Scrub> ended_scrub;
   const std::lock_guard lock(mutex_);
   ended = std::move(checkpoints_);
   ended_indexing = std::move(indexing_);
+  ended_scrub = std::move(scrub_);
+}
+
+void ServedArena::repair_from(PeerRepairs repairs) {
+  const std::lock_guard lock(mutex_);
+  if (scrub_) scrub_->repair_from(std::move(repairs));
+}
+
+void ServedArena::hurry_scrub() {
+  const std::lock_guard lock(mutex_);
+  if (scrub_) scrub_->hurry();
 }
 
 void ServedArena::shut() const {

@@ -13,6 +13,7 @@
 #include "daemon/serving/checkpoints.h"
 #include "daemon/serving/clock_watch.h"
 #include "daemon/serving/indexing.h"
+#include "daemon/serving/scrub.h"
 #include "daemon/serving/spilling.h"
 #include "daemon/serving/window_watch.h"
 #include "log/follower.h"
@@ -36,8 +37,8 @@ class ServedArena {
   // Names this daemon in the file. `equip` sets the rules of checkpoints before a segment may go.
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
-  // Begins a checkpoint or an update of the index when it is due, keeps the book's age, spills
-  // old payment IDs, and watches the clock and the window.
+  // Begins a checkpoint, an update of the index or a scrub when it is due, keeps the book's age,
+  // spills old payment IDs, and watches the clock and the window.
   void look_after(uint64_t bytes_written, bool may_commit);
   // Removes the segments that no checkpoint needs, up to entry `log_base`, when an argument differs
   // from the last call's. Never blocks.
@@ -45,8 +46,12 @@ class ServedArena {
                      uint64_t held_from_lsn = UINT64_MAX);
   // Returns the last entry that no checkpoint needs; 0: none.
   uint64_t superfluous_index() const;
-  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing and spilling.
+  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing, spilling and
+  // the scrub.
   void end_checkpoints();
+  // As in Scrub.
+  void repair_from(PeerRepairs repairs);
+  void hurry_scrub();
 
   // Seals the open term, also one that a lifted quarantine opens meanwhile.
   void shut() const;
@@ -89,6 +94,7 @@ class ServedArena {
   mutable std::mutex mutex_;  // of what follows
   std::unique_ptr<Checkpoints> checkpoints_;
   std::unique_ptr<Indexing> indexing_;
+  std::unique_ptr<Scrub> scrub_;
   std::array<uint64_t, 3> segments_kept_for_{};
 };
 

@@ -1,0 +1,69 @@
+#include "daemon/cluster/repair_transfer.h"
+
+#include <cstring>
+
+#include "base/error.h"
+#include "journal/entry_scan.h"
+
+namespace casbook::daemon {
+
+static_assert(sizeof(RepairRequest) == 40 &&
+              std::has_unique_object_representations_v<RepairRequest>);
+
+namespace {
+
+Result<void> send_entry(const journal::Storage& storage, uint64_t index,
+                        const past::MessageSink& sink) {
+  const auto found = journal::find_intact_entry(storage, index);
+  if (!found) return found.error();
+  if (!*found)
+    return base::error_of(Code::past_missing,
+                          "this host has no intact entry " + std::to_string(index));
+  std::vector<std::byte> message;
+  journal::encode(journal::copy_of((*found)->header, (*found)->body), message);
+  return sink(message);
+}
+
+}  // namespace
+
+std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame) {
+  RepairRequest request;
+  if (frame.size() != sizeof request) return std::nullopt;
+  std::ranges::copy(frame, std::as_writable_bytes(std::span(&request, 1)).begin());
+  if (request.kind != RepairRequest::Kind::entry && request.kind != RepairRequest::Kind::records)
+    return std::nullopt;
+  return request;
+}
+
+Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
+                         const RepairRequest& request, const std::function<void(uint64_t)>& pace) {
+  const auto send = [&](std::span<const std::byte> message) {
+    pace(message.size());
+    return channel.send(message);
+  };
+  const auto sent = request.kind == RepairRequest::Kind::entry
+                        ? send_entry(storage, request.index, send)
+                        : past::send_archived_records(storage.describe(), request.records, send);
+  const std::string why = sent ? "" : sent.error().message();
+  return channel.send(std::as_bytes(std::span(why)), true);
+}
+
+Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
+                          RepairRequest request, const past::MessageSink& sink) {
+  request.shape = question.request.shape;
+  auto channel = CatchUpChannel::connect(question.address, keys, question.name, question.channel);
+  if (!channel) return channel.error();
+  if (auto sent = channel->send(std::as_bytes(std::span(&request, 1))); !sent) return sent;
+  std::vector<std::byte> frame;
+  // Bounded by what was asked for, because the sink refuses anything else.
+  for (bool is_last = false;;) {
+    if (auto received = channel->receive(frame, is_last); !received) return received;
+    if (is_last) break;
+    if (auto taken = sink(frame); !taken) return taken;
+  }
+  if (frame.empty()) return {};
+  return base::error_of(Code::past_missing,
+                        std::string(reinterpret_cast<const char*>(frame.data()), frame.size()));
+}
+
+}  // namespace casbook::daemon

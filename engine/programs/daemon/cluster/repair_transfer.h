@@ -1,0 +1,32 @@
+// Passes what replaces damaged data between two hosts, over a connection to the catch-up server.
+//
+//   client   a RepairRequest
+//   server   the entry as in a copy, or the messages of history/archive_repair.h
+//   server   a last frame, which is empty or says why the server could not give everything
+#pragma once
+
+#include "daemon/cluster/catch_up_client.h"
+#include "history/archive_repair.h"
+
+namespace casbook::daemon {
+
+struct RepairRequest {
+  enum class Kind : uint64_t {
+    entry = 0x4e454b4f4f4243,    // "CBOOKEN"
+    records = 0x45524b4f4f4243,  // "CBOOKRE"
+  };
+  Kind kind = Kind::entry;
+  uint64_t shape = 0;  // as in a CatchUpRequest
+  uint64_t index = 0;  // of the entry
+  past::ArchiveBounds records{};
+};
+
+std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame);
+// The server's part after the request. `pace` is told the bytes of each frame before it is sent.
+Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
+                         const RepairRequest& request, const std::function<void(uint64_t)>& pace);
+// Passes on each message. Errors: those of the channel and of the sink; past_missing.
+Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
+                          RepairRequest request, const past::MessageSink& sink);
+
+}  // namespace casbook::daemon

@@ -1,0 +1,279 @@
+"""Damage on a disk is found by the scrub or at a start, and is repaired from memory or from the other hosts."""
+import os
+import signal
+import struct
+
+from scene import (BUILD, LARGE_PAYMENT, Group, Host, Scene, flip_bit, flip_bit_at, main, open_accounts, payment, run,
+                   until)
+
+BLOCK = 4096
+
+
+def list_entries(host):
+    """Returns the file and the offset of each entry with records, by its index. Later segments win."""
+    places = {}
+    for segment in sorted(host.journal.glob("segment-*")):
+        image = segment.read_bytes()
+        for offset in range(BLOCK, len(image), BLOCK):
+            magic, _, index, _, count = struct.unpack_from("<4sIQQI", image, offset)
+            if magic == b"CJBE" and count:
+                places[index] = segment, offset
+    return [places[index] for index in sorted(places)]
+
+
+def damage_entry(host, number, at=70):
+    """Flips a bit of the nth entry with records. Returns a function that tells whether it is as before."""
+    segment, offset = list_entries(host)[number]
+    sound = segment.read_bytes()[offset:offset + BLOCK]
+    flip_bit_at(segment, offset + at)
+    return lambda: segment.read_bytes()[offset:offset + BLOCK] == sound
+
+
+def wipe_entries(host, first, last):
+    for segment, offset in list_entries(host)[first:last + 1]:
+        with segment.open("r+b") as file:
+            os.pwrite(file.fileno(), bytes(BLOCK), offset)
+
+
+def has_all_records(host):
+    try:
+        return struct.unpack_from("<Q", min(host.journal.glob("segment-*")).read_bytes(), 56) == (1,)
+    except FileNotFoundError:
+        return has_all_records(host)
+
+
+def list_checkpoints(host):
+    return sorted(host.journal.glob("checkpoint-*"))
+
+
+class Damage(Scene):
+    def setUp(self):
+        super().setUp()
+        self.paid = 0
+
+    def make_host(self, node=0, scrub="0s", archive=False):
+        host = Host(self, node)
+        host.configure_table("journal", archive=archive)
+        host.configure_table("scrub", every=scrub, bytes_per_second="1GiB")
+        return host
+
+    def serve_alone(self, **options):
+        open_accounts(host := self.make_host(**options).start())
+        self.pay(host, 8)
+        return host
+
+    def serve_cluster(self, **options):
+        group = Group(self.make_host(node, **options) for node in (1, 2, 3))
+        group.configure()
+        for host in group:
+            host.start()
+        open_accounts(group)
+        self.pay(group, 12)
+        self.await_all_paid(*group)
+        return group
+
+    def pay(self, place, count=1):
+        for self.paid in range(self.paid + 1, self.paid + count + 1):
+            place.run(payment(f"p{self.paid}"))
+
+    def await_all_paid(self, *hosts):
+        for host in hosts:
+            until(lambda: f'"{self.paid}.00"' in host.run("balance till alice --json", None).stdout, host.daemon.said)
+
+    def await_health(self, host, name, kind="problems"):
+        until(lambda: name in str(host.ask("health till", None)[0].get(kind)), host.daemon.said)
+
+    def await_recovery(self, host, name):
+        until(lambda: (done := host.run("health till", None)).returncode == 0 and name not in done.stdout,
+              host.daemon.said)
+
+    def expect_whole(self, group):
+        """Pays once more, and requires that every host has each payment once."""
+        group.run(payment("p1"))
+        self.pay(group)
+        self.await_all_paid(*group)
+        for host in group:
+            host.run("audit till")
+
+
+class AtTheStart(Damage):
+    def test_three_hosts_with_different_damage_repair_each_other(self):
+        group = self.serve_cluster()
+        checks = []
+        for host in group:
+            host.daemon.end()
+        for host, (number, at) in zip(group, [(3, 70), (5, 8), (7, 57)]):
+            host.clear_shm()
+            checks.append(damage_entry(host, number, at))
+            flip_bit_at(host.journal / "state", 24)
+            flip_bit_at(host.journal / "runs", 40)
+        for host in group:
+            host.start()
+        self.expect_whole(group)
+        self.assertEqual([is_as_before() for is_as_before in checks], [True] * 3)
+        self.assertEqual([host.daemon.count("event=entry_repaired") for host in group], [1] * 3)
+
+    def test_what_cannot_be_mended_is_replaced_by_a_copy(self):
+        group = self.serve_cluster()
+
+        def damage_checkpoints(host):
+            for checkpoint in list_checkpoints(host):
+                flip_bit_at(checkpoint, BLOCK + 100)
+
+        for damage in (lambda host: wipe_entries(host, 3, 5),
+                       lambda host: flip_bit_at(max(host.journal.glob("segment-*")), 50),
+                       damage_checkpoints):
+            victim = group.follower()
+            while damage is damage_checkpoints and has_all_records(victim):
+                victim.daemon.end()
+                victim.start()
+                self.expect_whole(group)
+                victim.run("checkpoint till")
+            victim.daemon.end()
+            victim.clear_shm()
+            damage(victim)
+            victim.start().daemon.await_words("event=copy_installed")
+            self.expect_whole(group)
+
+    def test_a_damaged_host_neither_votes_nor_takes_a_shorter_log(self):
+        group = self.serve_cluster()
+        behind = group.follower()
+        behind.daemon.end()
+        self.pay(group, 6)
+        victim, witness = (host for host in group if host is not behind)
+        for host in victim, witness:
+            host.daemon.end()
+            host.clear_shm()
+        is_as_before = damage_entry(victim, -4)
+        behind.start()
+        victim.start()
+        victim.daemon.await_words("event=repair_waiting")
+        self.assertIn('name="repair_waiting"', victim.get("/metrics"))
+        behind.daemon.expect("event=copy_begun", 3)
+        self.assertFalse(behind.leads())
+        self.assertEqual(victim.daemon.count("event=copy_installed"), 0)
+        self.assertEqual(victim.daemon.stop(), 0)
+        victim.start()
+        witness.start()
+        self.expect_whole(group)
+        self.assertTrue(is_as_before() or victim.daemon.count("event=copy_installed"))
+
+    def test_a_damaged_checkpoint_of_the_leader_does_not_keep_a_host_out(self):
+        group = self.serve_cluster()
+        away = group.follower()
+        away.daemon.end()
+        others = [host for host in group if host is not away]
+        for _ in range(3):
+            for host in others:
+                host.daemon.end(signal.SIGTERM)
+                host.start()
+            self.pay(group, 2)
+            self.await_all_paid(*others)
+            for host in others:
+                host.run("checkpoint till")
+        for host in others:
+            until(lambda: not (host.journal / f"segment-{1:020}").exists(), host.daemon.said)
+            flip_bit_at(list_checkpoints(host)[-1], BLOCK + 100)
+        away.start().daemon.await_words("event=copy_installed")
+        self.assertGreater(away.daemon.count("event=copy_failed"), 0)
+        self.expect_whole(group)
+        self.await_recovery(away, "catch_up_failing")
+
+
+class Scrub(Damage):
+    def test_a_running_host_mends_entries_small_files_and_its_archive(self):
+        group = self.serve_cluster(scrub="200ms", archive=True)
+        host = group.leader()
+        host.run("checkpoint till")
+        archived = min((host.journal / "archive").glob("records-*"))
+        sound = {path: path.read_bytes() for path in (archived, host.journal / "peers")}
+        is_as_before = damage_entry(host, 4)
+        flip_bit_at(archived, 20)
+        flip_bit_at(host.journal / "peers", BLOCK + 20)
+        for event in "entry_repaired", "archive_repaired", "file_repaired":
+            host.daemon.await_words(f"event={event}")
+        self.assertTrue(is_as_before())
+        self.assertEqual(sound[host.journal / "peers"], (host.journal / "peers").read_bytes())
+        self.assertEqual(sound[archived][:48], archived.read_bytes()[:48])
+        host.run(f"journal verify {host.journal}")
+        self.assertEqual(sum("payment" in line for line in host.ask("statement till alice")), self.paid)
+
+    def test_a_single_host_replaces_damage_by_a_checkpoint(self):
+        host = self.serve_alone(scrub="200ms")
+        damage_entry(host, 5)
+        host.daemon.await_words("could not be rebuilt from this disk")
+        self.await_health(host, "a checkpoint covers damage", "warnings")
+        flip_bit_at(list_checkpoints(host)[-1], BLOCK + 100)
+        host.daemon.await_words("event=checkpoint_damaged")
+        self.await_recovery(host, "checkpoint_damaged")
+        self.pay(host, 2)
+        host.daemon.end()
+        host.clear_shm()
+        self.await_all_paid(host.start())
+        host.run("audit till")
+
+    def test_a_damaged_older_checkpoint_is_removed(self):
+        host = self.serve_alone(scrub="200ms")
+        for _ in range(2):
+            self.pay(host)
+            host.run("checkpoint till")
+        older, newer = list_checkpoints(host)
+        flip_bit_at(older, BLOCK + 100)
+        host.daemon.await_words("event=checkpoint_removed")
+        self.assertEqual(list_checkpoints(host), [newer])
+
+    def test_what_a_single_host_cannot_repair_fails_its_health_until_it_is_put_right(self):
+        host = self.serve_alone(scrub="200ms", archive=True)
+        host.run("checkpoint till")
+        archived = min((host.journal / "archive").glob("records-*"))
+        for path, places, trouble in ((archived, [BLOCK + 40], "archive_damaged"),
+                                      (host.journal / "state", [24, BLOCK + 24], "state_damaged")):
+            sound = path.read_bytes()
+            host.daemon.pause()
+            for at in places:
+                flip_bit_at(path, at)
+            host.daemon.send_signal(signal.SIGCONT)
+            self.await_health(host, trouble)
+            with path.open("r+b") as file:
+                file.write(sound)
+            self.await_recovery(host, trouble)
+
+    def test_it_runs_the_audit(self):
+        host = self.serve_alone(scrub="200ms")
+        host.run(LARGE_PAYMENT.replace("alice", "bob"))
+        host.daemon.expect("event=scrubbed")
+        self.assertEqual(host.daemon.count("level=error"), 0)
+        flip_bit(host, "balance till bob")
+        self.await_health(host, "audit_failed")
+
+
+class Members(Damage):
+    def test_a_removal_keeps_a_majority_and_the_removed_host_is_unhealthy(self):
+        group = self.serve_cluster()
+        dead = group.follower()
+        dead.daemon.end()
+        living = group.follower()
+        until(lambda: "node_silent" in group.leader().run("health till", None).stdout)
+        removal = f"cluster remove till {living.node}"
+        refusal = until(lambda: (done := group.leader().run(removal, None)).returncode == 2 and done)
+        self.assertIn(f"Not responding: node {dead.node}", refusal.stderr)
+        self.pay(group)
+        dead.start()
+        self.await_all_paid(dead)
+        removed = group.follower()
+        group.run(f"cluster remove till {removed.node}")
+        self.await_health(removed, "not_a_member")
+
+    def test_a_host_that_cannot_apply_the_log_reports_its_lag(self):
+        group = self.serve_cluster()
+        slow = group.follower()
+        run(BUILD / "tests/python/stuck_subscriber", slow.shm)
+        rows = "".join(f"bulk{n},bank,bob,1,EUR,{'x' * 140}\n" for n in range(5000))
+        (self.folder / "bulk.csv").write_text("payment_id,debit_account,credit_account,amount,ledger,reference\n" + rows)
+        group.run(f"apply till {self.folder}/bulk.csv")
+        self.await_health(slow, "host_lagging", "warnings")
+        slow.run("unfollow till auditor")
+        self.await_recovery(slow, "host_lagging")
+
+
+main()

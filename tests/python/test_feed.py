@@ -40,14 +40,13 @@ class ToPostgres(Scene):
         self.sql, self.feed = self.postgres.sql, f"feed till --to {self.postgres.url}"
 
     def await_payments(self, count: int, feed: Process) -> None:
-        until(lambda: self.sql("SELECT count(*), count(DISTINCT id) FROM payments", None) == [f"{count} {count}"],
-              feed.said)
+        self.postgres.await_payments(count, feed)
         self.assertEqual(self.sql(UNEXPLAINED) + self.sql("TABLE gaps"), [])
 
     def test_the_manual_runs_as_printed(self) -> None:
         need("psql")
         set_up, *blocks = read_blocks("engine/docs/history-and-feed.md")
-        commands, shown = (block.text for block in blocks if block.test)
+        commands, shown = (block.text for block in blocks if block.test == "tests/python/test_feed.py")
         host = Host(self, book="shop").start()  # in place of the page's own daemon
         payments = set_up.text.partition("--background\n")[2]
         run("bash", "-ec", payments, env=host.env)
@@ -87,6 +86,21 @@ class ToPostgres(Scene):
         another.run(self.feed + " --schema second --once")
         self.sql("UPDATE feed SET version = 99")
         self.assertIn("later release", host.run(self.feed, 3).stderr)
+
+    def test_added_columns_keep_their_defaults(self) -> None:
+        host = unserved_host(self)
+        host.run(self.feed + " --once")
+        tables = "accounts", "balances", "payments", "postings", "holds", "gaps"
+        self.sql("CREATE DOMAIN mark AS int NOT NULL DEFAULT 7;" +
+                 "".join(f"ALTER TABLE {table} ADD mine mark, ADD postings int DEFAULT 8;" for table in tables) +
+                 "ALTER TABLE gaps ADD state text")
+        pay_cents(host, range(2000))  # more than the ring holds, so there is a gap
+        for line in ["account open till carol --ledger EUR", "hold place till --id h --debit bank --amount 1 --ttl 1h",
+                     self.feed + " --once", "hold void till h", self.feed + " --once"]:
+            host.run(line)
+        for table in tables:
+            self.assertEqual(self.sql(f"SELECT DISTINCT mine, postings FROM {table}"), ["7 8"], table)
+        self.assertEqual(self.sql("SELECT state FROM holds"), ["voided"])
 
     def test_each_payment_is_there_once_whichever_of_the_three_is_killed(self) -> None:
         def start_feed() -> Process:

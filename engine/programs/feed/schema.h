@@ -45,26 +45,47 @@ constexpr std::array kMigrations{
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
+//
+// Users may add columns, so each statement names the ones that it reads and writes.
 constexpr std::array kRowStatements{// The snapshot that follows has each hold that is still open.
                                     R"(
   WITH gap AS (
-    INSERT INTO @.gaps SELECT * FROM json_populate_recordset(NULL::@.gaps, $1) RETURNING *)
+    INSERT INTO @.gaps (first_lsn, last_lsn, snapshot_position)
+    SELECT * FROM json_to_recordset($1) AS sent (
+      first_lsn bigint, last_lsn bigint, snapshot_position bigint)
+    RETURNING snapshot_position)
   UPDATE @.holds SET state = 'ended' FROM gap
-  WHERE state = 'open' AND position <= snapshot_position)",
+  WHERE state = 'open' AND position <= gap.snapshot_position)",
                                     R"(
-  INSERT INTO @.accounts AS kept SELECT * FROM json_populate_recordset(NULL::@.accounts, $1)
+  INSERT INTO @.accounts AS kept (
+    id, ledger, scale, min_available, max_available, code, user_data, frozen, closed, opened_at,
+    position)
+  SELECT * FROM json_to_recordset($1) AS sent (
+    id text, ledger text, scale int, min_available numeric, max_available numeric, code bigint,
+    user_data text, frozen text, closed boolean, opened_at timestamptz, position bigint)
   ON CONFLICT (id) DO UPDATE SET min_available = excluded.min_available,
     max_available = excluded.max_available, code = excluded.code, frozen = excluded.frozen,
     closed = excluded.closed, position = excluded.position
   WHERE kept.position < excluded.position)",
                                     R"(
   WITH heads AS (
-    INSERT INTO @.payments SELECT * FROM json_populate_recordset(NULL::@.payments, $1))
-  INSERT INTO @.postings SELECT position, item, line, account, ledger, amount
+    INSERT INTO @.payments (
+      position, item, id, canonical_id, kind, related, booked_at, code, user_data, reference)
+    SELECT * FROM json_to_recordset($1) AS sent (
+      position bigint, item int, id text, canonical_id text, kind text, related text,
+      booked_at timestamptz, code bigint, user_data text, reference text))
+  INSERT INTO @.postings (position, item, line, account, ledger, amount)
+  SELECT position, item, line, account, ledger, amount
   FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),
     json_to_recordset(postings) AS posting (line int, account text, ledger text, amount numeric))",
                                     R"(
-  INSERT INTO @.holds AS kept SELECT * FROM json_populate_recordset(NULL::@.holds, $1)
+  INSERT INTO @.holds AS kept (
+    position, id, canonical_id, account, amount, code, placed_at, state, captured, ended_position,
+    ended_at)
+  SELECT * FROM json_to_recordset($1) AS sent (
+    position bigint, id text, canonical_id text, account text, amount numeric, code bigint,
+    placed_at timestamptz, state text, captured numeric, ended_position bigint,
+    ended_at timestamptz)
   ON CONFLICT (position) DO UPDATE SET state = excluded.state, captured = excluded.captured,
     ended_position = excluded.ended_position, ended_at = excluded.ended_at
   WHERE kept.ended_position IS NULL)",
@@ -72,15 +93,17 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
                                     R"(
   UPDATE @.holds AS kept SET state = sent.state, captured = sent.captured,
     ended_position = sent.ended_position, ended_at = sent.ended_at
-  FROM json_populate_recordset(NULL::@.holds, $1) AS sent
+  FROM json_to_recordset($1) AS sent (
+    canonical_id text, state text, captured numeric, ended_position bigint, ended_at timestamptz)
   WHERE kept.state = 'open' AND kept.position = (
     SELECT max(position) FROM @.holds
     WHERE canonical_id = sent.canonical_id AND position < sent.ended_position))",
                                     R"(
-  INSERT INTO @.balances AS kept
+  INSERT INTO @.balances AS kept (account, ledger, available, held, position)
   SELECT account, sent.ledger, coalesce(sent.available, was.available),
     coalesce(sent.held, was.held), sent.position
-  FROM json_populate_recordset(NULL::@.balances, $1) AS sent
+  FROM json_to_recordset($1) AS sent (
+      account text, ledger text, available numeric, held numeric, position bigint)
     LEFT JOIN @.balances AS was USING (account)
   ON CONFLICT (account) DO UPDATE SET available = excluded.available, held = excluded.held,
     position = excluded.position

@@ -18,6 +18,7 @@ class Postgres:
             os.chown(self._data, 65534, 65534)
             self._as.update(user=65534, group=65534)
         run(initdb, "--no-sync", "--no-locale", "-EUTF8", "-Atrust", "-Ufeed", self._data, **self._as)
+        self.socket_folder = self._data
         self.url = f"postgresql://feed@/postgres?host={self._data}&port=5432"
         self.start()
 
@@ -33,6 +34,11 @@ class Postgres:
         """All its processes end without writing. After SIGKILL they would leave shared memory behind."""
         self.server.end(signal.SIGQUIT)
 
+    def await_payments(self, count: int, feed: Process) -> None:
+        """Waits until the schema casbook has that many payments, each of them once."""
+        until(lambda: self.sql("SELECT count(*), count(DISTINCT id) FROM payments", None) == [f"{count} {count}"],
+              feed.said)
+
     def sql(self, text: str, code: int | None = 0) -> list[str]:
         return run(f"{self._programs}/psql", "-XAtq", "-F ", self.url, "-c", text, code=code,
                    env={"PGOPTIONS": "-csearch_path=casbook"}).stdout.splitlines()
@@ -41,14 +47,16 @@ class Postgres:
 class Redis:
     PASSWORD = "p@ss/word"
 
-    def __init__(self, scene: Scene) -> None:
+    def __init__(self, scene: Scene, *options: object) -> None:
         self._scene, self.address = scene, own_address()
+        self._options = options
         self.url = f"redis://:p%40ss%2Fword@{self.address}:{REDIS_PORT}/3"
         self.start()
 
     def start(self) -> None:
         self.server = Process(self._scene, need("redis-server"), "--bind", self.address, "--port", REDIS_PORT,
-                              "--save", "", "--dir", self._scene.folder, "--requirepass", self.PASSWORD)
+                              "--save", "", "--dir", self._scene.folder, "--requirepass", self.PASSWORD,
+                              *self._options)
         self.server.await_words("Ready to accept")
 
     def call(self, *words: object) -> Any:

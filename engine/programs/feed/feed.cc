@@ -24,8 +24,12 @@ constexpr int64_t kHeartbeatNs = 1'000'000'000;
 
 }  // namespace
 
-Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps)
-    : core_(std::move(core)), target_(target), gaps_(gaps), rows_(*core_, target.is_cache()) {}
+Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress)
+    : core_(std::move(core)),
+      target_(target),
+      gaps_(gaps),
+      progress_(progress),
+      rows_(*core_, target.is_cache()) {}
 
 Result<void> Feed::resume() {
   const auto book_id = identify();
@@ -34,7 +38,9 @@ Result<void> Feed::resume() {
   cursor_ = *cursor, sent_ = cursor->position;
   shown_ = std::max(sent_, Position{cursor_.history.ahead});
   if (auto checked = check_cursor(); !checked) return checked;
-  return target_.is_cache() ? refill_cache() : Result<void>();
+  if (target_.is_cache()) return refill_cache();
+  progress_.note_target(sent_);
+  return {};
 }
 
 void Feed::wait_for_commits() const {
@@ -43,7 +49,7 @@ void Feed::wait_for_commits() const {
 
 Result<void> Feed::advance() {
   const bool is_over = api::is_over(*core_);  // before the end is read: nothing comes behind that
-  for (const uint64_t last_lsn = safe_lsn(); next_lsn() <= last_lsn;) {
+  for (const uint64_t last_lsn = last_sendable_lsn(*core_); next_lsn() <= last_lsn;) {
     auto taken = log::fetch(core_->store, next_lsn(), *record_) == log::Fetch::got ? take(*record_)
                  : target_.is_cache()                                              ? refill_cache()
                                       : take_from_journal(last_lsn);
@@ -69,7 +75,8 @@ Result<void> Feed::check_cursor() const {
   const commit::Store& store = core_->store;
   const log::Ancestry ancestry(store);
   // A deposed leader's book cannot judge what came after it.
-  if (store.is_replicated() && shown_.lsn() > safe_lsn() && !ancestry.has_dropped(shown_))
+  if (store.is_replicated() && shown_.lsn() > last_sendable_lsn(*core_) &&
+      !ancestry.has_dropped(shown_))
     return base::error_of(Code::wait_timeout,
                           "the target is ahead of this host. If this persists, the book was "
                           "restored and must be fed into an empty target");
@@ -100,12 +107,6 @@ Result<void> Feed::check_cursor() const {
 Result<void> Feed::await_level(Position position) const {
   if (core_->has_diverged()) return api::diverged(*core_);
   return api::wait_held(*core_, position, api::best_level(*core_), kLevelWait);
-}
-
-uint64_t Feed::safe_lsn() const {
-  const uint64_t last = log::log_end(core_->store) - 1;
-  if (api::best_level(*core_) == Level::memory) return last;
-  return std::min(last, log::durable_position(core_->store).lsn());
 }
 
 Result<void> Feed::take(const log::Record& record) {
@@ -212,6 +213,7 @@ Result<void> Feed::commit() {
                      .ahead = shown_ == cursor_.position ? 0 : shown_.value};
   if (auto committed = target_.commit(cursor_); !committed) return committed;
   sent_ = cursor_.position, is_in_batch_ = false, committed_ns_ = base::monotonic_ns();
+  progress_.note_target(sent_);
   return {};
 }
 

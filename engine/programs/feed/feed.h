@@ -8,6 +8,7 @@
 // It has no state that the target lacks: after any error it is destroyed, and another begins.
 #pragma once
 
+#include "feed/progress.h"
 #include "feed/rows.h"
 #include "shared/feed_options.h"
 
@@ -15,7 +16,7 @@ namespace casbook::feed {
 
 class Feed {
  public:
-  Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps);
+  Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress);
 
   // Opens the target. Errors, beside its own: account_missing: the book has none yet; undone: the
   // target has records that the book has given up; wait_timeout: this host is behind the target.
@@ -32,7 +33,6 @@ class Feed {
   Result<std::string> identify() const;
   Result<void> check_cursor() const;
   Result<void> await_level(Position position) const;
-  uint64_t safe_lsn() const;
   uint64_t next_lsn() const { return cursor_.position.lsn() + 1; }
 
   Result<void> take(const log::Record& record);
@@ -48,6 +48,7 @@ class Feed {
   const std::shared_ptr<api::Core> core_;
   Target& target_;
   const cli::Gaps gaps_;
+  Progress& progress_;
   RowMaker rows_;
   const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
   Cursor cursor_;   // the last record taken

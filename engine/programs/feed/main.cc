@@ -5,6 +5,8 @@
 
 #include "base/error.h"
 #include "feed/feed.h"
+#include "feed/metrics.h"
+#include "feed/standby.h"
 #include "shared/exit_code.h"
 #include "shared/feed_options.h"
 #include "shared/output.h"
@@ -18,8 +20,13 @@ using cli::FeedOptions;
 constexpr std::chrono::milliseconds kPollPause{10}, kRetryPauseMax{2000};
 constexpr uint32_t kOnceRetriesMax = 5;
 
-Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options) {
+Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options,
+                                              const Settings& settings) {
   const std::string& to = options.to;
+  const bool has_tls_files = !settings.tls.authority.empty() || !settings.tls.certificate.empty();
+  if (has_tls_files && !to.starts_with("rediss://"))
+    return base::bad_argument(
+        "--to: expected rediss://..., because CASBOOK_FEED_TLS_CA or CASBOOK_FEED_TLS_CERT is set");
   if (to == "-") {
     std::signal(SIGPIPE, SIG_DFL);  // as any filter
     return make_json_lines({.position = {options.after}, .history = options.history});
@@ -28,9 +35,10 @@ Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options) {
     return base::bad_argument(
         "--after: allowed only with --to -, because PostgreSQL and Redis store their own position");
   if (to.starts_with("postgresql://") || to.starts_with("postgres://"))
-    return make_postgres(to, options.schema);
-  if (to.starts_with("redis://")) return make_redis(to, options.schema + ":" + options.book);
-  return base::bad_argument("--to: expected postgresql://..., redis://... or -");
+    return make_postgres(to, options.schema, settings);
+  if (to.starts_with("redis://") || to.starts_with("rediss://"))
+    return make_redis(to, options.schema + ":" + options.book, settings);
+  return base::bad_argument("--to: expected postgresql://..., redis://..., rediss://... or -");
 }
 
 bool may_pass(Code code) {
@@ -50,13 +58,15 @@ std::string explain(const Error& error) {
 
 class Runner {
  public:
-  Runner(const FeedOptions& options, Target& target) : options_(options), target_(target) {}
+  Runner(const FeedOptions& options, Target& target, Progress& progress)
+      : options_(options), target_(target), progress_(progress) {}
 
   Result<void> run() {
     for (;; ++failures_) {
       auto done = follow();
       if (done || !has_seen_book_ || !may_pass(done.error().code)) return done;
       if (options_.once && failures_ == kOnceRetriesMax) return done;
+      progress_.count_error();
       if (const std::string why = explain(done.error()); std::exchange(told_, why) != why)
         cli::print_error(why + ". Retrying");
       std::this_thread::sleep_for(
@@ -67,30 +77,80 @@ class Runner {
  private:
   Result<void> follow() {
     auto core = api::open_core(options_.directory, options_.book, arena::Access::read_only);
+    progress_.watch(core ? *core : nullptr);
     if (!core) return core.error();
     has_seen_book_ = true;
-    auto done = follow_file(*core);
+    auto done = options_.once ? send_once(*core) : take_turns(*core);
     // Journal and target may be of the next file by now, and look wrong from this one.
     const bool is_outdated =
         !done && done.error().code != Code::no_space && (*core)->has_moved_by_now();
     return is_outdated ? Result<void>(Code::book_moved) : done;
   }
 
-  Result<void> follow_file(const std::shared_ptr<api::Core>& core) {
-    Feed feed(core, target_, options_.gaps);
-    if (auto resumed = feed.resume(); !resumed) return resumed;
-    if (options_.once) feed.wait_for_commits();
-    for (;; std::this_thread::sleep_for(kPollPause)) {
-      if (auto advanced = feed.advance(); !advanced || options_.once) return advanced;
-      if (std::exchange(failures_, 0) == 0) continue;
-      told_.clear();
-      cli::print_error("the feed has resumed and is at position " +
-                       std::to_string(feed.position().value));
+  // Returns when the target has all that is durable now, whichever feed has sent it. The loop
+  // repeats only after another feed has made progress.
+  Result<void> send_once(const std::shared_ptr<api::Core>& core) {
+    for (std::optional<uint64_t> goal_lsn;;) {
+      Feed feed(core, target_, options_.gaps, progress_);
+      if (auto resumed = feed.resume(); !resumed) return resumed;
+      if (goal_lsn && feed.position().lsn() >= *goal_lsn) return {};
+      if (!goal_lsn) {
+        feed.wait_for_commits();
+        goal_lsn = last_sendable_lsn(*core);
+      }
+      if (auto sent = feed.advance(); sent || sent.error().code != kOvertaken) return sent;
     }
+  }
+
+  // Alternates between sending and standing by, until there is an error.
+  Error take_turns(const std::shared_ptr<api::Core>& core) {
+    for (;;) {
+      Error stop = send(core);
+      const bool is_host_behind = stop.code == Code::wait_timeout;
+      if (stop.code != kOvertaken && !is_host_behind) return stop;
+      const auto has_seen_other_feed = stand_by(*core);
+      if (!has_seen_other_feed) return has_seen_other_feed.error();
+      if (is_host_behind && !*has_seen_other_feed) return stop;
+    }
+  }
+
+  Error send(const std::shared_ptr<api::Core>& core) {
+    Feed feed(core, target_, options_.gaps, progress_);
+    if (auto resumed = feed.resume(); !resumed) return resumed.error();
+    for (;; std::this_thread::sleep_for(kPollPause)) {
+      if (auto advanced = feed.advance(); !advanced) return advanced.error();
+      const bool has_recovered = forget_failures();
+      const bool has_taken_over = progress_.set_standby(false);
+      if (!has_recovered && !has_taken_over) continue;
+      cli::print_error(std::string("the feed has ") + (has_taken_over ? "taken over" : "resumed") +
+                       " and is at position " + std::to_string(feed.position().value));
+    }
+  }
+
+  // Waits for as long as another feed makes progress. Returns whether there was such a feed.
+  Result<bool> stand_by(const api::Core& core) {
+    Standby standby(core, target_);
+    for (bool has_seen_other_feed = false;; has_seen_other_feed = true) {
+      const auto awaited = standby.await_other_feed();
+      if (!awaited) return awaited.error();
+      const std::optional<Position>& position = *awaited;
+      if (!position) return has_seen_other_feed;
+      progress_.note_target(*position);
+      const bool has_recovered = forget_failures();
+      if (progress_.set_standby(true) || has_recovered)
+        cli::print_error("another feed is writing to schema " + options_.schema + ". Standing by");
+    }
+  }
+
+  // Returns whether there were any.
+  bool forget_failures() {
+    told_.clear();
+    return std::exchange(failures_, 0) != 0;
   }
 
   const FeedOptions& options_;
   Target& target_;
+  Progress& progress_;
   bool has_seen_book_ = false;  // else its name is mistyped
   uint32_t failures_ = 0;       // in a row
   std::string told_;
@@ -99,8 +159,17 @@ class Runner {
 Result<void> run_feed(std::span<const char* const> words) {
   const auto options = FeedOptions::of_words(words);
   if (!options) return base::bad_argument("do not start this program directly: run casbook feed");
-  const auto target = choose_target(*options);
-  return target ? Runner(*options, **target).run() : target.error();
+  if (options->book.find("://") != std::string::npos)  // the usual message would quote a password
+    return base::bad_argument("BOOK: expected the name of a book, got a URL. Pass the URL as --to");
+  const auto settings = read_settings();
+  if (!settings) return settings.error();
+  const auto target = choose_target(*options, *settings);
+  if (!target) return target.error();
+  Progress progress;
+  const auto metrics = settings->metrics_address.empty()
+                           ? MetricsServer{}
+                           : serve_metrics(settings->metrics_address, options->book, progress);
+  return metrics ? Runner(*options, **target, progress).run() : metrics.error();
 }
 
 }  // namespace

@@ -1,13 +1,13 @@
 // Redis as a target: a hash for each balance, and one for the feed. Each write is a script, which
 // compares positions inside the server: any number of feeds may write, in any order.
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <utility>
 
-#include <hiredis/hiredis.h>
-
 #include "base/error.h"
 #include "base/random_word.h"
+#include "feed/redis_connection.h"
 #include "feed/target.h"
 
 namespace casbook::feed {
@@ -44,8 +44,9 @@ constexpr const char* kCommitScript = R"(
   end)";
 
 struct RedisAddress {
-  std::string user, password, host;
-  uint16_t port = 6379, database = 0;
+  RedisEndpoint endpoint;
+  std::string user, password;
+  uint16_t database = 0;
 };
 
 template <class Number>
@@ -68,6 +69,8 @@ std::string decode_percents(std::string_view text) {
 
 std::optional<RedisAddress> parse_redis_url(std::string_view url) {
   RedisAddress address;
+  RedisEndpoint& endpoint = address.endpoint;
+  endpoint.has_tls = url.starts_with("rediss://");
   url.remove_prefix(url.find("//") + 2);
   if (const size_t at = url.rfind('@'); at != url.npos) {
     const size_t colon = std::min(url.find(':'), at);
@@ -81,16 +84,30 @@ std::optional<RedisAddress> parse_redis_url(std::string_view url) {
     if (at == url.npos || url.ends_with(']')) return true;
     return parse_whole(std::exchange(url, url.substr(0, at)).substr(at + 1), number);
   };
-  if (!take_number('/', address.database) || !take_number(':', address.port)) return {};
-  address.host = url.starts_with('[') && url.ends_with(']') ? url.substr(1, url.size() - 2) : url;
-  if (address.host.empty() || address.host.find_first_of("/?[] ") != url.npos) return {};
+  if (!take_number('/', address.database) || !take_number(':', endpoint.port)) return {};
+  endpoint.host = url.starts_with('[') && url.ends_with(']') ? url.substr(1, url.size() - 2) : url;
+  if (endpoint.host.empty() || endpoint.host.find_first_of("/?[] ") != url.npos) return {};
   return address;
+}
+
+// Returns whether this is one of the replies to AUTH that have a fixed text.
+bool is_known_auth_error(std::string_view reply) {
+  constexpr std::string_view kStarts[] = {"WRONGPASS",
+                                          "NOAUTH",
+                                          "NOPERM",
+                                          "DENIED",
+                                          "LOADING",
+                                          "ERR max number of clients",
+                                          "ERR wrong number of arguments"};
+  return std::ranges::any_of(kStarts, [reply](auto start) { return reply.starts_with(start); });
 }
 
 class Redis final : public Target {
  public:
-  Redis(RedisAddress address, std::string prefix)
-      : address_(std::move(address)), prefix_(std::move(prefix)) {}
+  Redis(RedisAddress address, std::string prefix, const Settings& settings)
+      : address_(std::move(address)),
+        prefix_(std::move(prefix)),
+        connection_(address_.endpoint, settings) {}
 
   bool is_cache() const override { return true; }
   Result<Cursor> open(const std::string& book_id) override;
@@ -125,8 +142,8 @@ class Redis final : public Target {
   const std::string prefix_;
   std::string book_id_, life_;
   Position after_;
-  std::unique_ptr<redisContext, decltype(&redisFree)> connection_{nullptr, redisFree};
-  std::unique_ptr<redisReply, decltype(&freeReplyObject)> reply_{nullptr, freeReplyObject};
+  RedisConnection connection_;
+  RedisReply reply_{nullptr, freeReplyObject};
 };
 
 Result<Cursor> Redis::open(const std::string& book_id) {
@@ -147,13 +164,8 @@ Result<Cursor> Redis::open(const std::string& book_id) {
 }
 
 Result<void> Redis::connect() {
-  constexpr timeval kTimeout{10, 0};
-  connection_.reset(redisConnectWithTimeout(address_.host.c_str(), address_.port, kTimeout));
-  if (!connection_) return Code::no_memory;
-  if (connection_->err != 0 || redisSetTimeout(connection_.get(), kTimeout) != REDIS_OK)
-    return base::error_of(Code::io_error, std::string("Redis: ") + connection_->errstr);
-  Result<void> done;
-  if (!address_.password.empty())
+  Result<void> done = connection_.connect();
+  if (done && !address_.password.empty())
     done = run({"AUTH", address_.user.empty() ? "default" : address_.user, address_.password});
   if (done && address_.database != 0) done = run({"SELECT", std::to_string(address_.database)});
   return done;
@@ -169,13 +181,14 @@ Result<void> Redis::run_in_batch(const char* script, const Words& keys, const Wo
 }
 
 Result<void> Redis::run(const Words& words) {
-  std::vector<const char*> texts;
-  std::vector<size_t> sizes;
-  for (const std::string& word : words) texts.push_back(word.data()), sizes.push_back(word.size());
-  reply_.reset(static_cast<redisReply*>(redisCommandArgv(
-      connection_.get(), static_cast<int>(words.size()), texts.data(), sizes.data())));
-  if (reply_ && reply_->type != REDIS_REPLY_ERROR) return {};
-  const std::string why = reply_ ? reply_->str : connection_->errstr;
+  auto reply = connection_.call(words);
+  if (!reply) return reply.error();
+  reply_ = std::move(*reply);
+  if (reply_->type != REDIS_REPLY_ERROR) return {};
+  std::string why = reply_->str;
+  // A server that does not know AUTH, or a proxy, may quote the command's arguments in its error.
+  if (words.front() == "AUTH" && !is_known_auth_error(why))
+    why = "the server refused AUTH. Its reply is not shown, because it may quote the password";
   const bool is_denied =
       why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") || why.starts_with("NOPERM");
   return base::error_of(is_denied ? Code::no_permission : Code::io_error, "Redis: " + why);
@@ -183,13 +196,16 @@ Result<void> Redis::run(const Words& words) {
 
 }  // namespace
 
-Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix) {
+Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix,
+                                           const Settings& settings) {
   auto address = parse_redis_url(url);
   if (!address)
-    return base::bad_argument("--to: expected redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]");
+    return base::bad_argument("--to: expected redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]");
   if (const char* password = std::getenv("REDISCLI_AUTH"); password && address->password.empty())
     address->password = password;
-  return {std::make_unique<Redis>(*address, prefix)};
+  if (address->endpoint.has_tls)
+    if (auto checked = check_tls_files(settings.tls); !checked) return checked.error();
+  return {std::make_unique<Redis>(*address, prefix, settings)};
 }
 
 }  // namespace casbook::feed

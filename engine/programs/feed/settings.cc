@@ -1,0 +1,58 @@
+#include "feed/settings.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/duration.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "shared/listen_address.h"
+
+namespace casbook::feed {
+
+namespace {
+
+constexpr std::chrono::seconds kTimeoutMin{1};
+constexpr std::chrono::hours kTimeoutMax{24};  // PostgreSQL and poll() take 31 bits of milliseconds
+constexpr std::chrono::seconds kConnectTimeoutMax{10};
+
+std::string read_variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value ? value : "";
+}
+
+Error refuse_variable(const char* name, const std::string& expected) {
+  return base::bad_argument(std::string(name) + ": expected " + expected + ", got " +
+                            base::quoted(read_variable(name)));
+}
+
+}  // namespace
+
+std::chrono::seconds Settings::connect_timeout() const {
+  return std::min(std::chrono::ceil<std::chrono::seconds>(timeout), kConnectTimeoutMax);
+}
+
+Result<Settings> read_settings() {
+  Settings settings;
+  if (const std::string text = read_variable(kTimeoutVariable); !text.empty()) {
+    const auto timeout = base::parse_duration(text);
+    if (!timeout || *timeout < kTimeoutMin || *timeout > kTimeoutMax)
+      return refuse_variable(kTimeoutVariable, "a duration from 1s to 24h");
+    settings.timeout = *timeout;
+  }
+  settings.metrics_address = read_variable(kMetricsVariable);
+  if (!settings.metrics_address.empty()) {
+    const auto address = daemon::parse_listen_address(settings.metrics_address);
+    if (!address || address->port == 0)
+      return refuse_variable(kMetricsVariable, "an IP address and a port, such as 127.0.0.1:9465");
+  }
+  settings.tls = {.authority = read_variable(kAuthorityVariable),
+                  .certificate = read_variable(kCertificateVariable),
+                  .key = read_variable(kKeyVariable)};
+  if (settings.tls.certificate.empty() != settings.tls.key.empty())
+    return base::bad_argument(std::string(kCertificateVariable) + " and " + kKeyVariable +
+                              ": expected both or neither");
+  return settings;
+}
+
+}  // namespace casbook::feed

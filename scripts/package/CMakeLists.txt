@@ -41,6 +41,7 @@ if(TARGET casbook_demo)  # `casbook demo` starts it
   install(TARGETS casbook_demo DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 endif()
 install(TARGETS casbook_feed DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
+install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 # The names to which installed alert rules and messages point.
@@ -99,8 +100,8 @@ credit the same accounts without locks. Each payment is atomic and idempotent.
 A daemon writes the payments to disk, and can replicate them on a cluster of
 three or five hosts.
 .
-This package contains the casbook command, the systemd services of the daemon
-and the gateway, the shared library and the manual.")
+This package contains the casbook command, the systemd services of the daemon,
+the gateway and the feed, the shared library and the manual.")
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA)
 foreach(file conffiles postinst postrm prerm triggers)
   list(APPEND CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})

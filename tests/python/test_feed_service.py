@@ -219,8 +219,9 @@ class Files(Scene):
             for name, value, code, words in [("TIMEOUT", "30", 2, "expected a duration"),
                                              ("TIMEOUT", "999ms", 2, "from 1s to 24h"),
                                              ("TIMEOUT", "25h", 2, "from 1s to 24h"),
-                                             ("METRICS", "9465", 2, "expected an IP address"),
-                                             ("METRICS", f"{host.address}:0", 2, "expected an IP address"),
+                                             ("METRICS", "9465", 2, "expected an IPv4 address"),
+                                             ("METRICS", "[::1]:9465", 2, "expected an IPv4 address"),
+                                             ("METRICS", f"{host.address}:0", 2, "expected an IPv4 address"),
                                              ("METRICS", f"{host.address}:{METRICS_PORT}", 3, "in use"),
                                              ("TLS_KEY", "key.pem", 2, "both or neither"),
                                              ("TLS_CA", "ca.pem", 2, "expected rediss://")]:

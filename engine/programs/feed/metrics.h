@@ -16,7 +16,7 @@ struct MetricsServer {
   std::unique_ptr<prometheus::Exposer> exposer;
 };
 
-// Preconditions: parse_listen_address() accepts `address`, and `progress` outlives the server.
+// Preconditions: read_settings() has accepted `address`, and `progress` outlives the server.
 // Errors: io_error, if the address is in use or does not belong to this host.
 Result<MetricsServer> serve_metrics(const std::string& address, const std::string& book,
                                     const Progress& progress);

@@ -43,8 +43,9 @@ Result<Settings> read_settings() {
   settings.metrics_address = read_variable(kMetricsVariable);
   if (!settings.metrics_address.empty()) {
     const auto address = daemon::parse_listen_address(settings.metrics_address);
-    if (!address || address->port == 0)
-      return refuse_variable(kMetricsVariable, "an IP address and a port, such as 127.0.0.1:9465");
+    // Debian builds the HTTP server of prometheus-cpp without IPv6.
+    if (!address || address->is_v6 || address->port == 0)
+      return refuse_variable(kMetricsVariable, "an IPv4 address and port, such as 127.0.0.1:9465");
   }
   settings.tls = {.authority = read_variable(kAuthorityVariable),
                   .certificate = read_variable(kCertificateVariable),

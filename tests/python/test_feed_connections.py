@@ -61,6 +61,9 @@ class Passwords(WithBook):
         said = self.host.run("feed postgresql://feed:Tiger@/shop --to -", 2).stderr
         self.assertIn("BOOK: expected", said)
         self.assertNotIn("Tiger", said)
+        said = self.host.run("feed till postgresql://feed:Tiger@/shop", 2).stderr
+        self.assertIn("unexpected URL", said)
+        self.assertNotIn("Tiger", said)
 
     def test_a_reply_of_redis_that_quotes_the_password_is_not_printed(self):
         said = self.read_first_error(Redis(self, "--rename-command", "AUTH", "").url)

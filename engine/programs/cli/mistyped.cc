@@ -58,6 +58,9 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
       for (const std::string& name : known->get_lnames()) nearest.offer(name, "--" + name);
     return base::quoted(option) + ": no such option" + nearest.hint();
   }
+  // A URL may contain a password, so it is not repeated.
+  if (word.find("://") != std::string::npos)
+    return "unexpected URL. A URL must follow the option that takes it, such as --to";
   if (list_subcommands(command).empty()) return base::quoted(word) + ": unexpected extra argument";
   if (!command.get_parent() && (word == "stop" || word == "shutdown" || word == "restart"))
     return base::quoted(word) +

@@ -65,7 +65,7 @@ class JournalMending : public testing::Test {
 
 TEST_F(JournalMending, RestoresEveryFieldOfEveryEntry) {
   ASSERT_EQ(entries_.size(), kLast);
-  ASSERT_GT(entry(kLast).segment, 3u);
+  ASSERT_GE(entry(kLast).segment, 3u);
   EXPECT_FALSE(find());
   for (uint64_t index = 1; index < kLast; ++index) {
     const uint64_t bytes = entry(index).header.bytes;

@@ -12,7 +12,8 @@ namespace casbook::daemon {
 
 namespace {
 
-constexpr long kRepairRetryPauseNs = 500'000'000;
+constexpr long kRepairPauseStepNs = 250'000'000;
+constexpr uint32_t kRepairPauseStepsMax = 20;
 
 // Returns damage in the log, or else the lack of a checkpoint from which the log continues.
 Result<std::optional<journal::JournalDamage>> find_obstacle(const journal::Storage& storage,
@@ -34,10 +35,22 @@ journal::OwnLog bound_own_log(const journal::LogRemains& remains,
           .current_term = term};
 }
 
+// An entry that is damaged again after it was mended needs another place on the disk.
 Result<void> repair_once(CatchUp& catch_up, const journal::JournalDamage& damage,
-                         const journal::OwnLog& own, const std::function<bool()>& must_stop) {
-  if (damage.after && offer_peer_repairs(catch_up).mend_entry(*damage.after, must_stop)) return {};
-  return replace_journal(catch_up, own, must_stop);
+                         const journal::OwnLog& own, uint64_t& mended_index,
+                         const std::function<bool()>& must_stop) {
+  if (!damage.after || damage.after->index < mended_index ||
+      !offer_peer_repairs(catch_up).mend_entry(*damage.after, must_stop))
+    return replace_journal(catch_up, own, must_stop);
+  mended_index = damage.after->index + 1;
+  return {};
+}
+
+// Each failure makes the pause longer. Returns false if the daemon is told to stop.
+bool pause_after(uint32_t failures, const StopSignal& stop) {
+  for (uint32_t step = 0; step < std::min(failures, kRepairPauseStepsMax); ++step)
+    if (stop.has_come_within(kRepairPauseStepNs)) return false;
+  return true;
 }
 
 void report_waiting(const journal::JournalDamage& damage, const Error& answers) {
@@ -73,17 +86,19 @@ Result<Left> repair_journal(const Config& config, journal::Storage& storage,
   notify_ready();  // it may wait for an operator, and must not hold up the boot
   notify_status("repairing the journal from the other hosts");
   log_event(Severity::warn, "repair_begun", {{"error", (*damage)->error.message()}});
+  const journal::OwnLog own = bound_own_log(*remains, *state);
+  uint64_t mended_index = 0;
+  uint32_t failures = 0;
   // Each round repairs something, or waits for the other hosts.
   while (damage && *damage) {
-    const auto repaired =
-        repair_once(catch_up, **damage, bound_own_log(*remains, *state), must_stop);
+    const auto repaired = repair_once(catch_up, **damage, own, mended_index, must_stop);
     if (is_told_to_stop) return Left::stopped;
     // An installation that has failed halfway is finished before anything else is tried.
     const auto is_finished = journal::finish_installation(storage);
     if (!is_finished) return is_finished.error();
     if (!repaired && !*is_finished) {
       report_waiting(**damage, repaired.error());
-      if (stop.has_come_within(kRepairRetryPauseNs)) return Left::stopped;
+      if (!pause_after(++failures, stop)) return Left::stopped;
       continue;
     }
     damage = find_obstacle(storage, state->journal_id, *book);

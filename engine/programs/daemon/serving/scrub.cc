@@ -14,6 +14,8 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPassAfterMax = std::chrono::minutes(10);
 constexpr std::chrono::milliseconds kRecheckAfterMax = std::chrono::minutes(1);
 constexpr int64_t kHurryRestNs = 5000 * base::kNsPerMs;
+// A host that keeps failing must not make this one read its disk all the time.
+constexpr int64_t kRestPerHurriedTime = 10;
 
 int64_t find_due_ns(std::chrono::milliseconds delay) {
   return delay.count() == 0 ? INT64_MAX : base::monotonic_ns() + delay.count() * base::kNsPerMs;
@@ -44,17 +46,18 @@ void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
   const bool is_recheck =
       has_damage_ && (now_ns >= next_recheck_ns_ || checkpoint_ms != checkpoint_ms_);
   if (!is_hurried && !is_whole && !is_recheck) return;
-  ScrubPlan plan{.end_lsn = find_end_lsn(),
-                 .bytes_per_second = is_hurried ? 0 : config_.scrub.bytes_per_second,
-                 .repairs = repairs_,
-                 .must_stop = [this] { return job_.must_stop(); }};
-  const bool is_begun = job_.begin([this, plan = std::move(plan), is_whole, checkpoint_ms] {
+  const ScrubPlan plan{.end_lsn = find_end_lsn(),
+                       .bytes_per_second = is_hurried ? 0 : config_.scrub.bytes_per_second,
+                       .repairs = repairs_,
+                       .must_stop = [this] { return job_.must_stop(); }};
+  const bool is_begun = job_.begin([=, this] {
     checkpoint_ms_ = checkpoint_ms;
     run_pass(plan, is_whole);
+    const int64_t ended_ns = base::monotonic_ns();
+    if (is_hurried)
+      next_hurry_ns_ = ended_ns + std::max(kHurryRestNs, kRestPerHurriedTime * (ended_ns - now_ns));
   });
-  if (!is_begun || !is_hurried) return;
-  is_hurry_wanted_ = false;
-  next_hurry_ns_ = now_ns + kHurryRestNs;
+  if (is_begun && is_hurried) is_hurry_wanted_ = false;
 }
 
 void Scrub::run_pass(const ScrubPlan& plan, bool is_whole) {

@@ -34,8 +34,8 @@ class Scrub {
   const Config& config_;
   PeerRepairs repairs_;
   bool is_hurry_wanted_ = false;
-  int64_t next_hurry_ns_ = 0;
   // The job owns the following while it runs.
+  int64_t next_hurry_ns_ = 0;
   int64_t next_pass_ns_;
   int64_t next_recheck_ns_ = INT64_MAX;
   bool has_damage_ = false;

@@ -119,15 +119,18 @@ std::optional<Position> ScrubPass::check_checkpoints() {
 // Mends what the other hosts can replace, and returns the first damage that remains.
 Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uint64_t from_lsn) {
   const journal::DamageSearch search{.from_lsn = from_lsn, .end_lsn = plan_.end_lsn};
-  // Each round mends one entry. Only the first reads slowly, because damage is urgent.
+  uint64_t mended_index = 0;
+  // Each round mends a later entry. Only the first reads slowly, because damage is urgent.
   for (auto damage = journal::find_damage(paced_, journal_id_, search); !damage || *damage;) {
     if (!damage && !is_unreadable(damage.error())) return damage;
     damage = journal::find_damage(storage_, journal_id_, search);
     if (!damage && is_unreadable(damage.error()))
       return std::optional(journal::JournalDamage{damage.error()});
-    if (!damage || !*damage || !(*damage)->after || !plan_.repairs.mend_entry ||
-        !plan_.repairs.mend_entry(*(*damage)->after, plan_.must_stop))
+    if (!damage || !*damage || !(*damage)->after || !plan_.repairs.mend_entry) return damage;
+    const journal::JournalEnd after = *(*damage)->after;
+    if (after.index < mended_index || !plan_.repairs.mend_entry(after, plan_.must_stop))
       return damage;
+    mended_index = after.index + 1;
   }
   return std::optional<journal::JournalDamage>();
 }

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "daemon/cluster/cluster_node.h"
+#include "daemon/metrics/sync_recorder.h"
 
 namespace casbook::daemon {
 
@@ -94,6 +95,7 @@ Result<void> ClusterNode::collect_beside(int64_t now_ns) {
 // --- completer ---
 
 void ClusterNode::complete() {
+  SyncRecorder syncs;
   while (!is_disk_over()) {
     const auto completed = log_->appender().complete();
     const Turn turn(*this);
@@ -102,6 +104,8 @@ void ClusterNode::complete() {
     if (done) done = collect_beside(base::monotonic_ns());
     settle(done);
     if (failure_) return;
+    if (const auto lines = arena_->lines(); lines.journal)
+      syncs.record(log_->appender(), *lines.journal);
   }
 }
 

@@ -1,6 +1,5 @@
 #include "daemon/serving/keeper.h"
 
-#include "arena/duration_line.h"
 #include "base/clock.h"
 #include "base/trace.h"
 #include "daemon/runtime/threads.h"
@@ -159,10 +158,7 @@ void Keeper::publish() {
   const auto counts = appender_.counts();
   lines.entries.store_relaxed(counts.entries);
   lines.bytes_written.store_relaxed(counts.bytes);
-  const auto sync = appender_.sync_time();
-  if (sync.count != syncs_told_)
-    arena::add_duration(lines.sync, std::chrono::nanoseconds(sync.last_ns));
-  syncs_told_ = sync.count;
+  syncs_.record(appender_, lines);
 }
 
 // --- preparer ---

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "arena/event.h"
+#include "daemon/metrics/sync_recorder.h"
 #include "daemon/serving/served_arena.h"
 #include "journal/appender.h"
 
@@ -57,7 +58,7 @@ class Keeper {
   arena::EventLine kick_{};  // of this process: something completed, or a segment is there
   int64_t queue_due_ns_ = 0;  // the collector's own
   std::mutex publishing_;     // collector and completer both publish; taken before `mutex_`
-  uint64_t syncs_told_ = 0;
+  SyncRecorder syncs_;
 
   mutable std::mutex mutex_;  // of the flags below
   std::condition_variable changed_;

@@ -41,7 +41,11 @@ void Connection::resume() {
 
 void Connection::send(const Watermarks& watermarks) {
   if (state_ != State::serving) return;
-  if (!answers_.settle(watermarks, service_.loop.now_ms())) client_.is_dismissed = true;
+  const auto record_wait = [this](Level level, int64_t began_ns) {
+    if (service_.file()) service_.file()->record_wait(level, began_ns);
+  };
+  if (!answers_.settle(watermarks, service_.loop.now_ms(), record_wait))
+    client_.is_dismissed = true;
   if (!answers_.sendable().empty()) {
     const auto sent = channel_.write(answers_.sendable());
     if (sent.has_ended) return close();
@@ -127,6 +131,7 @@ size_t Connection::run_requests(std::string_view input) {
   const int64_t began_ms =
       base::wall_clock_ms();  // the cheapest clock; a jump ends one slice early
   size_t consumed = 0, answer_bytes = 0;
+  client_.waits_began_ns = 0;
   resume_ms_.reset();
   while (consumed < input.size() && !client_.is_dismissed) {
     if (answer_bytes > kSliceAnswerBytes ||

@@ -96,6 +96,22 @@ TEST(HeldAnswers, LeaveInOrderEachAtItsLevel) {
   EXPECT_EQ(answers.memory_bytes(), 0u);
 }
 
+TEST(HeldAnswers, ReportOneWaitForThoseThatBeginAndEndTogether) {
+  AnswerQueue answers;
+  answers.push("a", {.level = Level::quorum, .lsn = 1, .deadline_ms = 100, .began_ns = 10});
+  answers.push("b", {.level = Level::durable, .lsn = 2, .deadline_ms = 100, .began_ns = 10});
+  answers.push("not measured", {.level = Level::durable, .lsn = 2, .deadline_ms = 100});
+  answers.push("c", {.level = Level::durable, .lsn = 3, .deadline_ms = 100, .began_ns = 10});
+  answers.push("d", {.level = Level::durable, .lsn = 4, .deadline_ms = 100, .began_ns = 20});
+  answers.push("overdue", {.level = Level::durable, .lsn = 5, .deadline_ms = 100, .began_ns = 30});
+  using Waits = std::vector<std::pair<Level, int64_t>>;
+  Waits waits;
+  const auto observe = [&](Level level, int64_t began_ns) { waits.emplace_back(level, began_ns); };
+  EXPECT_TRUE(answers.settle({.quorum_lsn = 4, .durable_lsn = 4}, 100, observe));
+  EXPECT_EQ(answers.awaited(), nullptr);
+  EXPECT_EQ(waits, (Waits{{Level::quorum, 10}, {Level::durable, 10}, {Level::durable, 20}}));
+}
+
 TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {
   AnswerQueue answers;
   answers.push("paid", {Level::durable, Effect::pays, 5, 100});

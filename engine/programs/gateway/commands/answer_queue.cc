@@ -1,5 +1,7 @@
 #include "gateway/commands/answer_queue.h"
 
+#include <utility>
+
 #include "base/error.h"
 #include "gateway/protocol/reply.h"
 
@@ -45,7 +47,9 @@ void AnswerQueue::push(std::string_view answer, const Condition& condition) {
   held_bytes_.append(answer);
 }
 
-bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms) {
+bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
+                         const WaitObserver& observer) {
+  std::pair<Level, int64_t> observed{};
   for (; !held_.empty(); held_.pop_front()) {
     auto& [condition, bytes, late] = held_.front();
     if (auto kept = condition.promise ? (*condition.promise)() : std::nullopt) {
@@ -55,6 +59,9 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms) {
     if (!condition.promise && watermarks.cover(condition.level, condition.lsn) &&
         watermarks.confirm(condition.round)) {
       sendable_.append(late.empty() ? held_bytes_.view().substr(0, bytes) : late);
+      const std::pair wait{condition.level, condition.began_ns};
+      if (observer && condition.began_ns != 0 && std::exchange(observed, wait) != wait)
+        observer(condition.level, condition.began_ns);
     } else if (needs_other_leader(condition, watermarks)) {
       sendable_.append("-CLUSTERDOWN not_leader retry=now - this host is no longer the leader\r\n");
     } else if (!is_hopeless(condition, watermarks) && now_ms < condition.deadline_ms) {

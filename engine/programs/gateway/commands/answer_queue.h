@@ -41,6 +41,7 @@ struct Condition {
   std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
   uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
   bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
+  int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };
@@ -62,10 +63,16 @@ struct Watermarks {
 
 class AnswerQueue {
  public:
+  using WaitObserver = std::function<void(Level level, int64_t began_ns)>;
+
   void push(std::string_view answer, const Condition& condition = {});
   // Makes sendable what the watermarks allow, and gives up what is overdue. False: the rest was
   // dropped, and the connection has to end after what is sendable.
-  [[nodiscard]] bool settle(const Watermarks& watermarks, uint64_t now_ms);
+  //
+  // It tells `observer` of each measured wait that has reached its level. Consecutive answers that
+  // begin and end together are one wait, like the payments of a batch in the library.
+  [[nodiscard]] bool settle(const Watermarks& watermarks, uint64_t now_ms,
+                            const WaitObserver& observer = {});
 
   std::string_view sendable() const { return sendable_.view(); }
   void note_sent(size_t bytes) { sendable_.drop(bytes); }

@@ -68,6 +68,9 @@ struct Client {
   api::CallPtr awaited{};
   std::shared_ptr<ForwardedStep> step{};
   uint32_t finished_steps = 0;
+  // When the first measured wait of the current slice of requests began, or 0. The requests of a
+  // slice share it, so that a pipeline reads the clock only once.
+  int64_t waits_began_ns = 0;
 
   bool has_news() const { return (job && job->is_done) || (awaited && awaited->is_done()); }
 };

@@ -1,6 +1,7 @@
 #include "gateway/commands/dispatch.h"
 
 #include "api/live_resize.h"
+#include "base/clock.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 #include "gateway/commands/steps.h"
@@ -22,6 +23,10 @@ Error handle_shut_book(Call& call, const Error& refusal) {
   return now_ms < *since_ms + call.wait_policy.timeout.count() ? call.postpone(refusal) : refusal;
 }
 
+bool only_reads_leases(const Command& command) {
+  return command.is(kInStep) && !command.is(kWrites);
+}
+
 Result<void> run_command(Call& call, const Command& command) {
   Transaction& transaction = call.client.transaction;
   if (!call.client.user && !command.is(kBeforeLogin))
@@ -29,8 +34,8 @@ Result<void> run_command(Call& call, const Command& command) {
   call.routing_key = command.first_key(call.words);
   if (transaction.is_open && !command.is(kImmediate)) return queue_command(call, command);
   auto outcome = command.is(kInStep) ? run_step(call, command.run) : command.run(call);
-  const bool reads_leases = command.is(kInStep) && !command.is(kWrites);
-  if (reads_leases && call.client.accepts_stale_reads) call.needs_confirmation = false;
+  if (only_reads_leases(command) && call.client.accepts_stale_reads)
+    call.needs_confirmation = false;
   if (!outcome && api::is_shut(outcome.error())) return handle_shut_book(call, outcome.error());
   if (outcome && command.is(kWrites)) call.service.shut_since_ms.reset();
   return outcome;
@@ -54,6 +59,13 @@ Condition condition_of(const Call& call) {
     if (call.needs_confirmation) condition.round = UINT64_MAX;
   }
   return condition;
+}
+
+// Reads are left out because most do not wait. So are requests that another host or group
+// completes, because their time says little about this host's log.
+bool is_wait_measured(const Command& command, const Condition& condition) {
+  if (condition.effect == Effect::reads || only_reads_leases(command)) return false;
+  return condition.level != Level::memory && !condition.promise && !condition.is_forwarded;
 }
 
 void write_refusal(Call& call, const Error& error) {
@@ -92,7 +104,12 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
     transaction.is_spoilt |= !outcome;
     if (command && (*command)->is(kEndsTransaction)) transaction = {};
   }
-  return condition_of(call);
+  Condition condition = condition_of(call);
+  if (command && is_wait_measured(**command, condition)) {
+    if (client.waits_began_ns == 0) client.waits_began_ns = base::monotonic_ns();
+    condition.began_ns = client.waits_began_ns;
+  }
+  return condition;
 }
 
 }  // namespace casbook::gateway

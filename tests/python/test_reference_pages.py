@@ -3,7 +3,7 @@ import itertools
 import re
 
 from manual import read_rows
-from scene import ROOT, Host, Scene, main, payment, until
+from scene import LOGIN, ROOT, Host, Scene, main, open_accounts, payment, until
 
 from casbook import Book, Level, Payment, retrying
 
@@ -14,6 +14,7 @@ GATEWAY = "engine/programs/gateway/"
 
 UNITS = {"": 1, "ms": 1, "s": 1000, "h": 3_600_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 TYPE_OF_READER = {"text": "string", "parsed": "string", "number": "integer", "flag": "boolean", "servers": "list",
+                  "texts": "list",
                   "duration": "duration", "bytes": "size", "set_path": "string", "set_time": "duration",
                   "set_size": "size", "parse_within": "integer", "add_address": "list", "add_peer": "list",
                   "add_etcd": "list"}
@@ -161,8 +162,11 @@ class Metrics(Scene):
         self.rows = index_rows(MONITORING, "Metric")
 
     def scrape_a_single_host(self):
-        """Returns its metrics, with those that appear only after a checkpoint, with a waiter, or as a window fills."""
-        host = self.served_host()
+        """Returns its metrics, with those that need a checkpoint, a waiter, a gateway or a window that fills."""
+        host = Host(self)
+        host.require_password()
+        open_accounts(host.start())
+        host.start_gateway("--listen", host.gateway_endpoint)
         host.run(payment("first"))
         host.run("checkpoint till")
         host.run("lease acquire till job --ttl 1h")
@@ -174,7 +178,7 @@ class Metrics(Scene):
             for number in itertools.islice(numbers, 100):
                 order = Payment(str(number)).debit("bank", 1).credit("bob", 1)
                 retrying(lambda: book.pay(order, level=Level.MEMORY))
-            text = host.get("/metrics")
+            text = host.get("/metrics", LOGIN)
             return "casbook_payment_window_full_seconds" in text and parse_metrics(text)
 
         with Book.attach("till", host.shm) as book:

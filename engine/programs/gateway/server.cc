@@ -6,7 +6,9 @@
 
 #include <sys/resource.h>
 
+#include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
+#include "gateway/commands/commands.h"
 #include "gateway/commands/prefetch.h"
 #include "gateway/connection.h"
 #include "gateway/listener.h"
@@ -59,6 +61,7 @@ class GatewayServer {
   void arrange_wake(const Watermarks& seen);
   void shed_memory();
   void tick();
+  void publish_status();
   void handle_signal(int number);
   bool has_finished() const;
 
@@ -76,6 +79,7 @@ class GatewayServer {
   std::list<Handle<uv_signal_t>> signals_;
   Handle<uv_prepare_t> before_poll_{loop_, this, uv_prepare_init};
   Handle<uv_timer_t> ticker_{loop_, this, uv_timer_init}, alarm_{loop_, this, uv_timer_init};
+  daemon::GatewayStatusFile status_file_{config().directory, config().book};
   Endpoint first_address_{"localhost"};  // told to clients of the Unix socket
   uint64_t attach_ms_ = 0;               // of the next try
   std::optional<uint64_t> stop_ms_;      // when the last clients are cut off
@@ -108,6 +112,7 @@ void GatewayServer::run() {
   uv_timer_start(
       ticker_.get(), [](uv_timer_t* handle) { owner_of<GatewayServer>(handle).tick(); }, kTickMs,
       kTickMs);
+  publish_status();
   log_event(Severity::info, "gateway_ready",
             {{"book", config().book}, {"max_clients", config().clients_max}});
   daemon::notify_ready();
@@ -278,6 +283,13 @@ void GatewayServer::tick() {
     connection.check_standing();
     if (stop_ms_ && loop_.now_ms() > *stop_ms_) connection.evict();
   }
+  publish_status();
+}
+
+// The daemon turns the fields of INFO into metrics.
+void GatewayServer::publish_status() {
+  const std::string name = config().listen.empty() ? config().socket : first_address_.text();
+  status_file_.write(name, describe_server(service_));
 }
 
 void GatewayServer::handle_signal(int number) {

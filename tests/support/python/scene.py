@@ -24,6 +24,9 @@ from harness.workspace import make_folder
 # The tests import these names from here.
 __all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until"]
 
+PASSWORD = "0123456789abcdef"
+LOGIN = {"Authorization": f"Bearer {PASSWORD}"}
+
 
 def need(*programs: str) -> str:
     """Returns the first that is installed, or skips the test."""
@@ -52,9 +55,15 @@ class Host(harness.host.Host):
         if self.has_page:
             self.configure_table("metrics", address=f"{self.address}:{METRICS_PORT}")
 
-    def get(self, path: str) -> str:
+    def require_password(self) -> None:
+        """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
+        file = self.folder / "page.password"
+        file.write_text(PASSWORD + "\n")
+        self.configure_table("metrics", password_file=str(file))
+
+    def get(self, path: str, headers: dict[str, str] | None = None) -> str:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(self.url + path, timeout=PATIENCE) as answer:
+        with opener.open(urllib.request.Request(self.url + path, headers=headers or {}), timeout=PATIENCE) as answer:
             return str(answer.read().decode())
 
 

@@ -66,7 +66,7 @@ TEST_F(LeaseListing, StatusAndMetricsTellHeldFromExpired) {
   EXPECT_EQ(status.leases_held, 1u);
   EXPECT_EQ(status.leases_expired, 18u);
   EXPECT_GT(status.lease_wait_longest, 0s);
-  const std::string page = daemon::format_metrics("b", open_core());
+  const std::string page = daemon::format_metrics("b", open_core(), {.is_logged_in = true});
   EXPECT_THAT(page, HasSubstr("casbook_leases_expired{book=\"b\"} 18"));
   EXPECT_THAT(page, HasSubstr("casbook_lease_waiters{book=\"b\"} 1"));
   EXPECT_THAT(page, HasSubstr(R"(lease_holder_since_seconds{book="b",lease="a",value="job%FF")"));

@@ -2,6 +2,7 @@
 
 #include "arena/counters.h"
 #include "base/clock.h"
+#include "daemon/metrics/page_context.h"
 
 namespace casbook::daemon {
 
@@ -58,6 +59,7 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
 void publish_currency(const replicate::Node& node, const ClusterConfig& cluster,
                       arena::ForwardingLines& lines) {
   constexpr std::chrono::milliseconds kToleratedLagMin{1000};
+  publish_cluster_id(cluster.id);
   lines.tolerated_lag_ms.store_relaxed(
       static_cast<uint64_t>(std::max(kToleratedLagMin, 2 * cluster.election_timeout).count()));
   if (node.current_ns() != 0) {

@@ -7,7 +7,8 @@ namespace casbook::daemon {
 
 void publish_figures(const replicate::Node& node, raft::Log& log, const HostedArena::Lines& lines);
 
-// Publishes how current the book is, and whether its leader takes forwarded calls.
+// Publishes the node's cluster, how current the book is, and whether its leader takes forwarded
+// calls.
 void publish_currency(const replicate::Node& node, const ClusterConfig& cluster,
                       arena::ForwardingLines& lines);
 

@@ -11,6 +11,7 @@
 #include "arena/refusal_counts.h"
 #include "base/clock.h"
 #include "base/visible_text.h"
+#include "book/accounts/slot_table.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_view.h"
 #include "daemon/runtime/troubles.h"
@@ -125,7 +126,7 @@ std::string as_label(std::string_view bytes) {
 }
 
 // Only holders that others wait for or that have lasted, and only some: each is a time series.
-void add_lease_holders(Figures& figures, const api::Core& core) {
+void add_lease_holders(Figures& figures, const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 64;
   constexpr double kLastedSeconds = 10;
   auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
@@ -135,11 +136,12 @@ void add_lease_holders(Figures& figures, const api::Core& core) {
   });
   holders.resize(std::min(holders.size(), kShownMax));
   const auto add_each = [&](const char* name, const char* help, auto figure) {
-    for (const LeaseInfo& info : holders)
-      figures.add(name, help, figure(info),
-                  {{"lease", as_label(info.name)},
-                   {"value", as_label(info.value)},
-                   {"token", std::to_string(info.lease.token.value)}});
+    for (const LeaseInfo& info : holders) {
+      Labels labels{{"lease", as_label(info.name)}};
+      if (shows_values) labels.push_back({"value", as_label(info.value)});
+      labels.push_back({"token", std::to_string(info.lease.token.value)});
+      figures.add(name, help, figure(info), labels);
+    }
   };
   add_each("lease_holder_since_seconds", "Unix time at which the lease was granted",
            [](const LeaseInfo& info) { return info.since_ms / 1000; });
@@ -261,19 +263,62 @@ void add_troubles(Figures& figures) {
                  {"text", trouble.text}});
 }
 
+// The labels are on a metric of their own, so that the other series keep their identity when a host
+// joins a cluster or a sharded deployment.
+void add_group(Figures& figures, const api::Core& core, const std::string& cluster_id) {
+  const book::SlotHead head = book::SlotTable(core.store).head();
+  figures.add("group_info", "Always 1. The labels name this host's cluster and group", 1,
+              {{"cluster_id", cluster_id},
+               {"group_id", head.is_member() ? std::to_string(head.group) : ""}});
+}
+
+struct GatewayMetric {
+  const char *field, *name, *help;  // the field is that of the gateway's INFO
+};
+
+constexpr GatewayMetric kGatewayMetrics[] = {
+    {"connected_clients", "gateway_clients", "Open connections of a gateway"},
+    {"maxclients", "gateway_clients_max", "Maximum number of connections of a gateway"},
+    {"mem_clients_normal", "gateway_client_bytes",
+     "Bytes of unfinished requests and unsent replies in a gateway"},
+    {"total_connections_received", "gateway_connections_total",
+     "Connections that a gateway has accepted"},
+    {"rejected_connections", "gateway_refused_connections_total",
+     "Connections that a gateway has refused because of gateway.max_clients"},
+    {"evicted_clients", "gateway_evicted_clients_total",
+     "Clients that a gateway has disconnected because of gateway.max_memory"},
+    {"total_commands_processed", "gateway_requests_total", "Requests that a gateway has processed"},
+    {"total_error_replies", "gateway_errors_total", "Error replies that a gateway has sent"},
+    {"acl_access_denied_auth", "gateway_refused_logins_total", "Failed logins at a gateway"},
+    {"casbook_confirmation_rounds", "gateway_confirmation_rounds_total",
+     "Times that a gateway had a majority confirm the leader"},
+};
+
+void add_gateways(Figures& figures, const std::vector<GatewayStatus>& gateways) {
+  figures.add("gateways", "Gateways of the book that are running on this host", gateways.size());
+  for (const GatewayMetric& metric : kGatewayMetrics)
+    for (const GatewayStatus& gateway : gateways)
+      figures.add(metric.name, metric.help, gateway.get(metric.field), {{"gateway", gateway.name}});
+}
+
 }  // namespace
 
-std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core) {
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core,
+                           const PageContext& context) {
   Figures figures(book);
+  figures.add("build_info", "Always 1. The label is the daemon's release", 1,
+              {{"version", CASBOOK_VERSION}});
   add_troubles(figures);
+  add_gateways(figures, context.gateways);
   if (!core) return figures.text();
+  add_group(figures, *core, context.cluster_id);
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   add_activity(figures, activity);
   figures.add_durations("payment_seconds",
                         "Time to commit a payment in memory, for a sample of payments",
                         arena::read_durations(mapping.commit_times().pay, arena::kCommitTimeUnit));
-  add_lease_holders(figures, *core);
+  add_lease_holders(figures, *core, context.is_logged_in);
   add_limits(figures, *core, activity);
   add_id_runs(figures, *core);
   add_positions(figures, activity);

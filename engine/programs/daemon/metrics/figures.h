@@ -6,11 +6,13 @@
 #include <string>
 
 #include "api/core.h"
+#include "daemon/metrics/page_context.h"
 
 namespace casbook::daemon {
 
 // Returns the text for Prometheus; every figure bears the label book=`book`. Without `core` it has
-// only the troubles of this process.
-std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core);
+// only the figures of this process and of the gateways.
+std::string format_metrics(const std::string& book, const std::shared_ptr<api::Core>& core,
+                           const PageContext& context = {});
 
 }  // namespace casbook::daemon

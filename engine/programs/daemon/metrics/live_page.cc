@@ -5,10 +5,11 @@
 #include "api/book_impl.h"
 #include "arena/duration_line.h"
 #include "arena/refusal_counts.h"
+#include "base/clock.h"
 #include "base/visible_text.h"
-#include "book/pay/hold_reading.h"
 #include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
+#include "shared/feed_mark.h"
 
 namespace casbook::daemon {
 
@@ -35,27 +36,78 @@ Look look_at_refusals(const arena::Mapping& mapping) {
   return counts;
 }
 
-Look look_at_tables(const api::Core& core, const BookActivity& activity) {
+// The thresholds are those of the alerts CasbookTableFilling, CasbookWindowFullSoon and
+// CasbookSubscriberLagging.
+constexpr double kTableWarningShare = 0.8, kRingWarningShare = 0.4;
+constexpr std::chrono::hours kForecastWarningTime{2};
+
+struct TableLook {
+  uint64_t used, max;
+  std::optional<std::chrono::milliseconds> full_in{};
+  double warning_share = kTableWarningShare;
+};
+
+// Returns "warn" or "error" if the table needs attention, and otherwise "ok".
+const char* judge_table_look(const TableLook& table) {
+  if (table.max == 0) return "ok";  // a book of an old format has no table of holds
+  if (table.used >= table.max) return "error";
+  const double share = static_cast<double>(table.used) / static_cast<double>(table.max);
+  const bool is_full_soon = table.full_in && *table.full_in < kForecastWarningTime;
+  return share > table.warning_share || is_full_soon ? "warn" : "ok";
+}
+
+// The growth is spread over the whole span even if the daemon has run for less, so that a few new
+// entries just after a start do not look like a trend.
+TableLook forecast_table(uint64_t used_earlier, uint64_t used, uint64_t max) {
+  if (used <= used_earlier || used >= max) return {used, max};
+  const uint64_t left_ms = (max - used) * PageHistory::kForecastSpanMs / (used - used_earlier);
+  return {used, max, std::chrono::milliseconds(left_ms)};
+}
+
+// Tables whose use goes up and down within seconds have no forecast.
+Look look_at_tables(const api::Core& core, const BookActivity& activity,
+                    const PageHistory& history) {
   const arena::Geometry& geometry = core.mapping->geometry();
   Look tables;
-  const auto add = [&](const char* name, uint64_t used, uint64_t max) {
-    tables[name] = {{"used", used}, {"max", max}};
+  const auto add = [&](const char* name, const TableLook& table) {
+    tables[name] = {{"used", table.used},
+                    {"max", table.max},
+                    {"full_in_ms", table.full_in ? Look(table.full_in->count()) : Look()},
+                    {"severity", judge_table_look(table)}};
   };
-  add("payment ids",
-      static_cast<uint64_t>(activity.payments_fill * static_cast<double>(geometry.payments)),
-      geometry.payments);
-  tables["payment ids"]["full_in_ms"] =
-      activity.payments_full_in ? Look(activity.payments_full_in->count()) : Look();
-  add("accounts", core.accounts.accounts_opened(), geometry.accounts);
-  add("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
-  add("holds", book::estimate_hold_fill(core.store, core.tables).used, arena::holds_of(geometry));
-  add("leases", activity.leases_held, geometry.leases);
-  add("sessions", activity.sessions, geometry.sessions);
+  const auto use = PageHistory::read_table_use(core);
+  const auto earlier =
+      history.find_earlier_use(base::monotonic_ns() / base::kNsPerMs).value_or(use);
+  const double ids = activity.payments_fill * static_cast<double>(geometry.payments);
+  add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments, activity.payments_full_in});
+  add("accounts", forecast_table(earlier.accounts, use.accounts, geometry.accounts));
+  add("ledgers", {core.accounts.ledgers_opened(), geometry.ledgers});
+  add("holds", forecast_table(earlier.holds, use.holds, arena::holds_of(geometry)));
+  add("leases", {activity.leases_held, geometry.leases});
+  add("sessions", {activity.sessions, geometry.sessions});
   uint64_t unread = 0;
   for (const FollowerStatus& subscriber : activity.followers)
     unread = std::max(unread, subscriber.lag);
-  add("unread records", unread, activity.records_max);
+  add("unread records",
+      {.used = unread, .max = activity.records_max, .warning_share = kRingWarningShare});
   return tables;
+}
+
+Look look_at_gateways(const PageContext& context) {
+  Look gateways = Look::array();
+  for (const GatewayStatus& gateway : context.gateways)
+    gateways += Look{{"name", base::visible(gateway.name)},
+                     {"clients", gateway.get("connected_clients")},
+                     {"clients_max", gateway.get("maxclients")},
+                     {"requests", gateway.get("total_commands_processed")}};
+  return gateways;
+}
+
+Look look_at_feeds(const arena::Mapping& mapping, uint64_t durable_lsn) {
+  Look feeds = Look::array();
+  for (const FeedStatus& feed : read_feed_marks(mapping))
+    feeds += Look{{"name", name_of(feed.target)}, {"lag", feed.count_lag(durable_lsn)}};
+  return feeds;
 }
 
 Look look_at_hosts(const ClusterStatus& cluster) {
@@ -72,7 +124,7 @@ Look look_at_hosts(const ClusterStatus& cluster) {
 }
 
 // Those that are waited for come first.
-Look look_at_leases(const api::Core& core) {
+Look look_at_leases(const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 20;
   auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
   std::ranges::stable_sort(holders, std::greater(), &LeaseInfo::waiters);
@@ -80,14 +132,15 @@ Look look_at_leases(const api::Core& core) {
   for (const LeaseInfo& info : holders)
     if (info.remaining.count() > 0 && info.owner_alive && leases.size() < kShownMax)
       leases += Look{{"name", base::visible(info.name)},
-                     {"value", base::visible(info.value)},
+                     {"value", shows_values ? base::visible(info.value) : ""},
                      {"remaining_ns",
                       info.remaining == kNoEndRemaining ? Look() : Look(info.remaining.count())},
                      {"waiters", info.waiters}};
   return leases;
 }
 
-Look look_at_book(const std::shared_ptr<api::Core>& core) {
+Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& context,
+                  const PageHistory& history) {
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   return {{"file", std::to_string(mapping.header().incarnation)},  // counters begin anew with each
@@ -102,11 +155,13 @@ Look look_at_book(const std::shared_ptr<api::Core>& core) {
             {"wait for durable", look_at_durations(mapping.journal().wait)},
             {"disk sync", look_at_durations(mapping.journal().sync)}}},
           {"refusals", look_at_refusals(mapping)},
-          {"tables", look_at_tables(*core, activity)},
+          {"tables", look_at_tables(*core, activity, history)},
+          {"gateways", look_at_gateways(context)},
+          {"feeds", look_at_feeds(mapping, activity.durable.lsn())},
           {"leads", activity.cluster.leads},
           {"hosts", look_at_hosts(activity.cluster)},
           {"lease_waiters", activity.lease_waiters},
-          {"leases", look_at_leases(*core)}};
+          {"leases", look_at_leases(*core, context.is_logged_in)}};
 }
 
 }  // namespace
@@ -114,10 +169,15 @@ Look look_at_book(const std::shared_ptr<api::Core>& core) {
 Page make_live_page() { return {.text = kLivePage, .type = "text/html"}; }
 
 Page make_live_state(const std::string& book, const std::shared_ptr<api::Core>& core,
+                     const PageContext& context, const PageHistory& history,
                      const char* why_not_ready) {
   Look state{{"name", book},
+             {"version", CASBOOK_VERSION},
+             {"cluster_id", base::visible(context.cluster_id)},
+             {"offers_login", context.offers_login},
+             {"is_logged_in", context.is_logged_in},
              {"not_ready", why_not_ready ? why_not_ready : ""},
-             {"book", core ? look_at_book(core) : Look()},
+             {"book", core ? look_at_book(core, context, history) : Look()},
              {"events", recent_events()},
              {"troubles", Look::array()}};
   for (const Trouble& trouble : standing_troubles())

@@ -1,8 +1,8 @@
-// The page at /ui, and what it asks for each second. The daemon keeps nothing for it but its last
-// events: rates and forecasts are the browser's, from one look to the next.
+// The page at /ui, and the state that it asks for each second. Its charts come from page_history.h.
 #pragma once
 
 #include "api/core.h"
+#include "daemon/metrics/page_history.h"
 #include "daemon/metrics/page_server.h"
 
 namespace casbook::daemon {
@@ -12,6 +12,7 @@ Page make_live_page();
 // Returns one look as JSON; without `core` only troubles and events. It has no id of an account or
 // a payment and no amount. For that page only: programs read /metrics.
 Page make_live_state(const std::string& book, const std::shared_ptr<api::Core>& core,
+                     const PageContext& context, const PageHistory& history,
                      const char* why_not_ready);
 
 }  // namespace casbook::daemon

@@ -1,7 +1,6 @@
 #include "daemon/metrics/page_server.h"
 
 #include <cerrno>
-#include <sstream>
 #include <vector>
 
 #include <poll.h>
@@ -71,13 +70,14 @@ bool PageServer::advance(Client& client) const {
   return !client.unsent.erase(0, static_cast<size_t>(count)).empty();
 }
 
-std::string PageServer::answer(const std::string& request) const {
-  std::string method, target;
-  std::istringstream(request) >> method >> target;
+std::string PageServer::answer(const std::string& text) const {
+  const PageRequest request = parse_page_request(text);
+  const std::string& method = request.method;
   const Page page = method == "GET" || method == "HEAD"
-                        ? pages_(target.substr(0, target.find('?')))
+                        ? pages_(request)
                         : Page{"405 Method Not Allowed", "expected GET or HEAD\n"};
-  return std::string("HTTP/1.1 ") + page.status + "\r\nContent-Type: " + page.type +
+  return std::string("HTTP/1.1 ") + page.status + "\r\n" + page.headers +
+         "Content-Type: " + page.type +
          "; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\nAllow: GET, HEAD"
          "\r\nConnection: close\r\nContent-Length: " +
          std::to_string(page.text.size()) + "\r\n\r\n" + (method == "HEAD" ? "" : page.text);

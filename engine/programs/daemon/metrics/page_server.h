@@ -8,9 +8,9 @@
 #include <deque>
 #include <functional>
 #include <string>
-#include <string_view>
 
 #include "arena/os_file.h"
+#include "daemon/metrics/page_request.h"
 
 namespace casbook::daemon {
 
@@ -18,6 +18,7 @@ struct Page {
   const char* status = "200 OK";
   std::string text;
   const char* type = "text/plain; version=0.0.4";
+  const char* headers = "";  // further ones, each ending in CRLF
 };
 
 // Not thread-safe.
@@ -27,7 +28,7 @@ class PageServer {
   static constexpr size_t kRequestBytesMax = 16 * 1024;
   static constexpr int64_t kPatienceNs = 5'000'000'000;
 
-  using Pages = std::function<Page(std::string_view path)>;
+  using Pages = std::function<Page(const PageRequest&)>;
   explicit PageServer(Pages pages) : pages_(std::move(pages)) {}
 
   // Listens at `address` from now on. Errors: as listen_at().
@@ -45,7 +46,7 @@ class PageServer {
   };
   bool accept_client();
   bool advance(Client& client) const;
-  std::string answer(const std::string& request) const;
+  std::string answer(const std::string& text) const;
 
   const Pages pages_;
   arena::OsFile listener_;

@@ -9,6 +9,7 @@
 #include <sys/eventfd.h>
 
 #include "api/core.h"
+#include "base/quote.h"
 #include "daemon/metrics/figures.h"
 #include "daemon/metrics/live_page.h"
 #include "daemon/runtime/threads.h"
@@ -40,6 +41,26 @@ const char* why_not_ready(const api::Core& core) {
       cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
   if (!cluster.leads && !follows) return "this host neither leads nor follows a leader";
   return cluster.forwards && cluster.staleness ? "this host lags behind its leader" : nullptr;
+}
+
+std::string list_troubles_as_text() {
+  std::string text;
+  for (const Trouble& trouble : standing_troubles())
+    text += trouble.name + ": " + trouble.text + "\n";
+  return text;
+}
+
+Page refuse_foreign_host(const std::string& host) {
+  return {"403 Forbidden",
+          "Host: expected an IP address, localhost, this machine's name or a name in "
+          "metrics.hosts, got " +
+              base::quoted(host) + "\n"};
+}
+
+Page refuse_wrong_password() {
+  return {.status = "401 Unauthorized",
+          .text = "Authorization: expected the password from metrics.password_file\n",
+          .headers = "WWW-Authenticate: Bearer realm=\"casbook\"\r\n"};
 }
 
 }  // namespace
@@ -74,18 +95,22 @@ class Reporter::Scrapes {
           .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
 };
 
-Reporter::Reporter(const Config& config)
+Reporter::Reporter(const Config& config, PageAccess access)
     : directory_(config.create.directory),
       book_(config.book),
       address_(config.metrics.address),
       troubles_(directory_, book_),
       scrapes_(std::make_unique<Scrapes>()),
-      server_([this](std::string_view path) { return make_page(path); }),
+      access_(std::move(access)),
+      server_([this](const PageRequest& request) { return make_page(request); }),
       stop_(eventfd(0, EFD_CLOEXEC)) {}
 
 Result<std::unique_ptr<Reporter>> Reporter::start(const Config& config,
                                                   std::function<void()> each_second) {
-  std::unique_ptr<Reporter> reporter(new Reporter(config));
+  auto access = PageAccess::load(config.metrics);
+  if (!access) return access.error();
+  publish_cluster_id(config.cluster.id);
+  std::unique_ptr<Reporter> reporter(new Reporter(config, std::move(*access)));
   if (!reporter->stop_.is_open()) return arena::os_error(errno, "open", "eventfd");
   reporter->each_second_ = std::move(each_second);
   reporter->listen();
@@ -105,7 +130,7 @@ Reporter::~Reporter() {
 void Reporter::run() {
   while (server_.serve_until(base::monotonic_ns() + kReportEveryNs, stop_)) {
     listen();
-    watch_journal();
+    watch_book();
     each_second_();
     PublishedTroubles::refresh();
   }
@@ -122,14 +147,21 @@ void Reporter::listen() {
       {{"error", listening.error().message()}});
 }
 
-// The net below all other troubles: whatever holds the journal up, `serving` does not stand alone.
-void Reporter::watch_journal() {
+void Reporter::watch_book() {
   const auto core = api::open_core(directory_, book_, arena::Access::read_only);
   if (!core) return;
-  const commit::Store& store = (*core)->store;
+  watch_journal(**core);
+  const int64_t now_ms = base::monotonic_ns() / base::kNsPerMs;
+  if (!address_.empty() && history_.is_due(now_ms))
+    history_.add_sample(**core, read_page_context(directory_, book_), now_ms);
+}
+
+// The net below all other troubles: whatever holds the journal up, `serving` does not stand alone.
+void Reporter::watch_journal(const api::Core& core) {
+  const commit::Store& store = core.store;
   const Position before = std::exchange(durable_seen_, log::durable_position(store));
   const bool is_stalled =
-      is_served_here(**core) && durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
+      is_served_here(core) && durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
   stalled_looks_ = is_stalled ? stalled_looks_ + 1 : 0;
   if (stalled_looks_ < kStalledLooks) return clear_troubles("journal_stalled");
   raise_trouble({.name = "journal_stalled",
@@ -138,23 +170,50 @@ void Reporter::watch_journal() {
                          (store.is_replicated() ? " and the other hosts" : "")});
 }
 
-Page Reporter::make_page(std::string_view path) const {
-  const int64_t began_ns = base::monotonic_ns();
-  std::string troubles;
-  for (const Trouble& trouble : standing_troubles())
-    troubles += trouble.name + ": " + trouble.text + "\n";
-  if (path == "/healthz") return {.text = "alive\n" + troubles};
-  if (path == "/ui") return make_live_page();
-  if (path != "/metrics" && path != "/readyz" && path != "/ui.json")
+// Scrapers and probes reach a host under many names, so only the page checks the name.
+Page Reporter::make_page(const PageRequest& request) const {
+  const std::string& path = request.path;
+  if (path == "/healthz") return {.text = "alive\n" + list_troubles_as_text()};
+  if (path == "/readyz") return make_readiness_page();
+  if (path == "/metrics") return make_figures_page(request);
+  if (path != "/ui" && path != "/ui.json" && path != "/ui-history.json")
     return {"404 Not Found", "expected /ui, /metrics, /healthz or /readyz\n"};
-  const auto core = api::open_core(directory_, book_, arena::Access::read_only);
-  if (path == "/metrics")
-    return {.text = scrapes_->complete(format_metrics(book_, core ? *core : nullptr), began_ns)};
-  const char* why = core ? why_not_ready(**core) : code_text(core.error().code);
-  if (!why && stalled_looks_ >= kStalledLooks) why = "the journal is stalled";
-  if (path == "/ui.json") return make_live_state(book_, core ? *core : nullptr, why);
+  if (!access_.is_own_host(request.host)) return refuse_foreign_host(request.host);
+  if (path == "/ui") return make_live_page();
+  if (path == "/ui.json") return make_figures_page(request);
+  return {.text = history_.format(base::monotonic_ns() / base::kNsPerMs),
+          .type = "application/json"};
+}
+
+Page Reporter::make_readiness_page() const {
+  const std::string troubles = list_troubles_as_text();
+  const char* const why =
+      explain_not_ready(api::open_core(directory_, book_, arena::Access::read_only));
   if (!why) return {.text = "ready\n" + troubles};
   return {"503 Service Unavailable", std::string("not ready: ") + why + "\n" + troubles};
+}
+
+// Returns /metrics or /ui.json. A daemon without a password ignores credentials, because they may
+// be meant for a proxy.
+Page Reporter::make_figures_page(const PageRequest& request) const {
+  const int64_t began_ns = base::monotonic_ns();
+  PageContext context = read_page_context(directory_, book_);
+  context.offers_login = access_.has_password();
+  context.is_logged_in = access_.is_password(request.password);
+  if (context.offers_login && !request.password.empty() && !context.is_logged_in)
+    return refuse_wrong_password();
+  const auto opened = api::open_core(directory_, book_, arena::Access::read_only);
+  const std::shared_ptr<api::Core> core = opened ? *opened : nullptr;
+  if (request.path == "/metrics")
+    return {.text = scrapes_->complete(format_metrics(book_, core, context), began_ns)};
+  return make_live_state(book_, core, context, history_, explain_not_ready(opened));
+}
+
+// Returns null if the host is ready.
+const char* Reporter::explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const {
+  if (!core) return code_text(core.error().code);
+  if (const char* const why = why_not_ready(**core)) return why;
+  return stalled_looks_ >= kStalledLooks ? "the journal is stalled" : nullptr;
 }
 
 }  // namespace casbook::daemon

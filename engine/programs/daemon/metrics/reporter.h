@@ -6,6 +6,8 @@
 #include <memory>
 #include <thread>
 
+#include "daemon/metrics/page_access.h"
+#include "daemon/metrics/page_history.h"
 #include "daemon/metrics/page_server.h"
 #include "daemon/runtime/config.h"
 #include "daemon/runtime/troubles.h"
@@ -15,7 +17,7 @@ namespace casbook::daemon {
 class Reporter {
  public:
   // An address that cannot be listened at is a trouble, and tried again each second. Errors: those
-  // of start_threads().
+  // of PageAccess::load() and start_threads().
   // It also calls `each_second`, in its own thread.
   static Result<std::unique_ptr<Reporter>> start(
       const Config& config, std::function<void()> each_second = [] {});
@@ -27,16 +29,22 @@ class Reporter {
   uint16_t port() const { return port_; }
 
  private:
-  explicit Reporter(const Config& config);
+  Reporter(const Config& config, PageAccess access);
   class Scrapes;
   void run();
   void listen();
-  void watch_journal();
-  Page make_page(std::string_view path) const;
+  void watch_book();
+  void watch_journal(const api::Core& core);
+  Page make_page(const PageRequest& request) const;
+  Page make_readiness_page() const;
+  Page make_figures_page(const PageRequest& request) const;
+  const char* explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const;
 
   const std::string directory_, book_, address_;
   const PublishedTroubles troubles_;
   const std::unique_ptr<Scrapes> scrapes_;
+  const PageAccess access_;
+  PageHistory history_;
   PageServer server_;
   uint16_t port_ = 0;
   Position durable_seen_{};

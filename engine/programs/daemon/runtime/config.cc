@@ -1,6 +1,7 @@
 #include "daemon/runtime/config.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <initializer_list>
 
@@ -71,6 +72,17 @@ class Section {
         into = *value;
       else
         fail(*node, "a string in quotes", path(key));
+    }
+  }
+  void texts(const char* key, std::vector<std::string>& into) {
+    const toml::node* const node = take(key);
+    if (!node) return;
+    const toml::array* const list = node->as_array();
+    if (!list) return fail(*node, "a list of strings in brackets", path(key));
+    for (const toml::node& item : *list) {
+      const auto value = item.value_exact<std::string>();
+      if (!value) return fail(item, "a string in quotes", path(key));
+      into.push_back(*value);
     }
   }
   void flag(const char* key, bool& into) {
@@ -263,6 +275,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   Section metrics(file, "metrics", fault);
   metrics.text("address", config.metrics.address);
   metrics.flag("public", config.metrics.is_public);
+  metrics.texts("hosts", config.metrics.hosts);
+  metrics.text("password_file", config.metrics.password_file);
   metrics.refuse_others();
   Section log(file, "log", fault);
   log.text("level", config.log_level);
@@ -411,6 +425,18 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
   return find_out_of(ranges);
 }
 
+MaybeFault find_fault_of_page_hosts(const std::vector<std::string>& hosts) {
+  const auto is_of_name = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
+  };
+  for (const std::string& name : hosts)
+    if (name.empty() || !std::ranges::all_of(name, is_of_name))
+      return Fault{
+          "metrics.hosts",
+          "expected a host name without a port, like \"pay-1.example\", got " + base::quoted(name)};
+  return std::nullopt;
+}
+
 MaybeFault find_fault(const Config& config) {
   if (auto path = arena::book_path(config.create.directory, config.book); !path)
     return Fault{"book", "expected the name of a book, got " + base::quoted(config.book) + " (" +
@@ -430,6 +456,7 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"metrics.address",
                  "expected a loopback address with a port, like \"127.0.0.1:9464\", got " +
                      base::quoted(address) + ". Other IP addresses require metrics.public = true"};
+  if (auto fault = find_fault_of_page_hosts(config.metrics.hosts)) return fault;
   const std::string& level = config.log_level;
   if (level != "debug" && level != "info" && level != "warn" && level != "error")
     return Fault{"log.level", "expected debug, info, warn or error, got " + base::quoted(level)};

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include <casbook/book.h>
 
@@ -13,6 +14,8 @@ namespace casbook::daemon {
 struct MetricsConfig {
   std::string address{};  // "127.0.0.1:9464"; empty: off
   bool is_public = false;  // the address may be another than of the loopback interface
+  std::vector<std::string> hosts{};  // further host names under which the page is served
+  std::string password_file{};       // empty: there is no login
 };
 
 struct JournalConfig {

@@ -49,6 +49,9 @@ Commands server_commands();
 Commands cluster_commands();
 Commands group_commands();
 
+// Returns the reply to INFO.
+std::string describe_server(Service& service);
+
 Commands all_commands();
 // Returns null for an unknown name.
 const Command* find_command(std::string_view name);

@@ -3,12 +3,11 @@
 
 #include <unistd.h>
 
+#include "api/forward/book_reads.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/options.h"
 
 namespace casbook::gateway {
-
-namespace {
 
 std::string describe_server(Service& service) {
   const Topology& topology = service.observe_topology();
@@ -42,13 +41,16 @@ std::string describe_server(Service& service) {
   section("Replication");
   field("role", topology.leads() || serves_as_any_host(service) ? "master" : "slave");
   field("casbook_leads", topology.leads() ? 1 : 0);
-  const auto staleness = service.file() ? service.file()->book().staleness() : std::nullopt;
+  const auto staleness =
+      service.file() ? api::read_staleness(service.file()->core()) : std::nullopt;
   field("casbook_stale_ms", staleness ? staleness->count() : 0);
   field("casbook_confirmation_rounds", counters.confirmation_rounds);
   section("Cluster");
   field("cluster_enabled", 1);
   return out.str();
 }
+
+namespace {
 
 // All sections, whichever were asked for.
 Result<void> run_info(Call& call) {

@@ -1,0 +1,28 @@
+// What the page and the metrics show in addition to the contents of the book's file.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "daemon/metrics/gateway_status.h"
+
+namespace casbook::daemon {
+
+struct PageContext {
+  std::string cluster_id{};  // empty on a single host
+  std::vector<GatewayStatus> gateways{};
+  bool offers_login = false;
+  bool is_logged_in = false;  // only then may the values of leases be shown
+};
+
+// Sets the cluster.id that the pages of this process report. It changes when a single host grows
+// into a cluster. Thread-safe.
+void publish_cluster_id(const std::string& id);
+
+// Returns the context of a request that has not logged in.
+PageContext read_page_context(const std::string& directory, const std::string& book);
+
+// Returns the open connections of all gateways.
+uint64_t count_gateway_clients(const PageContext& context);
+
+}  // namespace casbook::daemon

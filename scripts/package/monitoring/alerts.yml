@@ -4,6 +4,14 @@
 groups:
   - name: casbook
     rules:
+      # 1 if a cluster has a leader. The hosts of release 0.2 and earlier do not name their cluster.
+      - record: casbook:cluster_leads:max
+        expr: |
+          max by (job, book, cluster_id, group_id) (
+            casbook_cluster_leads * on (job, instance, book) group_left (cluster_id, group_id) casbook_group_info
+            or on (job, instance, book) casbook_cluster_leads
+          )
+
       - alert: CasbookDown
         expr: up{job=~".*casbook.*"} == 0
         for: 1m
@@ -14,11 +22,19 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookNoLeader
-        expr: max by (job, book) (casbook_cluster_leads) == 0
+        # It uses the most exact name that the hosts report. A joining host does not know its group_id yet,
+        # and a leader that names no cluster may be the leader of any.
+        expr: |
+          (
+            casbook:cluster_leads:max{group_id!=""} == 0
+            or on (job, book, cluster_id)
+            max by (job, book, cluster_id) (casbook:cluster_leads:max{cluster_id!=""}) == 0
+          ) unless on (job, book) casbook:cluster_leads:max{cluster_id=""} == 1
+          or on (job, book) max by (job, book) (casbook:cluster_leads:max) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The cluster of book {{ $labels.book }} has no leader and accepts no payments"
+          summary: "The cluster{{ with $labels.cluster_id }} {{ . }}{{ end }}{{ with $labels.group_id }} (group {{ . }}){{ end }} of book {{ $labels.book }} has no leader and accepts no payments"
           action: "Start the hosts that are down. Run casbook cluster recover only if a majority of the disks is permanently lost."
           runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-majority
 
@@ -110,10 +126,14 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookElections
-        expr: max by (job, book) (changes(casbook_term[15m])) > 4
+        expr: |
+          max by (job, book, cluster_id, group_id) (
+            changes(casbook_term[15m]) * on (job, instance, book) group_left (cluster_id, group_id) casbook_group_info
+            or on (job, instance, book) changes(casbook_term[15m])
+          ) > 4
         labels: {severity: warning}
         annotations:
-          summary: "Book {{ $labels.book }} keeps changing its leader or restarting"
+          summary: "Book {{ $labels.book }}{{ with $labels.group_id }} (group {{ . }}){{ end }} keeps changing its leader or restarting"
           action: "Check the daemons' logs for restarts, and look for packet loss and overloaded hosts. If the hosts are only slow, raise cluster.election_timeout."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 

@@ -1,0 +1,219 @@
+"""Causes the fault behind each alert, and evaluates the rules over the metrics that the daemons then report."""
+import contextlib
+import itertools
+import re
+from pathlib import Path
+
+from recorded_metrics import RULES, Recording, read_metric
+from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Process, Scene, main, need, open_accounts,
+                   pay_from_flipped_balance, payment, run, until)
+
+from casbook import Book, Level, Payment, Refused
+
+
+class AlertScene(Scene):
+    def setUp(self):
+        need("promtool")
+        super().setUp()
+        self.ids = itertools.count()
+
+    def record_sound(self, *hosts):
+        """Returns a recording whose first minute is from before the fault."""
+        recording = Recording(self, *hosts)
+        recording.record()
+        return recording
+
+    def pay_many(self, host, count):
+        """Returns the code of the first refusal, or None."""
+        with Book.attach("till", host.shm) as book:
+            try:
+                for id in itertools.islice(self.ids, count):
+                    order = Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1)
+                    book.pay(order, level=Level.MEMORY)
+            except Refused as refusal:
+                return refusal.code
+        return None
+
+
+class Coverage(Scene):
+    def test_each_alert_has_a_fault_in_this_file(self):
+        self.assertEqual(set(re.findall(r'expect_alert\("(\w+)"', Path(__file__).read_text())), set(RULES))
+
+
+class SingleHost(AlertScene):
+    def test_a_daemon_that_keeps_dying(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        for id in range(5):
+            host.daemon.end()
+            host.clear_shm()
+            host.start().run(payment(id))
+            recording.record()
+        recording.expect_alert("CasbookElections", book="till")
+        host.daemon.end()
+        recording.record(2)
+        recording.expect_alert("CasbookDown", instance=host.address)
+
+    def test_a_stuck_subscriber(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        run(BUILD / "tests/python/stuck_subscriber", host.shm)
+        until(lambda: self.pay_many(host, 2000)
+              and read_metric(host, 'casbook_follower_lag_records{follower="auditor"}') > 1024)
+        until(lambda: read_metric(host, 'casbook_follower_lag_records{follower="journal"}') == 0)
+        for _ in range(5):
+            self.assertEqual(self.pay_many(host, 2000), "backpressure")
+            recording.record()
+        recording.expect_alert("CasbookBackpressure", reason="backpressure")
+        recording.expect_alert("CasbookSubscriberLagging", follower="auditor")
+
+    def test_a_full_table(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        host.run("ledger open till USD --scale 2")
+        recording.record(6)
+        recording.expect_alert("CasbookTableFilling", table="ledgers")
+        self.assertIn("book_full", host.run("ledger open till CHF --scale 2", None).stderr)
+        recording.record()
+        recording.expect_alert("CasbookFull", reason="book_full")
+
+    def test_a_rate_that_the_window_cannot_sustain(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+
+        def pay_and_look():
+            self.pay_many(host, 100)
+            return 0 < recording.read("casbook_payment_window_full_seconds") < 3600
+
+        recording.record(11, when=pay_and_look)
+        recording.expect_alert("CasbookWindowFullSoon", book="till")
+
+    def test_a_wrong_clock(self):
+        host = self.served_host()
+        host.run(payment("first"))
+        recording = self.record_sound(host)
+        host.daemon.end()
+        host.program = BUILD / "tests/casbook-instrumented"
+        host.env["CASBOOK_CLOCK_AHEAD"] = "3600000"
+        host.start().daemon.await_words("clock_disagrees")
+        recording.record(6)
+        recording.expect_alert("CasbookClockWrong", instance=host.address)
+
+    def test_a_full_disk(self):
+        if self.ran_in_namespaces():
+            return
+        host = Host(self)
+        host.journal.mkdir(mode=0o700)
+        run("mount", "-t", "tmpfs", "-o", "size=32m,mode=700", "tmpfs", host.journal)
+        self.addCleanup(run, "umount", "--lazy", host.journal)
+        open_accounts(host.start())
+        recording = self.record_sound(host)
+        with contextlib.suppress(OSError):
+            (host.journal / "other").write_bytes(bytes(32 << 20))
+
+        def pay_and_look():
+            self.pay_many(host, 1000)
+            return recording.read('casbook_journal_state{state="no_space"}')
+
+        recording.record(when=pay_and_look)
+        recording.expect_alert("CasbookDiskFull", instance=host.address)
+
+
+class Cluster(AlertScene):
+    def start_majority(self, name=""):
+        """Returns a cluster of three in which two hosts run, and the third host."""
+        hosts = Group(Host(self, node) for node in (1, 2, 3))
+        hosts.configure(name)
+        running = Group(host.start() for host in hosts[:2])
+        running.leader()
+        return running, hosts[2]
+
+    def record_loss_of_majority(self, sound, broken):
+        recording = Recording(self, *sound, *broken)
+
+        def count_leaders():
+            return [recording.read("casbook_cluster_leads", *hosts) for hosts in (sound, broken)]
+
+        recording.record(when=lambda: count_leaders() == [1, 1])
+        broken.leader().daemon.end()
+        recording.record(2, when=lambda: count_leaders() == [1, 0])
+        return recording
+
+    def test_one_of_two_clusters_loses_its_majority(self):
+        east, _ = self.start_majority("east")
+        west, _ = self.start_majority("west")
+        recording = self.record_loss_of_majority(east, west)
+        recording.expect_alert("CasbookNoLeader", cluster_id="west")
+        recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id!="west"}')
+
+        # During an upgrade, the leader of the sound cluster may be of a release that does not name its cluster.
+        leader, = (host for host in east if recording.read("casbook_cluster_leads", host))
+        recording.drop("casbook_group_info", leader)
+        recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id="east"}')
+        # If no host names its cluster, the alert still fires for a book without any leader.
+        recording.drop("casbook_group_info", *west)
+        recording.drop("casbook_cluster_leads", *east)
+        recording.expect_alert("CasbookNoLeader", book="till", cluster_id="")
+
+    def test_one_of_two_groups_with_the_same_cluster_id_loses_its_majority(self):
+        need("etcd")
+        etcd = Etcd(self)
+        groups = [self.start_majority()[0] for _ in range(2)]
+        for number, group in enumerate(groups, 1):
+            gateways = [host.start_gateway("--listen", host.gateway_endpoint, "--etcd", etcd.url) for host in group]
+            group.run(f"groups add {number} {' '.join(each.endpoint for each in gateways)} --etcd {etcd.url}")
+            for host in group:
+                until(lambda: read_metric(host, f'casbook_group_info{{cluster_id="till",group_id="{number}"}}'))
+        recording = self.record_loss_of_majority(*groups)
+        recording.expect_alert("CasbookNoLeader", cluster_id="till", group_id="2")
+        recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",group_id!="2"}')
+
+    def test_a_follower_that_has_stopped(self):
+        group = self.served_group()
+        recording = Recording(self, *group)
+        recording.record(when=lambda: not recording.read('casbook_trouble{name="node_silent"'))
+        stopped = group.follower()
+        stopped.daemon.end()
+        group.run(payment("missed"))
+        silence = f'casbook_trouble{{name="node_silent",subject="{stopped.node}"'
+        recording.record(8, when=lambda: recording.read("casbook_cluster_leads") and recording.read(silence))
+        recording.expect_alert("CasbookHostLagging", node=str(stopped.node))
+        recording.expect_alert("CasbookWarning", name="node_silent")
+
+    def test_a_host_with_another_key(self):
+        running, stranger = self.start_majority()
+        recording = self.record_sound(running[0])
+        stranger.run(f"cluster keygen {self.folder}/other")
+        stranger.config.write_text(stranger.config.read_text().replace(f"{self.folder}/key", f"{self.folder}/other"))
+        stranger.start()
+        recording.record(2, when=lambda: recording.read('casbook_trouble{name="other_key"'))
+        recording.expect_alert("CasbookError", name="other_key")
+
+    def test_a_follower_with_a_slow_disk(self):
+        strace = need("strace")
+        running, slow = self.start_majority()
+        open_accounts(running)
+        # Without io_uring the daemon calls fdatasync, which strace can delay. With -D the daemon stays our child.
+        slow.daemon = Process(self, strace, "-D", "-f", "--seccomp-bpf", "-o", "/dev/null",
+                              "-e", "trace=io_uring_setup,fdatasync", "-e", "inject=io_uring_setup:error=ENOSYS",
+                              "-e", "inject=fdatasync:delay_exit=300ms", slow.program, "serve", slow.config,
+                              env=slow.env)
+        slow.daemon.await_words("event=serving")
+        recording = self.record_sound(slow)
+        for id in range(4):
+            syncs = read_metric(slow, "casbook_journal_sync_seconds_count")
+            running.run(payment(id))
+            until(lambda: read_metric(slow, "casbook_journal_sync_seconds_count") > syncs, slow.daemon.said)
+            recording.record(3)
+        recording.expect_alert("CasbookSlowDisk", instance=slow.address)
+
+    def test_a_bit_that_flips_in_the_memory_of_the_leader(self):
+        group = self.served_group()
+        group.run(LARGE_PAYMENT)
+        recording = self.record_sound(*group)
+        pay_from_flipped_balance(group)
+        recording.record(when=lambda: recording.read("casbook_cluster_diverged"))
+        recording.expect_alert("CasbookDiverged", book="till")
+
+
+main()

@@ -177,7 +177,7 @@ void SimNode::on_copy() {
 void SimNode::install_copy() {
   const auto copying = std::move(copying_);
   const journal::CopyTarget& copy = *copying->target;
-  const journal::OfferedLog offered = daemon::offered_by(copy);
+  const journal::OfferedLog offered = daemon::offered_by(copy.begin());
   if (!copy.is_whole() || !journal::may_install(offered, own_log())) {
     events_.note(who(), "may not install a copy", offered.last_index);
     return settle({});

@@ -1,8 +1,8 @@
 """The page at /ui, by what a browser shows."""
-import fcntl
 import itertools
 import json
 import re
+import signal
 
 from browser import Browser
 from harness.wire import Wire
@@ -78,7 +78,9 @@ class Page(Scene):
         wires = [Wire(gateway.address) for _ in range(3)]
         for wire in wires:
             self.addCleanup(wire.close)
-        self.report_as_feed(host, sent_lsn=1)
+        feed = host.spawn("feed till --to -")
+        until(lambda: json.loads(host.get("/ui.json"))["book"]["feeds"] == [{"name": "standard output", "lag": 0}])
+        feed.pause()
         ids = itertools.count()
 
         def pay_and_look():
@@ -98,15 +100,12 @@ class Page(Scene):
         browser.evaluate("span.minutes[1].click()")
         browser.await_text("chart-clients", "-3 min -2 min -1 min now")
         browser.await_text("gateways", f"{gateway.endpoint} 3 ")
-        durable_lsn = json.loads(host.get("/ui.json"))["book"]["durable_lsn"]
-        until(lambda: int(browser.text("feeds").replace(",", "").removeprefix("PostgreSQL ")) >= durable_lsn - 1)
+        self.assertRegex(browser.text("feeds"), r"^standard output [1-9]")
         browser.save_screenshot("charts")
-
-    def report_as_feed(self, host, sent_lsn):
-        """Takes the lock that engine/programs/shared/feed_mark.h describes, for PostgreSQL."""
-        file = (host.shm / "casbook.till").open("rb")
-        self.addCleanup(file.close)
-        fcntl.lockf(file, fcntl.LOCK_SH, 1, 1 << 61 | 1 << 59 | sent_lsn)
+        feed.send_signal(signal.SIGCONT)
+        browser.await_text("feeds", "standard output 0")
+        feed.end()
+        browser.await_text("feeds", "none")
 
     def test_a_table_that_will_soon_be_full_is_a_warning_and_a_full_one_is_an_error(self):
         host, browser = self.served_host(), self.browser

@@ -41,6 +41,12 @@ Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options,
   return base::bad_argument("--to: expected postgresql://..., redis://..., rediss://... or -");
 }
 
+// Precondition: choose_target() has accepted it.
+daemon::FeedTarget classify_target(const std::string& to) {
+  if (to == "-") return daemon::FeedTarget::standard_output;
+  return to.starts_with("redis") ? daemon::FeedTarget::redis : daemon::FeedTarget::postgresql;
+}
+
 bool may_pass(Code code) {
   constexpr Code kPassing[] = {
       Code::io_error,        Code::book_moved,        Code::book_missing,
@@ -165,7 +171,7 @@ Result<void> run_feed(std::span<const char* const> words) {
   if (!settings) return settings.error();
   const auto target = choose_target(*options, *settings);
   if (!target) return target.error();
-  Progress progress;
+  Progress progress(classify_target(options->to));
   const auto metrics = settings->metrics_address.empty()
                            ? MetricsServer{}
                            : serve_metrics(settings->metrics_address, options->book, progress);

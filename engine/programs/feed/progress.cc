@@ -18,13 +18,18 @@ uint64_t last_sendable_lsn(const api::Core& core) {
 void Progress::watch(std::shared_ptr<const api::Core> core) {
   const std::lock_guard lock(mutex_);
   core_ = std::move(core);
-  if (core_) awaited_ = take_mark();
+  page_mark_.reset();
+  if (!core_) return;
+  awaited_ = take_mark();
+  page_mark_.emplace(*core_->mapping, target_);
+  if (target_lsn_) page_mark_->move_to(*target_lsn_);
 }
 
 void Progress::note_target(Position position) {
   const std::lock_guard lock(mutex_);
   CASBOOK_ASSERT(core_ != nullptr);
   target_lsn_ = position.lsn();
+  if (page_mark_) page_mark_->move_to(position.lsn());
   if (position.lsn() < awaited_.lsn) return;
   const Mark next = take_mark();
   reached_ns_ = position.lsn() < next.lsn ? awaited_.time_ns : next.time_ns;

@@ -10,6 +10,7 @@
 
 #include "api/core.h"
 #include "base/clock.h"
+#include "shared/feed_mark.h"
 
 namespace casbook::feed {
 
@@ -26,6 +27,8 @@ class Progress {
     bool is_standby = false;
     uint64_t error_count = 0;
   };
+
+  explicit Progress(daemon::FeedTarget target) : target_(target) {}
 
   // Measures against this file of the book from now on. Null means that the book is missing.
   void watch(std::shared_ptr<const api::Core> core);
@@ -45,9 +48,11 @@ class Progress {
   };
   Mark take_mark() const;
 
+  const daemon::FeedTarget target_;
   mutable std::mutex mutex_;
   std::shared_ptr<const api::Core> core_;
   std::optional<uint64_t> target_lsn_;
+  std::optional<daemon::FeedMark> page_mark_;  // on the file of `core_`
   // A busy book is always ahead of its target, so the lag is measured to an earlier end of the log.
   Mark awaited_;
   int64_t reached_ns_ = base::monotonic_ns();  // the time of the last mark that the target reached

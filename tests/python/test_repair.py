@@ -2,6 +2,7 @@
 import os
 import signal
 import struct
+import urllib.error
 
 from scene import (BUILD, LARGE_PAYMENT, Group, Host, Scene, flip_bit, flip_bit_at, main, open_accounts, payment, run,
                    until)
@@ -82,6 +83,12 @@ class Damage(Scene):
 
     def await_health(self, host, name, kind="problems"):
         until(lambda: name in str(host.ask("health till", None)[0].get(kind)), host.daemon.said)
+
+    def expect_not_ready(self, host, name):
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            host.get("/readyz")
+        with refusal.exception as answer:
+            self.assertIn(f"not ready: {name}", answer.read().decode())
 
     def await_recovery(self, host, name):
         until(lambda: (done := host.run("health till", None)).returncode == 0 and name not in done.stdout,
@@ -245,6 +252,7 @@ class Scrub(Damage):
         self.assertEqual(host.daemon.count("level=error"), 0)
         flip_bit(host, "balance till bob")
         self.await_health(host, "audit_failed")
+        self.expect_not_ready(host, "audit_failed")
 
 
 class Members(Damage):
@@ -272,6 +280,7 @@ class Members(Damage):
         (self.folder / "bulk.csv").write_text("payment_id,debit_account,credit_account,amount,ledger,reference\n" + rows)
         group.run(f"apply till {self.folder}/bulk.csv")
         self.await_health(slow, "host_lagging", "warnings")
+        self.expect_not_ready(slow, "host_lagging")
         slow.run("unfollow till auditor")
         self.await_recovery(slow, "host_lagging")
 

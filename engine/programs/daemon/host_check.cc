@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
+#include "daemon/metrics/page_access.h"
 #include "daemon/runtime/bind_address.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/book_rights.h"
@@ -142,6 +143,7 @@ std::vector<Error> check_host(const Config& config) {
   note(check_address_space(config));
   note(check_journal(config));
   if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));
+  note(PageAccess::load(config.metrics));
   if (has_daemon(config.journal.directory)) return problems;
   if (!config.metrics.address.empty()) note(listen_at(config.metrics.address));
   if (!config.cluster.is_set()) return problems;

@@ -213,7 +213,13 @@ Page Reporter::make_figures_page(const PageRequest& request) const {
 const char* Reporter::explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const {
   if (!core) return code_text(core.error().code);
   if (const char* const why = why_not_ready(**core)) return why;
-  return stalled_looks_ >= kStalledLooks ? "the journal is stalled" : nullptr;
+  if (stalled_looks_ >= kStalledLooks) return "the journal is stalled";
+  // With one of these, a load balancer does better to send its clients to another host.
+  for (const Trouble& trouble : standing_troubles())
+    for (const char* name :
+         {"not_a_member", "disk_stalled", "catch_up_failing", "host_lagging", "audit_failed"})
+      if (trouble.name == name) return name;
+  return nullptr;
 }
 
 }  // namespace casbook::daemon

@@ -87,6 +87,7 @@ class Access(Scene):
             said = host.run(f"serve {host.config}", 2).stderr
             self.assertIn("metrics." + expected, said)
             self.assertNotIn("tiny-secret", said)
+            self.assertIn("metrics." + expected, host.run(f"serve --check {host.config}", None).stderr)
 
 
 class Gateways(Scene):

@@ -43,8 +43,9 @@ Result<void> check_level(const std::string& book, const std::string& directory, 
   for (;; api::nap_for_resize()) {
     const auto core = api::open_core(directory, book, arena::Access::read_only);
     if (!core) return core.error();
+    const bool was_being_resized = api::is_being_resized(**core);  // it may end during the check
     auto given = api::check_level(**core, level);
-    if (given || !api::is_being_resized(**core)) return given;
+    if (given || (!was_being_resized && !api::is_being_resized(**core))) return given;
   }
 }
 

@@ -33,7 +33,9 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
   }
-  if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
+  // It is postponed here, because the resize may have ended by the time the refusal is looked at.
+  if (effect != Effect::reads && api::is_being_resized(current->core()))
+    return postpone(Error{.code = Code::book_closed});
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;

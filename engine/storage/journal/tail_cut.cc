@@ -69,6 +69,7 @@ Result<TailCut> find_tail_cut(const Storage& storage, uint64_t journal_id) {
       list_segments(storage, journal_id, cut.checkpoint.lsn() ? cut.checkpoint.lsn() + 1 : 0);
   if (!segments) return segments.error();
   if (segments->empty()) return cut;
+  for (Segment& segment : *segments) segment.needed_lsn = 0;  // a node's log needs every entry
   cut.segment = segments->front().number, cut.offset = kBlockBytes;
   EntryReader reader(storage, *segments);
   for (;;) {

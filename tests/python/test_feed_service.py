@@ -8,11 +8,12 @@ import subprocess
 import urllib.request
 from pathlib import Path
 
-from harness.addresses import METRICS_PORT
 from manual import read_blocks, read_rows
 from scene import (BUILD, PATIENCE, ROOT, Host, Process, Scene, main, need, open_accounts, own_address, payment, run,
                    until)
 from stores import Postgres
+
+from harness.addresses import METRICS_PORT
 
 PAGE = "engine/docs/history-and-feed.md"
 ALERTS = ROOT / "scripts/package/monitoring/feed-alerts.yml"

@@ -3,9 +3,10 @@ import http.client
 import signal
 import socket
 
-from harness.wire import Wire
 from recorded_metrics import read_metric
 from scene import LOGIN, METRICS_PORT, PASSWORD, PATIENCE, Group, Host, Scene, main, open_accounts, payment, until
+
+from harness.wire import Wire
 
 PAGES = "/ui", "/ui.json", "/ui-history.json"
 

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "arena/header.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/stored.h"
@@ -65,16 +66,7 @@ ArchiveMender::ArchiveMender(journal::Storage& archive, const commit::Store& boo
       bounds_(bounds),
       received_(archive, journal::kReceivedPrefix) {
   CASBOOK_ASSERT(bounds.first.lsn() != 0 && bounds.first.lsn() <= bounds.last.lsn());
-  remove_received();
-}
-
-ArchiveMender::~ArchiveMender() {
-  writer_.reset();
-  remove_received();
-}
-
-// What cannot be removed is in the way of no reader.
-void ArchiveMender::remove_received() {
+  // An earlier attempt may have left files.
   if (const auto names = received_.list())
     for (const std::string& name : *names) (void)!received_.remove(name);
 }

@@ -22,7 +22,6 @@ class ArchiveMender {
  public:
   // `archive` and `book` must outlive this.
   ArchiveMender(journal::Storage& archive, const commit::Store& book, ArchiveBounds bounds);
-  ~ArchiveMender();
   ArchiveMender(const ArchiveMender&) = delete;
   ArchiveMender& operator=(const ArchiveMender&) = delete;
 
@@ -34,7 +33,6 @@ class ArchiveMender {
   Result<void> take_layout(std::span<const std::byte> message);
   Result<void> take_record(std::span<const uint64_t> record);
   Error describe_mismatch() const;
-  void remove_received();
 
   journal::Storage& archive_;
   const commit::Store& book_;

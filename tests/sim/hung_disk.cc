@@ -27,7 +27,10 @@ TEST_F(HungDisk, OfAllHostsCausesNoElection) {
   SimNode* const hung = leader();
   for (const auto& each : nodes_) each->disk_ns = kHungNs;
   pay(*hung, 1, 1);
-  EXPECT_FALSE(run_until([&] { return leader() != hung; }, 10));
+  const auto is_handing_over = [&] {
+    return leader() != hung || hung->replicator().rules().is_transferring();
+  };
+  EXPECT_FALSE(run_until(is_handing_over, 10));
   EXPECT_EQ(violation(), "");
 }
 

@@ -17,6 +17,7 @@
 #include "node/history_check.h"
 #include "node/leadership.h"
 #include "node/preferred_leader.h"
+#include "node/term_pace.h"
 #include "transport/peer_disks.h"
 
 namespace casbook::replicate {
@@ -106,6 +107,7 @@ class Node {
   bool are_members_current() const { return parts_.are_members_current(); }
   const transport::Transport& transport() const { return *parts_.transport; }
   bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
+  bool is_pacing_elections() const { return !term_pace_.allows_election(parts_.now_ns); }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }
   // Its owner calls sync() now and then, and at the end.
@@ -139,6 +141,7 @@ class Node {
   CallRelay relay_{parts_};
   PreferredLeader preferred_{parts_};
   DiskWatch disk_watch_;
+  TermPace term_pace_;
   int64_t current_ns_ = 0;
   std::vector<std::pair<uint64_t, Message>> inbox_;
   Counts counts_;

@@ -19,7 +19,8 @@ void set_trouble(bool is_raised, const Trouble& trouble) {
 }  // namespace
 
 NodeHealth::~NodeHealth() {
-  for (const char* name : {"disk_stalled", "not_a_member", "host_lagging", "node_lagging"})
+  for (const char* name :
+       {"disk_stalled", "elections_paced", "not_a_member", "host_lagging", "node_lagging"})
     clear_troubles(name);
 }
 
@@ -30,6 +31,11 @@ void NodeHealth::look(const replicate::Node& node, int64_t now_ns) {
               {.name = "disk_stalled",
                .text = "this host's disk has synced nothing for 5 seconds, although entries are "
                        "waiting. Check the journal's disk (df, dmesg, iostat)"});
+  set_trouble(node.is_pacing_elections(),
+              {.name = "elections_paced",
+               .severity = Severity::warn,
+               .text = "the cluster has held too many elections, so this host waits for up to a "
+                       "minute before it stands again. Look for restarts and packet loss"});
   look_at_membership(node);
   look_at_own_lag(node, now_ns);
   look_at_followers(node, now_ns);

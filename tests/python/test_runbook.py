@@ -91,6 +91,10 @@ class Runbook(Scene):
         group.run(payment("after-the-backup"))
         self.follow("Restore", places, BACKUP=backup)
         self.expect_paid(group, 2)
+        renumbered = self.folder / "renumbered"
+        self.follow("Running out of terms", {"each host": group, "the chosen host": group[-1:]}, BACKUP=renumbered)
+        self.follow("Restore", places, BACKUP=renumbered)
+        self.expect_paid(group, 3)
 
     def test_a_group_changes_its_hosts_and_loses_disks(self) -> None:
         def add(host: Host, to: list[Host]) -> None:

@@ -11,15 +11,9 @@ namespace casbook::log {
 
 namespace {
 
-enum IncarnationWord : uint32_t {
-  kIncarnationId,
-  kIncarnationAfter,
-  kIncarnationStart,  // wall clock in ms << 16 | last skipped term
-  kIncarnationWords,
-};
-constexpr uint32_t kSkippedTermBits = 16;
 static_assert(commit::units_of(kIncarnationWords) == 1 && kTermMax >> kSkippedTermBits == 0);
-// Each incarnation skips at least kTermStarts terms, so the terms run out before the table does.
+// Each incarnation skips at least kTermStarts terms, so only a book that was renumbered can fill
+// the table.
 static_assert(arena::kIncarnationCells * kTermStarts > kTermMax);
 
 uint64_t derive_first_incarnation(const commit::Store& store) {

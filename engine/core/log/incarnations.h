@@ -21,6 +21,14 @@
 
 namespace casbook::log {
 
+enum IncarnationWord : uint32_t {
+  kIncarnationId,
+  kIncarnationAfter,
+  kIncarnationStart,  // wall clock in ms << 16 | last skipped term
+  kIncarnationWords,
+};
+constexpr uint32_t kSkippedTermBits = 16;
+
 // The point at which a book left the history of its parent.
 struct Fork {
   Position after;  // the last commit that it took over

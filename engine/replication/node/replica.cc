@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "base/error.h"
+#include "journal/restore_terms.h"
 #include "journal/ring_records.h"
 #include "log/log_reader.h"
 #include "log/payment_commit.h"
@@ -220,9 +221,7 @@ Result<Position> Replica::promote(uint64_t term) {
                     "term " + std::to_string(term) + " cannot begin: the book is " +
                         (gate & 1 ? "open" : "closed") + " in term " + std::to_string(gate >> 1));
   if (store_.closed_code() == Code::quarantined) return Code::quarantined;
-  if (term > kTermMax)
-    return error_of(Code::book_full,
-                    "the book has used all of its terms. Move the accounts to a new book");
+  if (term > kTermMax) return journal::no_term_left();
   const uint64_t lsn = writer_.executor().open(term);
   if (lsn == 0 && gate_of(store_) != (term << 1 | 1))
     return error_of(Code::bad_argument, "term " + std::to_string(term) + " has already ended");

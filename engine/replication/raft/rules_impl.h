@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/probe.h"
+#include "journal/restore_terms.h"
 #include "raft/raft_entries.h"
 #include "raft/raft_messages.h"
 #include "raft/rules.h"
@@ -21,11 +22,7 @@ using base::bad_argument;  // no node that follows the rules says or asks for th
 inline Error contradiction(std::string what) {
   return {.code = Code::damaged, .detail = std::move(what)};
 }
-inline Error no_term_left() {
-  return {.code = Code::book_full,
-          .detail = "the book has used all of its " + std::to_string(kTermMax) +
-                    " terms, so no leader can be elected. Move the accounts to a new book"};
-}
+using journal::no_term_left;
 // Of a status of raft_shim.h that is not kRaftShimOk.
 Error error_of(int status);
 

@@ -28,8 +28,12 @@ class ArchiveFiller {
  public:
   // Without a `book`, only files that are copied whole keep their incarnation.
   ArchiveFiller(const Stored& from, journal::Storage& to, const commit::Store* book,
-                std::function<bool()> must_stop)
-      : from_(from), to_(to), book_(book), must_stop_(std::move(must_stop)) {}
+                std::function<bool()> must_stop, RewriteRecord rewrite = {})
+      : from_(from),
+        to_(to),
+        book_(book),
+        must_stop_(std::move(must_stop)),
+        rewrite_(std::move(rewrite)) {}
 
   Result<void> fill(uint64_t last_lsn) {
     const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
@@ -51,7 +55,7 @@ class ArchiveFiller {
   Result<void> write(const Stretch& stretch, Range range) const {
     constexpr uint64_t kRecordsBetweenLooks = 4096;
     const auto as_in_file = [file = stretch.file](Position last) -> uint64_t {
-      return file && file->last == last ? file->incarnation : 0;
+      return file && file->last.lsn() == last.lsn() ? file->incarnation : 0;
     };
     ArchiveWriter writer(to_, stretch.layout, book_ ? find_incarnations_in(*book_) : as_in_file);
     Result<void> added;
@@ -59,6 +63,7 @@ class ArchiveFiller {
     Selection wanted(range);
     auto read = from_.read(stretch, wanted, [&](std::span<const uint64_t> record) {
       const bool is_stopped = ++next % kRecordsBetweenLooks == 0 && must_stop_ && must_stop_();
+      if (rewrite_) record = rewrite_record(stretch, record);
       added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
       return static_cast<bool>(added);
     });
@@ -69,10 +74,21 @@ class ArchiveFiller {
     return writer.finish();
   }
 
+  std::span<const uint64_t> rewrite_record(const Stretch& stretch,
+                                           std::span<const uint64_t> words) const {
+    log::unpack(words, *unpacked_);
+    rewrite_(stretch.layout, *unpacked_);
+    log::encode(log::image_of(*unpacked_), *rewritten_);
+    return rewritten_->span();
+  }
+
   const Stored& from_;
   journal::Storage& to_;
   const commit::Store* const book_;
   const std::function<bool()> must_stop_;
+  const RewriteRecord rewrite_;
+  const std::unique_ptr<log::Record> unpacked_ = std::make_unique<log::Record>();
+  const std::unique_ptr<log::EncodedRecord> rewritten_ = std::make_unique<log::EncodedRecord>();
 };
 
 }  // namespace
@@ -129,7 +145,8 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
   return writer.finish();
 }
 
-Result<void> copy_history(const std::string& from, const std::string& to, Position last) {
+Result<void> copy_history(const std::string& from, const std::string& to, Position last,
+                          const RewriteRecord& rewrite) {
   const auto stored = Stored::open(from, last);
   if (!stored) return stored.error();
   const Stretch* const first = (*stored)->find(commit::kFirstLsn);
@@ -138,7 +155,7 @@ Result<void> copy_history(const std::string& from, const std::string& to, Positi
     return made;
   const auto archive = journal::DirectoryStorage::open(archive_path(to));
   if (!archive) return archive.error();
-  return ArchiveFiller(**stored, **archive, nullptr, {}).fill(last.lsn());
+  return ArchiveFiller(**stored, **archive, nullptr, {}, rewrite).fill(last.lsn());
 }
 
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last) {

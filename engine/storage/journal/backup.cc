@@ -133,12 +133,16 @@ bool is_unserved_restore(const Storage& backup, const CheckpointHeader& header) 
 
 }  // namespace
 
-Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
-  const auto present = to.list();
+Result<void> expect_empty(const Storage& storage) {
+  const auto present = storage.list();
   if (!present) return present.error();
-  if (!present->empty())
-    return error_in(to, Code::bad_argument,
-                    "expected an empty directory, but it contains " + present->front());
+  if (present->empty()) return {};
+  return error_in(storage, Code::bad_argument,
+                  "expected an empty directory, but it contains " + present->front());
+}
+
+Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
+  if (auto empty = expect_empty(to); !empty) return empty.error();
   const auto position = checkpoint_position(name);
   if (!position) return error_in(from, Code::bad_argument, name + " is not a checkpoint");
   auto file = from.open(name, Storage::Access::read);

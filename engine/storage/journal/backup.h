@@ -16,6 +16,8 @@ Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Sto
 Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string& name, Storage& to,
                                           uint64_t journal_id, const BookShape* shape = nullptr);
 
+// Refuses, with bad_argument, a directory that has any file.
+Result<void> expect_empty(const Storage& storage);
 // Refuses, with book_exists, a directory that holds a journal or a part of one.
 Result<void> expect_no_journal(const Storage& storage);
 

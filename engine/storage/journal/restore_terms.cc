@@ -29,12 +29,23 @@ BlockFile describe_note(const std::string& name) {
           .what = "list of restores"};
 }
 
+// A note is also that far ahead if it is from before a renumbering.
+bool is_out_of_reach(uint64_t noted, uint64_t last_skipped) {
+  return noted >= last_skipped + (kRestoresKeptApart - 1) * kTermStarts;
+}
+
 }  // namespace
 
 uint64_t last_term_to_skip(uint64_t term, uint64_t wanted) {
   CASBOOK_ASSERT(term <= kTermMax);
   const uint64_t rounds = (std::max(wanted, term + 1) - term + kTermStarts - 1) / kTermStarts;
   return std::max(term, std::min<uint64_t>(term + rounds * kTermStarts, kTermMax - 1));
+}
+
+Error no_term_left() {
+  return {.code = Code::book_full,
+          .detail = "the book has used all of its " + std::to_string(kTermMax) +
+                    " terms. Follow 'Running out of terms' in RUNBOOK.md"};
 }
 
 RestoreNote::RestoreNote(const std::string& journal_directory, const BookShape& book) {
@@ -53,13 +64,14 @@ uint64_t RestoreNote::read() const {
 
 uint64_t RestoreNote::skip_earlier_restores(uint64_t term, uint64_t last_skipped) const {
   const uint64_t noted = read();
-  if (noted == 0 || noted >= last_skipped + (kRestoresKeptApart - 1) * kTermStarts)
-    return last_skipped;
+  if (noted == 0 || is_out_of_reach(noted, last_skipped)) return last_skipped;
   return last_term_to_skip(term, std::max(last_skipped, noted + kTermStarts));
 }
 
 Result<void> RestoreNote::raise_to(uint64_t last_skipped) const {
-  return read() >= last_skipped ? Result<void>() : write(last_skipped);
+  const uint64_t noted = read();
+  if (noted >= last_skipped && !is_out_of_reach(noted, last_skipped)) return {};
+  return write(last_skipped);
 }
 
 Result<void> RestoreNote::write(uint64_t last_skipped) const {

@@ -15,6 +15,9 @@ namespace casbook::journal {
 // kTermStarts. The arena then keeps remembering where the parent's last terms began.
 uint64_t last_term_to_skip(uint64_t term, uint64_t wanted);
 
+// The refusal of anything that needs a term when none is left.
+Error no_term_left();
+
 // The file `.casbook-restores-ID` in the directory that contains the restored journal.
 class RestoreNote {
  public:
@@ -26,7 +29,7 @@ class RestoreNote {
   uint64_t skip_earlier_restores(uint64_t term, uint64_t last_skipped) const;
   // Syncs the note. Errors: those of the disk.
   Result<void> write(uint64_t last_skipped) const;
-  // Writes the note unless it has that term or a later one already.
+  // Writes the note unless it has that term already, or a later one that a restore would skip.
   Result<void> raise_to(uint64_t last_skipped) const;
 
  private:

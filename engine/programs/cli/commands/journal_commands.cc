@@ -333,6 +333,7 @@ void add_journal_commands(Menu& menu) {
       .add_option("--shm", arguments->shm, "Directory in which to build the book during the replay")
       ->type_name("DIR")
       ->default_str("/dev/shm");
+  add_renumber_command(menu, group);
 }
 
 }  // namespace casbook::cli

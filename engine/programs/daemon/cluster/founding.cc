@@ -12,6 +12,7 @@
 #include "journal/configuration_file.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
+#include "journal/restore_terms.h"
 #include "shared/event_log.h"
 
 namespace casbook::daemon {
@@ -48,9 +49,7 @@ Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster
   const raft::Configuration members = founders_of(cluster, founding.role_of_others);
   if (auto sound = raft::check(members); !sound) return sound;
   const uint64_t id = founding.state.journal_id, term = founding.entry_term();
-  if (founding.state.reserved_term + 1 >= kTermMax)
-    return base::error_of(Code::book_full,
-                          "the book has used up its terms. Continue in a new book");
+  if (founding.state.reserved_term + 1 >= kTermMax) return journal::no_term_left();
   const journal::KeptConfiguration kept{id, founding.end.index + 1, term, encode(members)};
   journal::WrittenAgain first{.entries = {{.index = kept.index,
                                            .first_lsn = founding.end.next_lsn,

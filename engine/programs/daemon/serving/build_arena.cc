@@ -10,6 +10,7 @@
 #include "daemon/serving/new_incarnation.h"
 #include "daemon/serving/next_file.h"
 #include "daemon/serving/spilling.h"
+#include "journal/restore_terms.h"
 #include "lease/leases.h"
 #include "log/durable.h"
 #include "node/announce.h"
@@ -211,8 +212,7 @@ Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
     if (!loaded) return loaded.error();
     base::fault_point(FaultPoint::recover_after_load);
     const uint64_t term = state.reserved_term + 1;
-    if (term >= kTermMax)
-      return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
+    if (term >= kTermMax) return journal::no_term_left();
     if (auto promised = promise_term(storage, state, term + 1); !promised) return promised;  // N1
     const commit::Store store(mapping);
     log::set_journal(store, {state.journal_id, state.reserved_term});

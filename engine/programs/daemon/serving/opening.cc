@@ -15,6 +15,7 @@
 #include "daemon/serving/older_copy.h"
 #include "history/archive.h"
 #include "journal/installation.h"
+#include "journal/restore_terms.h"
 #include "journal/segment_records.h"
 #include "log/check.h"
 #include "log/durable.h"
@@ -391,8 +392,7 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened) {
   };
   const uint64_t epoch = opened.arena->term();
   const uint64_t term = is_shut() ? epoch + 1 : epoch;
-  if (term >= kTermMax)
-    return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
+  if (term >= kTermMax) return journal::no_term_left();
   if (auto promised = promise_term(storage, opened.state, term + 1); !promised) return promised;
   log::set_journal(store, {opened.state.journal_id, opened.state.reserved_term});
   if (is_shut() && term > epoch) commit::Executor(store).open(term);

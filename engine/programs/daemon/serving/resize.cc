@@ -16,6 +16,7 @@
 #include "journal/appender.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
+#include "journal/restore_terms.h"
 #include "journal/segment_records.h"
 #include "log/durable.h"
 #include "log/follower.h"
@@ -43,8 +44,7 @@ class Resize {
         service_(service) {}
 
   Result<void> run(journal::Storage* storage) {
-    if ((gate() >> 1) + 1 >= kTermMax)
-      return error_of(Code::book_full, "the book has used up its terms. Continue in a new book");
+    if ((gate() >> 1) + 1 >= kTermMax) return journal::no_term_left();
     const Subscribers which = service_ ? Subscribers::absent : Subscribers::all;
     if (auto read = expect_subscribers_caught_up(old_, which); !read) return read;
     if (!log::is_journaled(old_)) return resize_in_memory(storage);

@@ -1,0 +1,89 @@
+#include "daemon/serving/renumbering.h"
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "book/accounts/slot_table.h"
+#include "book/spill/spill_state.h"
+#include "daemon/serving/next_file.h"
+#include "daemon/serving/point_in_time.h"
+#include "log/durable.h"
+#include "renumber/cells.h"
+#include "renumber/files.h"
+#include "renumber/positions.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// Without its daemon, the book of a single host goes on accepting payments unless it was closed.
+Result<void> expect_journal_complete(const ArenaSource& source, Position last) {
+  const auto book = Book::attach(source.request.name, source.request.directory);
+  if (!book) return book.error().code == Code::book_missing ? Result<void>() : book.error();
+  const BookStatus status = book->status();
+  const uint64_t journal_id = log::journal_of(BookAccess::core_of(*book)->store).id;
+  if (journal_id != source.journal_id || status.cluster.clustered) return {};
+  if (!status.open && status.position <= last) return {};
+  return base::bad_argument(
+      "the book in " + source.request.directory +
+      " may have payments that are not in the journal. Start its daemon, and stop it normally");
+}
+
+Result<void> expect_renumberable(const commit::Store& store, const journal::Replayed& loaded) {
+  if (loaded.has_met_resize)
+    return base::bad_argument(
+        "this journal has no checkpoint from after its last resize. Use another host's journal");
+  if (loaded.last.value == 0) return base::bad_argument("the journal has no records");
+  if (book::SlotTable(store).head().is_member())
+    return base::bad_argument(
+        "a group of a sharded deployment cannot be renumbered. Move its slots to a new group");
+  return {};
+}
+
+Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& source,
+                              const commit::Store& store, const journal::Replayed& loaded,
+                              journal::Storage& to) {
+  const auto history = past::Stored::open(from.describe(), loaded.last);
+  if (!history) return history.error();
+  if (auto own = (*history)->expect_history_of(store, loaded.last); !own) return own;
+  const uint64_t spilled = book::read_spill_state(store, book::Tables(store)).spilled;
+  if (auto done = renumber::renumber_cells(store, **history); !done) return done;
+  if (auto done = renumber::renumber_id_runs(from.describe(), to.describe(), spilled); !done)
+    return done;
+  if (auto done = renumber::renumber_history(from.describe(), to.describe(), loaded.last); !done)
+    return done;
+  for (base::AtomicU64& start : store.control().term_starts) start.initialise(0);
+  store.control().term_starts[renumber::kRenumberedTerm].initialise(commit::kFirstPosition.value);
+  journal::BookShape shape = source.header.shape;
+  shape.mark_restored(0, 0);
+  return checkpoint_next_file(store, to, {.journal_id = source.journal_id, .shape = shape},
+                              {renumber::renumbered(loaded.last.value)}, loaded.end.index);
+}
+
+}  // namespace
+
+Result<Renumbered> renumber_terms(const journal::Storage& from, journal::Storage& to,
+                                  const std::string& shm_directory) {
+  if (auto empty = journal::expect_empty(to); !empty) return empty.error();
+  const auto starts = list_starts(from);
+  if (!starts) return starts.error();
+  const journal::CheckpointHeader& start = starts->front();
+  const auto wanted = plan_scratch_book(start.shape, shm_directory);
+  if (!wanted) return wanted.error();
+  auto source = find_source(from, start.journal_id, *wanted);
+  if (!source) return source.error();
+  if (source->checkpoint.empty()) source->header.shape = start.shape;
+  Position last;
+  const auto renumber_book = [&](arena::Mapping& mapping) -> Result<void> {
+    const auto loaded = load_arena(from, *source, mapping);
+    if (!loaded) return loaded.error();
+    last = loaded->last;
+    const commit::Store store(mapping);
+    if (auto fit = expect_renumberable(store, *loaded); !fit) return fit;
+    if (auto complete = expect_journal_complete(*source, last); !complete) return complete;
+    return write_renumbered(from, *source, store, *loaded, to);
+  };
+  if (auto done = arena::create_unnamed(source->request, renumber_book); !done) return done.error();
+  return Renumbered{last, {renumber::renumbered(last.value)}};
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,51 @@
+"""A host whose table of payment IDs is so small that they soon move to disk, and payments for it."""
+import time
+import uuid
+
+from scene import Host, until
+
+import casbook
+from casbook import Payment
+
+TABLE = 1000
+
+
+class SmallHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": TABLE, "window": "forever"}
+
+    def __init__(self, scene, node=0, archive=True):
+        super().__init__(scene, node)
+        self.configure_table("journal", archive=archive)
+        self.runs = self.journal / "ids"
+
+    def reboot(self):
+        self.daemon.end()
+        self.clear_shm()
+        return self.start()
+
+    def list_runs(self):
+        return sorted(self.runs.glob("*.ids"))
+
+    def await_trouble(self, name, is_raised=True):
+        until(lambda: (f'name="{name}"' in self.get("/metrics")) == is_raised, self.daemon.said)
+
+
+def name_id(n):
+    """Takes turns between a running number, a random UUID, and texts of one and two entries."""
+    return [str(n), str(uuid.uuid5(uuid.NAMESPACE_OID, str(n))), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
+
+
+def sale(n, amount=1):
+    return Payment(name_id(n)).debit("bank", amount).credit("alice", amount)
+
+
+def patiently(call):
+    def attempt():
+        try:
+            return [call()]
+        except casbook.Error as error:
+            if error.code not in ("backpressure", "not_leader", "level_unavailable"):
+                raise
+            time.sleep(0.002)
+
+    return (attempt() or until(attempt))[0]

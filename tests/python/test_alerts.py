@@ -7,6 +7,7 @@ from pathlib import Path
 from recorded_metrics import RULES, Recording, read_metric
 from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Process, Scene, main, need, open_accounts,
                    pay_from_flipped_balance, payment, run, until)
+from terms import skip_to_term
 
 from casbook import Book, Level, Payment, Refused
 
@@ -53,6 +54,15 @@ class SingleHost(AlertScene):
         host.daemon.end()
         recording.record(2)
         recording.expect_alert("CasbookDown", instance=host.address)
+
+    def test_terms_that_run_low(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        skip_to_term(host, 24575)
+        host.start().daemon.await_words("terms_low")
+        recording.record()
+        self.assertEqual(read_metric(host, "casbook_terms_left"), 8191)
+        recording.expect_alert("CasbookTermsLow", book="till")
 
     def test_a_stuck_subscriber(self):
         host = self.served_host()

@@ -81,7 +81,7 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookWarning
-        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling"} == 1
+        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|terms_low"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -136,6 +136,14 @@ groups:
           summary: "Book {{ $labels.book }}{{ with $labels.group_id }} (group {{ . }}){{ end }} keeps changing its leader or restarting"
           action: "Check the daemons' logs for restarts, and look for packet loss and overloaded hosts. If the hosts are only slow, raise cluster.election_timeout."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
+
+      - alert: CasbookTermsLow
+        expr: casbook_terms_left < 8192
+        labels: {severity: warning}
+        annotations:
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} has {{ $value }} terms left"
+          action: "Each restart and election uses a term, and the book stops when none is left. Stop any loop that uses them, and plan a renumbering."
+          runbook: /usr/share/casbook/RUNBOOK.md#running-out-of-terms
 
       - alert: CasbookSlowDisk
         expr: histogram_quantile(0.99, rate(casbook_journal_sync_seconds_bucket[5m])) > 0.25

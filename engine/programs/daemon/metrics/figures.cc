@@ -186,6 +186,8 @@ void add_id_runs(Figures& figures, const api::Core& core) {
 void add_positions(Figures& figures, const BookActivity& activity) {
   const uint64_t committed = activity.position.lsn(), durable = activity.durable.lsn();
   figures.add("term", "Term of the last commit", activity.position.term());
+  figures.add("terms_left", "Terms that the book can still use",
+              kTermMax - activity.position.term());
   figures.add("committed_lsn", "Log sequence number (LSN) of the last commit", committed);
   figures.add("durable_lsn", "LSN up to which all commits are durable", durable);
   figures.add("durable_lag_records", "Records that are committed but not durable yet",

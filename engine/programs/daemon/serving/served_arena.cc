@@ -71,6 +71,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   clock_watch_.look(*core(), may_commit && store().is_leading());
   if (spilling_) spilling_->look(may_commit && store().is_leading());
   window_watch_.look(store(), base::monotonic_ns());
+  term_watch_.look(term());
 }
 
 void ServedArena::keep_segments(uint64_t segments_begun, uint64_t log_base,

@@ -15,6 +15,7 @@
 #include "daemon/serving/indexing.h"
 #include "daemon/serving/scrub.h"
 #include "daemon/serving/spilling.h"
+#include "daemon/serving/term_watch.h"
 #include "daemon/serving/window_watch.h"
 #include "log/follower.h"
 
@@ -87,6 +88,7 @@ class ServedArena {
   journal::BookShape shape_{};
   ClockWatch clock_watch_;
   WindowWatch window_watch_;
+  TermWatch term_watch_;
   std::unique_ptr<Spilling> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
   std::mutex releasing_;

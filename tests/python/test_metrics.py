@@ -1,5 +1,6 @@
 """Who may read the page and the values of leases, and the metrics of gateways and clusters."""
 import http.client
+import os
 import signal
 import socket
 
@@ -128,6 +129,19 @@ class Gateways(Scene):
         second.stop()
         host.start_gateway("--listen", f"{host.address}:0").stop()
         self.assertLessEqual(len(list(host.shm.glob(".casbook-gateway-*"))), 1, "only a killed one leaves its file")
+
+    def test_destroy_removes_the_file_of_a_killed_gateway_only(self):
+        host = self.served_host()
+        killed, running = (host.start_gateway("--listen", f"{host.address}:0", "--socket", "none") for _ in range(2))
+        killed.end(signal.SIGKILL)
+        host.daemon.stop()
+        kept = (host.shm / ".casbook-gateway-1.till").open()
+        self.addCleanup(kept.close)
+        host.run("destroy till")
+        self.assertEqual([file.name for file in host.shm.glob(".casbook-gateway-*")], [".casbook-gateway-1.till"])
+        self.assertEqual(os.fstat(kept.fileno()).st_nlink, 1)
+        running.stop()
+        self.assertEqual(list(host.shm.glob(".casbook-gateway-*")), [])
 
     def test_durable_payments_count_as_waits_and_other_requests_do_not(self):
         host = self.served_host()

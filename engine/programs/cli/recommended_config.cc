@@ -64,6 +64,8 @@ archive = true             # keeps all records, compressed, for statements and l
   if (!plan.nodes.empty()) format_cluster(plan, out);
   out << R"(
 # Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
+# To open the page under another name than this host's, list that name in "hosts".
+# To see the values of leases after a login, name a file in "password_file".
 [metrics]
 address = "127.0.0.1:)"
       << plan.metrics_port << R"("

@@ -8,6 +8,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
+#include "daemon/metrics/gateway_status.h"
 
 namespace casbook::cli {
 
@@ -116,8 +117,10 @@ ExitCode destroy(const DestroyArguments& arguments, const Common& common) {
     print_error("nothing was destroyed");
     return ExitCode::refused;
   }
-  if (auto destroyed = Book::destroy(book, common.directory); !destroyed)
-    return refuse(common, destroyed.error());
+  const auto destroyed = Book::destroy(book, common.directory);
+  if (destroyed || destroyed.error().code == Code::book_missing)
+    daemon::remove_stale_gateway_statuses(common.directory, book);
+  if (!destroyed) return refuse(common, destroyed.error());
   print_object({{"destroyed", book}}, common.json);
   return ExitCode::done;
 }

@@ -27,6 +27,11 @@ arena::OsFile open_status_file(const std::string& path) {
       open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
 }
 
+void remove_status_if_stale(const std::string& path) {
+  const arena::OsFile file = open_status_file(path);
+  if (file.is_open() && arena::is_byte_free(file, 0)) unlink(path.c_str());
+}
+
 // Any user can create a file in /dev/shm.
 bool is_trusted_status(const arena::OsFile& file, const std::string& book_path) {
   struct stat status {};
@@ -100,8 +105,7 @@ bool GatewayStatusFile::has_name() const {
 bool GatewayStatusFile::try_create() {
   for (uint32_t number = 0; number < kStatusFilesMax; ++number) {
     path_ = make_status_path(directory_, book_, number);
-    const arena::OsFile existing = open_status_file(path_);
-    if (existing.is_open() && arena::is_byte_free(existing, 0)) unlink(path_.c_str());
+    remove_status_if_stale(path_);
     file_ = arena::OsFile(open(path_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (file_.is_open() && arena::try_lock_byte(file_, 0)) return true;
   }
@@ -131,6 +135,12 @@ std::vector<GatewayStatus> read_gateway_statuses(const std::string& directory,
     gateways.push_back(std::move(*status));
   }
   return gateways;
+}
+
+void remove_stale_gateway_statuses(const std::string& directory, const std::string& book) {
+  if (!arena::book_path(directory, book)) return;
+  for (uint32_t number = 0; number < kStatusFilesMax; ++number)
+    remove_status_if_stale(make_status_path(directory, book, number));
 }
 
 }  // namespace casbook::daemon

@@ -55,4 +55,7 @@ struct GatewayStatus {
 std::vector<GatewayStatus> read_gateway_statuses(const std::string& directory,
                                                  const std::string& book);
 
+// Removes the files that killed gateways have left. A running gateway removes its own when it ends.
+void remove_stale_gateway_statuses(const std::string& directory, const std::string& book);
+
 }  // namespace casbook::daemon

@@ -5,8 +5,8 @@ import re
 from pathlib import Path
 
 from recorded_metrics import RULES, Recording, read_metric
-from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Process, Scene, main, need, open_accounts,
-                   pay_from_flipped_balance, payment, run, until)
+from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Process, Scene, flip_bit, issue_certificate, main, need,
+                   open_accounts, pay_from_flipped_balance, payment, run, until)
 from terms import skip_to_term
 
 from casbook import Book, Level, Payment, Refused
@@ -108,6 +108,17 @@ class SingleHost(AlertScene):
         host.start().daemon.await_words("clock_disagrees")
         recording.record(6)
         recording.expect_alert("CasbookClockWrong", instance=host.address)
+
+    def test_a_certificate_near_its_end(self):
+        host = self.served_host()
+        gateway = host.start_gateway("--listen", host.gateway_endpoint, *issue_certificate(host, 1, 89))
+        recording = Recording(self, host)
+        recording.record(when=lambda: recording.read("casbook_gateway_certificate_left_seconds"))
+        gateway.stop()
+        gateway = host.start_gateway("--listen", host.gateway_endpoint, *issue_certificate(host, 87, 3))
+        recording.record(6, when=lambda: recording.read('casbook_trouble{name="certificate_expiring"'))
+        recording.expect_alert("CasbookCertificateExpiring", gateway=gateway.endpoint)
+        recording.expect_nothing('ALERTS{name="certificate_expiring"}')
 
     def test_a_full_disk(self):
         if self.ran_in_namespaces():

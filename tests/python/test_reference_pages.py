@@ -3,7 +3,7 @@ import itertools
 import re
 
 from manual import read_rows
-from scene import LOGIN, ROOT, Host, Scene, main, open_accounts, payment, until
+from scene import LOGIN, ROOT, Host, Scene, issue_certificate, main, open_accounts, payment, until
 
 from casbook import Book, Level, Payment, retrying
 
@@ -166,7 +166,7 @@ class Metrics(Scene):
         host = Host(self)
         host.require_password()
         open_accounts(host.start())
-        host.start_gateway("--listen", host.gateway_endpoint)
+        host.start_gateway("--listen", host.gateway_endpoint, *issue_certificate(host, 1, 90))
         host.run(payment("first"))
         host.run("checkpoint till")
         host.run("lease acquire till job --ttl 1h")

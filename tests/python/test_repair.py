@@ -272,6 +272,21 @@ class Members(Damage):
         group.run(f"cluster remove till {removed.node}")
         self.await_health(removed, "not_a_member")
 
+    def test_a_forced_removal_is_made_without_a_living_majority(self):
+        group = self.serve_cluster()
+        dead = group.follower()
+        dead.daemon.end()
+        until(lambda: "node_silent" in group.leader().run("health till", None).stdout)
+        leader, removed = group.leader(), group.follower()
+        self.assertIn("outcome_unknown", leader.run(f"cluster remove till {removed.node} --force", 4).stderr)
+        self.assertNotEqual(leader.run(payment("none", "--durable --timeout 1s"), None).returncode, 0)
+        removed.daemon.end()  # or it could be elected, and overwrite the uncommitted change
+        dead.start()
+        remaining = Group([leader, dead])
+        self.pay(remaining)
+        self.await_all_paid(*remaining)
+        self.assertNotIn(removed.address, leader.daemon.expect("event=members (.*)", 2))
+
     def test_a_host_that_cannot_apply_the_log_reports_its_lag(self):
         group = self.serve_cluster()
         slow = group.follower()

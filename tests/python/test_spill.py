@@ -182,6 +182,19 @@ class Spill(Scene):
         host.daemon.await_words("event=ids_repaired")
         host.run("health till")
 
+    def test_the_scrub_finds_a_damaged_run_that_no_payment_reads(self):
+        host = SmallHost(self)
+        host.configure_table("scrub", every="200ms")
+        open_accounts(host.start())
+        self.pay_more(host)
+        host.daemon.stop()
+        # A merge or the start of the daemon would find the damage too, so both have to be over.
+        host.start().daemon.expect("event=scrubbed", 5)
+        flip_byte(host.list_runs()[0], 5000)
+        host.daemon.await_words("event=ids_repaired")
+        host.run(f"journal verify {host.journal}")
+        self.expect_all_remembered(host)
+
     def test_without_the_history_payments_are_refused_until_the_run_is_back(self):
         host = self.serve(archive=False)
         self.pay_more(host)

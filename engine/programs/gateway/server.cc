@@ -13,6 +13,7 @@
 #include "gateway/connection.h"
 #include "gateway/listener.h"
 #include "gateway/peers/peer_threads.h"
+#include "gateway/protocol/certificate_dates.h"
 #include "shared/event_log.h"
 #include "shared/listen_address.h"
 #include "shared/service_manager.h"
@@ -35,6 +36,15 @@ size_t make_room_for_clients(size_t wanted) {
   limit.rlim_cur = std::clamp<rlim_t>(wanted + kOwnDescriptors, limit.rlim_cur, limit.rlim_max);
   setrlimit(RLIMIT_NOFILE, &limit);
   return std::min<size_t>(wanted, limit.rlim_cur - std::min(kOwnDescriptors, limit.rlim_cur / 2));
+}
+
+// Returns the fields of the status file from which the daemon learns when the certificate expires.
+std::string describe_certificate(const TlsContext& tls) {
+  if (!tls) return {};
+  const CertificateDates dates = find_first_to_expire(tls.get());
+  return std::string(daemon::kCertificateEndField) + ":" + std::to_string(dates.end_s) + "\n" +
+         daemon::kCertificateLifetimeField + ":" + std::to_string(dates.end_s - dates.begin_s) +
+         "\n";
 }
 
 class GatewayServer {
@@ -289,7 +299,7 @@ void GatewayServer::tick() {
 // The daemon turns the fields of INFO into metrics.
 void GatewayServer::publish_status() {
   const std::string name = config().listen.empty() ? config().socket : first_address_.text();
-  status_file_.write(name, describe_server(service_));
+  status_file_.write(name, describe_server(service_) + describe_certificate(tls_));
 }
 
 void GatewayServer::handle_signal(int number) {

@@ -81,7 +81,7 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookWarning
-        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|terms_low"} == 1
+        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|terms_low|certificate_expiring|divergence_evidence"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -144,6 +144,17 @@ groups:
           summary: "Book {{ $labels.book }} on {{ $labels.instance }} has {{ $value }} terms left"
           action: "Each restart and election uses a term, and the book stops when none is left. Stop any loop that uses them, and plan a renumbering."
           runbook: /usr/share/casbook/RUNBOOK.md#running-out-of-terms
+
+      - alert: CasbookCertificateExpiring
+        expr: |
+          casbook_gateway_certificate_left_seconds and on (job, instance, book, gateway)
+          label_replace(casbook_trouble{name="certificate_expiring"}, "gateway", "$1", "subject", "(.*)")
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of the gateway at {{ $labels.gateway }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          action: "Replace the files that gateway.tls_certificate and gateway.tls_key name, and send SIGHUP to the gateway."
+          runbook: /usr/share/casbook/RUNBOOK.md#an-expiring-certificate
 
       - alert: CasbookSlowDisk
         expr: histogram_quantile(0.99, rate(casbook_journal_sync_seconds_bucket[5m])) > 0.25

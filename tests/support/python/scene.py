@@ -3,6 +3,7 @@ import os
 import shutil
 import signal
 import sys
+import time
 import unittest
 import urllib.request
 from pathlib import Path
@@ -65,6 +66,20 @@ class Host(harness.host.Host):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(urllib.request.Request(self.url + path, headers=headers or {}), timeout=PATIENCE) as answer:
             return str(answer.read().decode())
+
+
+def issue_certificate(host: Host, days_past: float, days_left: float) -> list[object]:
+    """Writes the host's self-signed certificate, and returns the options with which a gateway presents it."""
+    dates = [time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400))
+             for days in (-days_past, days_left)]
+    (host.folder / "issued").write_text("")
+    (host.folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=issued\nserial=serial\npolicy=names\n"
+                                        "default_md=default\n[names]\ncommonName=supplied\n")
+    for line in ("req -new -newkey ed25519 -nodes -subj /CN=localhost -keyout tls.key -out tls.csr",
+                 "ca -batch -config ca.cnf -selfsign -keyfile tls.key -in tls.csr -outdir . -out tls.pem -notext "
+                 f"-create_serial -startdate {dates[0]} -enddate {dates[1]}"):
+        run(need("openssl"), *line.split(), cwd=host.folder)
+    return ["--tls-certificate", host.folder / "tls.pem", "--tls-key", host.folder / "tls.key"]
 
 
 def open_accounts(place: Host | Group) -> None:

@@ -14,6 +14,7 @@
 #include "book/accounts/slot_table.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_view.h"
+#include "daemon/metrics/certificate_watch.h"
 #include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
 
@@ -301,6 +302,11 @@ void add_gateways(Figures& figures, const std::vector<GatewayStatus>& gateways) 
   for (const GatewayMetric& metric : kGatewayMetrics)
     for (const GatewayStatus& gateway : gateways)
       figures.add(metric.name, metric.help, gateway.get(metric.field), {{"gateway", gateway.name}});
+  for (const GatewayStatus& gateway : gateways)
+    if (const auto seconds_left = count_certificate_seconds_left(gateway))
+      figures.add("gateway_certificate_left_seconds",
+                  "Time until the TLS certificate of a gateway expires", *seconds_left,
+                  {{"gateway", gateway.name}});
 }
 
 }  // namespace

@@ -21,6 +21,10 @@ namespace casbook::daemon {
 
 constexpr uint32_t kStatusFilesMax = 16;  // for one book; further gateways are not shown
 
+// A gateway with TLS adds these fields, of the certificate of its chain that expires first.
+constexpr const char* kCertificateEndField = "certificate_end_s";  // since 1970
+constexpr const char* kCertificateLifetimeField = "certificate_lifetime_s";
+
 // Not thread-safe.
 class GatewayStatusFile {
  public:

@@ -131,6 +131,7 @@ void Reporter::run() {
   while (server_.serve_until(base::monotonic_ns() + kReportEveryNs, stop_)) {
     listen();
     watch_book();
+    certificates_.look(read_gateway_statuses(directory_, book_));
     each_second_();
     PublishedTroubles::refresh();
   }

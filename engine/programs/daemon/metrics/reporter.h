@@ -6,6 +6,7 @@
 #include <memory>
 #include <thread>
 
+#include "daemon/metrics/certificate_watch.h"
 #include "daemon/metrics/page_access.h"
 #include "daemon/metrics/page_history.h"
 #include "daemon/metrics/page_server.h"
@@ -44,6 +45,7 @@ class Reporter {
   const PublishedTroubles troubles_;
   const std::unique_ptr<Scrapes> scrapes_;
   const PageAccess access_;
+  CertificateWatch certificates_;
   PageHistory history_;
   PageServer server_;
   uint16_t port_ = 0;

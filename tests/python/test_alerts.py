@@ -236,5 +236,16 @@ class Cluster(AlertScene):
         recording.record(when=lambda: recording.read("casbook_cluster_diverged"))
         recording.expect_alert("CasbookDiverged", book="till")
 
+    def test_a_flipped_bit_that_is_repaired_between_two_scrapes(self):
+        group = self.served_group(cluster_keys="rebuild_diverged = true")
+        group.run(LARGE_PAYMENT)
+        recording = self.record_sound(*group)
+        victim = group.follower()
+        flip_bit(victim, "balance till alice")
+        victim.daemon.await_words("event=quarantine_ended")
+        recording.record()
+        self.assertEqual(recording.read("casbook_cluster_diverged"), 0)
+        recording.expect_alert("CasbookDiverged", instance=victim.address)
+
 
 main()

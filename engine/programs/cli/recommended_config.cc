@@ -43,6 +43,7 @@ id = )"
     out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
   out << "]\nkey_file = " << toml_string(plan.files + ".key") << R"(
 forward = true             # every host takes payments and leases, which the leader carries out
+rebuild_diverged = true    # a host whose memory went wrong saves the evidence and rebuilds its book
 mode = "unicast"           # works on every network, while "multicast" sends each entry only once
 )";
 }

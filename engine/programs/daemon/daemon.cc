@@ -29,8 +29,11 @@ Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, 
   auto ground = find_ground(config, storage);
   if (!ground) return ground.error();
   grown.core.reset();
-  return ClusterNode(config, storage, std::move(*ground), std::move(*network), keys)
-      .serve(stop, legacy.table_growth);
+  ground->has_sound_copy = legacy.has_sound_copy && ground->is_quarantined;
+  ClusterNode node(config, storage, std::move(*ground), std::move(*network), keys);
+  const auto left = node.serve(stop, legacy.table_growth);
+  legacy.has_sound_copy = node.has_installed_sound_copy();
+  return left;
 }
 
 // `keys` outlive a life: the file may be wrong by now.

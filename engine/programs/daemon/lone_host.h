@@ -29,6 +29,7 @@ struct Legacy {
   TableGrowth table_growth;
   Grown grown{};
   ResizedFile resized{};
+  bool has_sound_copy = false;  // as in Ground
 };
 
 // Opens the book and serves it until told to stop or to grow into a cluster, until it is resized,

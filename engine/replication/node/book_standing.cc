@@ -55,6 +55,13 @@ void BookStanding::enter_quarantine(Quarantine quarantine) {
   if (standing_ == Standing::following) standing_ = Standing::quarantined;
 }
 
+void BookStanding::leave_quarantine(uint64_t applied) {
+  CASBOOK_ASSERT(standing_ == Standing::quarantined);
+  quarantine_.reset();
+  standing_ = Standing::sealed;
+  follow_from(applied);
+}
+
 void BookStanding::publish_reached(uint64_t quorum_index) {
   if (standing_ == Standing::sealed) return;
   if (standing_ == Standing::quarantined) return log_.used(consensus_.settled_index());

@@ -6,8 +6,8 @@
 //       |                                              deposed: SEAL(term), at once   |
 //       +------- a new arena, up to what is committed ------------ sealed <-----------+
 //
-//   following, leading --found to be another book, or by hand--> quarantined, for good: the node
-//   votes and keeps the log; one that leads hands over first
+//   following, leading --found to be another book, or by hand--> quarantined: the node votes and
+//   keeps the log; one that leads hands over first. It follows again only with a new arena.
 #pragma once
 
 #include "node/hosted_book.h"
@@ -72,6 +72,8 @@ class BookStanding {
   void step_down();
   // Leaves a book alone that is being rebuilt, or promoted without an error.
   void enter_quarantine(Quarantine quarantine);
+  // As follow_from(), for a new arena that has replaced a quarantined one.
+  void leave_quarantine(uint64_t applied);
 
   void publish_reached(uint64_t quorum_index);
   void publish_leader(const std::optional<Server>& leader);

@@ -91,6 +91,7 @@ DigestJudge::Judgement DigestJudge::answered(uint64_t from, const DigestAnswer& 
                             .last = answer.sums.plain};
     return judgement;
   }
+  unfit_.erase(from);  // it may have rebuilt its book
   sent->answers[from] = answer;
   for (const auto& [node, claim] : sent->answers) {
     if (claim.differing == DigestAnswer::kNothing) continue;

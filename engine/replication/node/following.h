@@ -34,6 +34,8 @@ class Following {
   bool is_comparison_due() const { return check_.is_due(node_.standing.applied_index()); }
   Task next_comparison();
   void send_comparison(const Comparison& comparison);
+  // Keeps a late verdict about the former book from quarantining its replacement.
+  void forget_digests() { check_ = {}; }
 
  private:
   void acknowledge(const AppendEntries& append);

@@ -338,6 +338,13 @@ Result<void> Node::quarantine(int64_t now_ns) {
   return settle();
 }
 
+Result<void> Node::end_quarantine(int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  parts_.standing.leave_quarantine(parts_.log.applied_index(parts_.book.end_lsn()));
+  if (following_) following_->forget_digests();
+  return settle();
+}
+
 // --- members ---
 
 // Names the members of the last configuration and, until it is committed, of the one before; a node

@@ -66,6 +66,8 @@ class Node {
   Result<void> finish(const Task& task, const Result<void>& done, int64_t now_ns);
   // Notes that the book was found quarantined.
   Result<void> quarantine(int64_t now_ns);
+  // Notes that the quarantined book was replaced by one that has only committed records.
+  Result<void> end_quarantine(int64_t now_ns);
 
   // Forwarding (node_calls.cc). The first three are for the callers of this host.
   Result<void> submit_calls(uint32_t caller, base::Bytes& frames, int64_t now_ns);

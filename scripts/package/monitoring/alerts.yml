@@ -39,11 +39,14 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#loss-of-a-majority
 
       - alert: CasbookDiverged
-        expr: casbook_cluster_diverged == 1
+        # A host that rebuilds by itself may have finished before the next scrape.
+        expr: |
+          casbook_cluster_diverged == 1
+          or max without (name, subject, severity, text) (casbook_trouble{name="divergence_evidence"})
         labels: {severity: critical}
         annotations:
-          summary: "Book {{ $labels.book }} on {{ $labels.instance }} differs from the rest of the cluster"
-          action: "Keep the host's journal and test its memory. Rebuild the book as described under 'A diverged book' in the runbook. If only this host diverges again, treat its disk as lost."
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} has diverged from the rest of the cluster"
+          action: "Keep the host's journal and test its memory. Unless the host has rebuilt the book by itself, rebuild it as described under 'A diverged book' in the runbook. If only this host diverges again, treat its disk as lost."
           runbook: /usr/share/casbook/RUNBOOK.md#a-diverged-book
 
       - alert: CasbookDiskFull

@@ -152,10 +152,11 @@ class Scene(unittest.TestCase):
         open_accounts(host := Host(self).start())
         return host
 
-    def served_group(self, backup: Path | None = None) -> Group:
+    def served_group(self, backup: Path | None = None, cluster_keys: str = "") -> Group:
         group = Group(Host(self, node) for node in (1, 2, 3))
         group.configure()
         for host in group:
+            host.configure(cluster_keys)
             if backup:
                 host.run(f"restore {backup} --dir {host.journal}")
             host.start()

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "daemon/cluster/divergence_evidence.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/host_settings.h"
 #include "daemon/cluster/member_commands.h"
@@ -24,6 +25,7 @@ namespace {
 
 constexpr long kTickNs = 20'000'000;
 constexpr uint64_t kTicksBetweenRoomLooks = 250;
+constexpr uint64_t kTicksBetweenEvidenceLooks = 50;
 // Followers apply what is on disk: readers there would wait for so long.
 constexpr std::chrono::milliseconds kWriteDelayMax{10};
 constexpr std::chrono::seconds kCloseAtMost{3};
@@ -183,6 +185,7 @@ Result<Left> ClusterNode::serve(const StopSignal& stop, TableGrowth& table_growt
     if (has_heard_successor()) return give_up(mark_superseded(storage_));
     look_after();
     grow_tables_if_due(table_growth);
+    if (needs_sound_copy_.load_relaxed() != 0) return replace_diverged_journal(stop);
     if (catch_up_->is_ready()) return install_copy();
     if (must_restart_.load_relaxed() == 0 && !arena_->has_lost_file()) continue;
     const auto closed = hand_over();
@@ -205,6 +208,7 @@ void ClusterNode::look_after() {
                                         static_cast<uint64_t>(arena::ReplicaRole::sealed);
   if (is_settled && room_looks_++ % kTicksBetweenRoomLooks == 0)
     report_room_for_second(served->mapping(), config_.create.directory);
+  if (evidence_looks_++ % kTicksBetweenEvidenceLooks == 0) report_evidence(storage_);
   peer_names_.resolve(base::monotonic_ns());
   published_members_.publish(base::monotonic_ns());
   if (served && callers_) free_dead_holders(*served->core());
@@ -217,7 +221,9 @@ void ClusterNode::look_after() {
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
   health_.look(*node_, base::monotonic_ns());
-  if (!node_->book().quarantine() && served && served->is_quarantined())
+  // The worker may have replaced a quarantined book before this turn began.
+  if (!node_->book().quarantine() && served && served->is_quarantined() &&
+      served == arena_->served())
     settle(node_->quarantine(base::monotonic_ns()));
   if (served) settle(compact(served->superfluous_index()));
   if (served)

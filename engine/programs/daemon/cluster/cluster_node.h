@@ -53,6 +53,8 @@ class ClusterNode {
   // Serves until told to stop, or failed; to_reopen: it has installed a copy, lost the book's file,
   // or sealed its term for a resize. All of this node is closed then.
   Result<Left> serve(const StopSignal& stop, TableGrowth& table_growth);
+  // Returns whether serve() has ended by replacing the journal of a diverged book.
+  bool has_installed_sound_copy() const { return has_installed_sound_copy_; }
 
  private:
   Result<void> start();
@@ -108,6 +110,13 @@ class ClusterNode {
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
 
+  // --- cluster_node_rebuild.cc; the last on the main thread, the others on the worker
+  bool is_rebuild_due() const;  // under the mutex
+  void rebuild_diverged_book();
+  // Saves the evidence, and returns whether the journal has to be replaced too.
+  Result<bool> examine_diverged_book();
+  Result<Left> replace_diverged_journal(const StopSignal& stop);
+
   // --- cluster_node_calls.cc
   Result<void> open_caller_socket();
   void serve_callers();
@@ -141,6 +150,10 @@ class ClusterNode {
   std::unique_ptr<transport::UdpNetwork> network_;
   LiveKeys& keys_;  // main thread, as the next
   uint64_t room_looks_ = 0;
+  uint64_t evidence_looks_ = 0;  // main thread, as the next
+  bool has_installed_sound_copy_ = false;
+  bool has_tried_rebuild_ = false;      // in this quarantine; the worker's
+  base::AtomicU64 needs_sound_copy_{};  // worker to main thread; nothing is read by it
 
   std::mutex resizing_;      // one request at a time; taken before the next
   mutable FairMutex mutex_;  // of all below

@@ -167,11 +167,14 @@ void ClusterNode::work() {
   uint32_t looks_in_vain = 0;
   while (!must_stop()) {
     Task task;
+    bool must_rebuild = false;
     {
       const std::lock_guard lock(mutex_);
       if (!is_closing_ && !is_quiet_) task = node_->next_task();
       is_worker_asleep_ = task.kind == Task::Kind::none && looks_in_vain >= kLooksInVain;
+      must_rebuild = is_rebuild_due();
     }
+    if (must_rebuild) rebuild_diverged_book();
     if (task.kind == Task::Kind::none) {
       const bool gathers = looks_in_vain < kLooksInVain;
       looks_in_vain += gathers;

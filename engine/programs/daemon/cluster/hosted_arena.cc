@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "arena/event.h"
+#include "base/assert.h"
 #include "base/clock.h"
 #include "commit/executor.h"
 #include "daemon/cluster/group_resize.h"
@@ -164,14 +165,27 @@ Result<void> HostedArena::load_founding_digest() {
 }
 
 Result<void> HostedArena::rebuild(Position committed) {
+  if (const auto old = current()) {
+    old->end_checkpoints();
+    replicate::announce_role(old->store(), ReplicaRole::sealed);
+  }
+  return exchange(committed, WithoutRoom::wait);
+}
+
+Result<void> HostedArena::rebuild_quarantined(Position committed) {
+  CASBOOK_ASSERT(current());
+  current()->end_checkpoints();
+  const auto rebuilt = exchange(committed, WithoutRoom::fail);
+  const std::lock_guard lock(mutex_);
+  is_exchanged_ = false;
+  return rebuilt;
+}
+
+Result<void> HostedArena::exchange(Position committed, WithoutRoom without_room) {
   const int64_t begun = base::monotonic_ns();
   {
     const std::lock_guard lock(mutex_);
     is_exchanged_ = true;
-  }
-  if (const auto old = current()) {
-    old->end_checkpoints();
-    replicate::announce_role(old->store(), ReplicaRole::sealed);
   }
   auto request = plan_group_book(config_);
   if (!request) return request.error();
@@ -182,7 +196,8 @@ Result<void> HostedArena::rebuild(Position committed) {
                     [&] { return find_source(storage_, state_.journal_id, *request, *lsn); });
   if (!source) return source.error();
   auto rebuilt = replace(*source, ReplicaRole::following);
-  if (!rebuilt && rebuilt.error().code == Code::no_memory && current())
+  if (!rebuilt && rebuilt.error().code == Code::no_memory && current() &&
+      without_room == WithoutRoom::wait)
     rebuilt = replace_without_room(*source);
   if (!rebuilt) return rebuilt.error();
   auto arena = open_arena();

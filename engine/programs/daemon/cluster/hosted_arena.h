@@ -31,6 +31,8 @@ class HostedArena : public replicate::HostedBook {
   // have more; it takes the place of the one that is there. Where memory has no room for both, a
   // small, empty stand-in has the name until all processes have left the old file.
   Result<void> rebuild(Position committed);
+  // As rebuild(), but the quarantined arena stays as it is after an error, also after no_memory.
+  Result<void> rebuild_quarantined(Position committed);
   // Applies its records. An order to resize exchanges the arena, as rebuild() does.
   Result<void> apply(const raft::LogEntry& entry);
   // Has take() give the order as the record behind the SEAL, and returns its position. The arena
@@ -49,6 +51,7 @@ class HostedArena : public replicate::HostedBook {
   // Ends a promotion or rebuild that waits for room, and the checkpoint that is being taken: the
   // node ends.
   void stop();
+  bool must_stop() const;
   // Tells checkpoints up to where this node's own journal is synced, and which segments are being
   // read. Before the node's threads begin.
   void tie_to_log(std::function<uint64_t()> synced_lsn, const journal::SegmentHolds* holds);
@@ -90,7 +93,8 @@ class HostedArena : public replicate::HostedBook {
   Result<void> put_stand_in(const arena::CreateRequest& book);
   Result<journal::Replayed> replace_without_room(const ArenaSource& source);
   Result<void> load_founding_digest();
-  bool must_stop() const;
+  enum class WithoutRoom { wait, fail };
+  Result<void> exchange(Position committed, WithoutRoom without_room);
   void install(std::shared_ptr<Arena> arena);
   void equip(Checkpoints& checkpoints) const;
   Result<uint64_t> lsn_to_build(Position committed) const;

@@ -33,7 +33,10 @@ void log_quarantine(const replicate::Quarantine& quarantine, const HostedArena& 
 
 void NodeEvents::look(const replicate::Node& node, HostedArena& arena) {
   if (node.standing() != standing_ || node.rules().role() != role_) tell_role(node);
-  if (node.book().quarantine()) tell_quarantine(node, arena);
+  if (node.book().quarantine())
+    tell_quarantine(node, arena);
+  else
+    is_quarantined_ = false;
   tell_members(node);
   standing_ = node.standing(), role_ = node.rules().role();
 }

@@ -16,6 +16,7 @@ struct Ground {
   uint64_t applied = 0;
   bool needs_rebuild = false;
   bool is_quarantined = false;  // the arena; it stays as it is
+  bool has_sound_copy = false;  // the last life has replaced the journal of a diverged book
 };
 
 // Begins a log in an empty directory, and founds the group on a restored one. Errors:

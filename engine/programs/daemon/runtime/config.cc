@@ -248,6 +248,7 @@ void read_cluster(const toml::table& file, ClusterConfig& cluster, MaybeFault& f
   section.bytes("digest_bytes_per_second", cluster.digest_bytes_per_second);
   section.flag("forward", cluster.forwards);
   section.number("preferred_leader", cluster.preferred_leader);
+  section.flag("rebuild_diverged", cluster.rebuilds_diverged);
   section.refuse_others();
 }
 

@@ -68,6 +68,7 @@ struct ClusterConfig {
   uint64_t digest_bytes_per_second = 8ull << 20;
   bool forwards = false;          // the leader carries out the calls of this host's processes
   uint64_t preferred_leader = 0;  // the node to which this one hands the lead; 0: none
+  bool rebuilds_diverged = false;  // this host replaces a diverged book without an operator
 
   bool is_set() const { return !id.empty(); }
 };

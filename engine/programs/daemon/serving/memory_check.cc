@@ -40,6 +40,14 @@ Result<void> MemoryCheck::compare_idle_book() {
   return compare(log::last_position(store_), journal::sum_values(store_));
 }
 
+bool MemoryCheck::is_proven_changed(const std::function<bool()>& must_stop) const {
+  const Position position = log::last_position(store_);
+  const auto base = find_base(position);
+  if (!base || !*base) return false;
+  const auto expected = advance(**base, position, must_stop);
+  return expected && *expected != journal::sum_values(store_);
+}
+
 Result<std::optional<MemoryCheck::KnownSum>> MemoryCheck::find_base(Position position) const {
   if (last_) return last_;
   const auto names = journal::list_checkpoints(storage_);

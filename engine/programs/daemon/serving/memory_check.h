@@ -26,6 +26,9 @@ class MemoryCheck {
                        const std::function<bool()>& must_stop = {});
   // Does the same for a book in which no session commits.
   Result<void> compare_idle_book();
+  // Returns true only if the journal can be read and gives another sum than that book. It neither
+  // logs nor quarantines.
+  bool is_proven_changed(const std::function<bool()>& must_stop) const;
 
  private:
   struct KnownSum {

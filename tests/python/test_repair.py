@@ -255,6 +255,13 @@ class Scrub(Damage):
         self.expect_not_ready(host, "audit_failed")
 
 
+class Runs(Damage):
+    def test_a_running_host_notes_on_its_disk_how_far_the_log_is_committed(self):
+        group = self.serve_cluster()
+        for host in group:
+            until(lambda: struct.unpack_from("<Q", (host.journal / "runs").read_bytes(), 40)[0] > self.paid)
+
+
 class Members(Damage):
     def test_a_removal_keeps_a_majority_and_the_removed_host_is_unhealthy(self):
         group = self.serve_cluster()

@@ -4,7 +4,7 @@
 //   receiver    datagrams; time
 //   completer   what is on disk
 //   preparer    the next segment
-//   reader      entries that are on disk alone, for followers that lack them
+//   reader      entries that are on disk alone, for followers that lack them; the file `runs`
 //   worker      the book: applies what is committed, promotes, rebuilds
 //   callers     the calls of this host's processes -> the leader; only with cluster.forward
 //   runner      on the leader, runs the calls that were forwarded

@@ -155,8 +155,11 @@ void ClusterNode::note_space(const Result<void>& prepared) {
 
 // Without the node's mutex: what is read is asked for again.
 void ClusterNode::read_back() {
-  while (!must_stop())
+  while (!must_stop()) {
     if (!log_->read_wanted()) log_->await_wanted(kIdle);
+    // The main thread must not do this, because it has to report a disk that hangs.
+    node_->runs().sync(base::monotonic_ns());
+  }
 }
 
 // --- worker ---

@@ -31,7 +31,7 @@ Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, 
   grown.core.reset();
   ground->has_sound_copy = legacy.has_sound_copy && ground->is_quarantined;
   ClusterNode node(config, storage, std::move(*ground), std::move(*network), keys);
-  const auto left = node.serve(stop, legacy.table_growth);
+  auto left = node.serve(stop, legacy.table_growth);
   legacy.has_sound_copy = node.has_installed_sound_copy();
   return left;
 }

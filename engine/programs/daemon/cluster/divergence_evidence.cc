@@ -94,8 +94,7 @@ Result<void> copy_diverged_book(const arena::Mapping& book, const std::string& p
     const ssize_t count = read(source.fd(), portion.data(), portion.size());
     if (count < 0) return journal::disk_error(errno, "read", book.path());
     if (count == 0) return {};
-    const auto written =
-        append_evidence(*target, {portion.data(), static_cast<size_t>(count)}, path);
+    auto written = append_evidence(*target, {portion.data(), static_cast<size_t>(count)}, path);
     if (!written) return written;
   }
   return Code::wait_cancelled;
@@ -105,7 +104,7 @@ Result<void> link_checkpoints(const journal::Storage& journal, const std::string
   const auto names = journal::list_checkpoints(journal);
   if (!names) return names.error();
   for (const std::string& name : *names) {
-    const std::string path = directory + "/" + name;
+    const std::string path = std::filesystem::path(directory) / name;
     if (link((journal.describe() + "/" + name).c_str(), path.c_str()) != 0)
       return journal::disk_error(errno, "link", path);
   }
@@ -122,7 +121,7 @@ Result<void> fill_evidence_case(const journal::Storage& journal, const arena::Ma
   if (request.keeps_checkpoints)
     if (auto linked = link_checkpoints(journal, directory); !linked) return linked;
   const std::string copy_path = directory / std::filesystem::path(book.path()).filename();
-  const auto copied = copy_diverged_book(book, copy_path, request);
+  auto copied = copy_diverged_book(book, copy_path, request);
   if (copied) return {};
   unlink(copy_path.c_str());
   if (copied.error().code == Code::wait_cancelled) return copied;

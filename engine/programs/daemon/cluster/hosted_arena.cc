@@ -175,7 +175,7 @@ Result<void> HostedArena::rebuild(Position committed) {
 Result<void> HostedArena::rebuild_quarantined(Position committed) {
   CASBOOK_ASSERT(current());
   current()->end_checkpoints();
-  const auto rebuilt = exchange(committed, WithoutRoom::fail);
+  auto rebuilt = exchange(committed, WithoutRoom::fail);
   const std::lock_guard lock(mutex_);
   is_exchanged_ = false;
   return rebuilt;

@@ -74,19 +74,7 @@ Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy,
   // They are of committed history, so they fit the old journal as well as the new one.
   if (auto installed = spill::install_received_runs(storage.describe(), runs); !installed)
     return installed;
-  // A term that the copy has entries of is one that may have been seen: never less than what this
-  // node promised, and no vote of it is given away twice.
-  auto state = journal::read_state(storage);
-  if (!state) return state.error();
-  if (copy.begin().end_term > state->reserved_term) {
-    state->reserved_term = copy.begin().end_term, state->voted_for = 0;
-    if (auto written = journal::write_state(storage, *state); !written) return written.error();
-  }
-  if (auto installed = journal::install(storage, copy.installation()); !installed)
-    return installed.error();
-  log_event(Severity::info, "copy_installed",
-            {{"position", copy.begin().position}, {"last_index", copy.begin().end_index}});
-  return {};
+  return install_fetched_journal(storage, copy);
 }
 
 }  // namespace
@@ -104,6 +92,22 @@ journal::OfferedLog offered_by(const journal::CopyBegin& copy) {
   return {.last_index = copy.end_index,
           .last_term = copy.end_term,
           .committed_index = copy.committed_index};
+}
+
+Result<void> install_fetched_journal(journal::Storage& storage, const CopyTarget& copy) {
+  // A term that the copy has entries of is one that may have been seen: never less than what this
+  // node promised, and no vote of it is given away twice.
+  auto state = journal::read_state(storage);
+  if (!state) return state.error();
+  if (copy.begin().end_term > state->reserved_term) {
+    state->reserved_term = copy.begin().end_term, state->voted_for = 0;
+    if (auto written = journal::write_state(storage, *state); !written) return written.error();
+  }
+  if (auto installed = journal::install(storage, copy.installation()); !installed)
+    return installed.error();
+  log_event(Severity::info, "copy_installed",
+            {{"position", copy.begin().position}, {"last_index", copy.begin().end_index}});
+  return {};
 }
 
 CatchUp::CatchUp(const ClusterConfig& config, uint64_t segment_bytes,

@@ -87,6 +87,9 @@ class CatchUp {
 // begun while it comes.
 Result<uint64_t> segments_before_copy(const journal::Storage& storage);
 journal::OfferedLog offered_by(const journal::CopyBegin& copy);
+// Raises the node's term to the copy's, and installs it. Precondition: the node is closed, the copy
+// is whole, and the installation rule allows it.
+Result<void> install_fetched_journal(journal::Storage& storage, const journal::CopyTarget& copy);
 
 // A new node's journal, from any of the nodes of its configuration that gives it one; tried until
 // then. Errors: this node's own disk; foreign_journal: it is known

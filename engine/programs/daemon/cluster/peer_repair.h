@@ -2,17 +2,38 @@
 // Everything here blocks. An error says what each host answered.
 #pragma once
 
+#include <functional>
+#include <vector>
+
 #include "daemon/cluster/catch_up.h"
 #include "daemon/serving/scrub_pass.h"
 
 namespace casbook::daemon {
 
-// `catch_up` must outlive the result.
+// What a repair can ask of one other host.
+struct RepairPeer {
+  uint64_t id = 0;
+  std::function<Result<void>(const RepairRequest&, const past::MessageSink&)> fetch;
+  std::function<Result<journal::CopyBegin>()> peek_at_copy;
+  // Returns false if the installation rule refuses the copy that has arrived.
+  std::function<Result<bool>(const journal::OwnLog&)> fetch_and_install_copy;
+};
+
+struct RepairPeers {
+  std::vector<RepairPeer> hosts;
+  std::function<bool()> must_stop;
+};
+
+// Both reach the other hosts through their catch-up servers. `catch_up` must outlive the result.
+RepairPeers address_repair_peers(CatchUp& catch_up, const std::function<bool()>& must_stop);
 PeerRepairs offer_peer_repairs(CatchUp& catch_up);
+
+// Mends the entry that follows `after`.
+Result<void> mend_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,
+                                   uint64_t journal_id, const journal::JournalEnd& after);
 
 // Replaces the whole journal by a copy, if the installation rule proves that `own` loses nothing.
 // Precondition: the node is closed.
-Result<void> replace_journal(CatchUp& catch_up, const journal::OwnLog& own,
-                             const std::function<bool()>& must_stop);
+Result<void> replace_journal(const RepairPeers& peers, const journal::OwnLog& own);
 
 }  // namespace casbook::daemon

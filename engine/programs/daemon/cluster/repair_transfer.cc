@@ -35,15 +35,19 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
   return request;
 }
 
+Result<void> answer_repair(const journal::Storage& storage, const RepairRequest& request,
+                           const past::MessageSink& sink) {
+  if (request.kind == RepairRequest::Kind::entry) return send_entry(storage, request.index, sink);
+  return past::send_archived_records(storage.describe(), request.records, sink);
+}
+
 Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
                          const RepairRequest& request, const std::function<void(uint64_t)>& pace) {
   const auto send = [&](std::span<const std::byte> message) {
     pace(message.size());
     return channel.send(message);
   };
-  const auto sent = request.kind == RepairRequest::Kind::entry
-                        ? send_entry(storage, request.index, send)
-                        : past::send_archived_records(storage.describe(), request.records, send);
+  const auto sent = answer_repair(storage, request, send);
   const std::string why = sent ? "" : sent.error().message();
   return channel.send(std::as_bytes(std::span(why)), true);
 }

@@ -22,6 +22,9 @@ struct RepairRequest {
 };
 
 std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame);
+// Passes the messages that answer a request to `sink`.
+Result<void> answer_repair(const journal::Storage& storage, const RepairRequest& request,
+                           const past::MessageSink& sink);
 // The server's part after the request. `pace` is told the bytes of each frame before it is sent.
 Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
                          const RepairRequest& request, const std::function<void(uint64_t)>& pace);

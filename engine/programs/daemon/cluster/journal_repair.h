@@ -1,0 +1,45 @@
+// Decides how a journal is repaired whose damage keeps its node from running (node/PROTOCOL.md,
+// section 24). It has no sockets and no clock, so the daemon and the simulator both use it.
+#pragma once
+
+#include <optional>
+
+#include "daemon/cluster/peer_repair.h"
+#include "journal/entry_mending.h"
+#include "journal/state_file.h"
+
+namespace casbook::daemon {
+
+// The node must stay closed until the repair is done. The storage must outlive the repair.
+class JournalRepair {
+ public:
+  // Returns nothing if the journal shows no damage that other hosts could repair.
+  static Result<std::optional<JournalRepair>> begin(journal::Storage& storage,
+                                                    const journal::JournalState& state,
+                                                    const arena::CreateRequest& book);
+
+  // Mends one entry or installs a copy, and then looks for more damage. Returns the other hosts'
+  // answers if none of them could help. An error ends the repair. Precondition: !is_done().
+  Result<std::optional<Error>> run_round(const RepairPeers& peers);
+
+  bool is_done() const { return !damage_; }
+  // Precondition: !is_done().
+  const Error& damage() const;
+  // Returns the shape that a copy must have.
+  const journal::BookShape& shape() const { return shape_; }
+
+ private:
+  JournalRepair(journal::Storage& storage, uint64_t journal_id, arena::CreateRequest book);
+  Result<void> find_obstacle();
+  Result<void> mend_or_replace(const RepairPeers& peers);
+
+  journal::Storage* storage_;
+  uint64_t journal_id_;
+  arena::CreateRequest book_;
+  journal::BookShape shape_{};
+  journal::OwnLog own_;
+  std::optional<journal::JournalDamage> damage_;
+  uint64_t mended_index_ = 0;
+};
+
+}  // namespace casbook::daemon

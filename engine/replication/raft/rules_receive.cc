@@ -69,6 +69,18 @@ void Rules::Impl::believe_match(RaftShimMessage& m) const {
       m.rejected = std::max(m.rejected, question.prev_index);
 }
 
+namespace {
+
+// D29: libraft answers a pre-vote with the term of the request. A candidate that is two terms
+// behind would never learn why it is refused, although its log may be the only one that can win.
+void reveal_term_in_refusals(uint64_t term, Update& update) {
+  for (OutgoingRpc& outgoing : update.messages)
+    if (auto* result = std::get_if<VoteResult>(&outgoing.message); result && !result->is_granted)
+      result->term = std::max(result->term, term);
+}
+
+}  // namespace
+
 Result<Update> Rules::receive(uint64_t from, const Rpc& message, int64_t now_ms) {
   Impl& impl = *impl_;
   if (const auto sound = impl.check_message(from, message); !sound) return sound.error();
@@ -89,6 +101,7 @@ Result<Update> Rules::receive(uint64_t from, const Rpc& message, int64_t now_ms)
   Update out;
   const auto taken = impl.take(status, update, {.is_quiet = is_quiet}, now_ms, out);
   if (!taken) return taken.error();
+  reveal_term_in_refusals(term(), out);
   return out;
 }
 

@@ -64,6 +64,37 @@ TEST(ConsensusVote, LateAnswerToAPreVoteDoesNotRaiseTheTerm) {
   EXPECT_EQ(node.consensus->term(), 1u);
 }
 
+// Lets the candidate time out, and delivers its requests to the voter and the answers back.
+void hold_election(LoneNode& candidate, LoneNode& voter) {
+  std::vector<OutgoingRpc> requests = candidate.time_out().messages;
+  while (!requests.empty()) {
+    const OutgoingRpc next = requests.back();
+    requests.pop_back();
+    if (next.to != 2 || !std::holds_alternative<VoteRequest>(next.message)) continue;
+    for (const VoteResult& answer : all_of<VoteResult>(voter.receive(1, next.message)))
+      for (const OutgoingRpc& more : candidate.receive(2, answer).messages)
+        requests.push_back(more);
+  }
+}
+
+// D29: the third node is down, so only the node with the earlier term can win.
+TEST(ConsensusVote, LongerLogOfAnEarlierTermWins) {
+  for (const uint64_t later_term : {3, 4, 9}) {
+    Recovered longer = LoneNode::fresh(1);
+    longer.term = 2;
+    longer.entries.push_back(records(2, 2));
+    Recovered later = LoneNode::fresh(2);
+    later.term = later_term;
+    later.voted_for = 3;
+    LoneNode candidate(longer);
+    LoneNode voter(later);
+    for (int i = 0; i < 3 && candidate.consensus->role() != Role::leader; ++i)
+      hold_election(candidate, voter);
+    EXPECT_EQ(candidate.consensus->role(), Role::leader) << later_term;
+    EXPECT_EQ(candidate.consensus->term(), later_term + 1);
+  }
+}
+
 TEST(ConsensusMayLead, WhileFalseAsksForNoVoteButGivesHis) {
   LoneNode node;
   node.append(1, 1, 1, {});

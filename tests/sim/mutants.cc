@@ -20,6 +20,7 @@ struct Seeded {
   bool is_calm = false;      // found sooner where less goes wrong
   bool must_change = false;  // needs changes of the members
   bool has_blackouts = false;
+  bool damages_disks = false;
   bool forwards = false;
 };
 
@@ -40,6 +41,7 @@ std::string hunt(const Seeded& seeded) {
                                          .is_rough = !seeded.is_calm,
                                          .must_change = seeded.must_change,
                                          .has_blackouts = seeded.has_blackouts,
+                                         .damages_disks = seeded.damages_disks,
                                          .forwards = seeded.forwards,
                                          .bug = seeded.bug});
       if (!report.violation.empty())
@@ -97,6 +99,10 @@ constexpr Seeded kSeeded[] = {
      .bug = SimBug::positions_without_term,
      .name = "positions_without_term"},
     {.mutant = Mutant::none, .bug = SimBug::tokens_without_term, .name = "tokens_without_term"},
+    {.mutant = Mutant::none,
+     .bug = SimBug::damage_cut_off,
+     .name = "damage_cut_off",
+     .damages_disks = true},
 };
 
 INSTANTIATE_TEST_SUITE_P(Of, Mutants, testing::ValuesIn(kSeeded),

@@ -77,10 +77,15 @@ Result<bool> SimBook::attach() {
   return false;
 }
 
-Result<void> SimBook::create() const {
+Result<arena::CreateRequest> SimBook::plan() const {
   auto request = api::plan_arena(kName, create_options(options_.directory));
+  if (request) request->geometry.hash_seed = kHashSeed;
+  return request;
+}
+
+Result<void> SimBook::create() const {
+  const auto request = plan();
   if (!request) return request.error();
-  request->geometry.hash_seed = kHashSeed;
   return arena::create(*request, [this](arena::Mapping& mapping) -> Result<void> {
     commit::Store::format(mapping, false);
     log::set_journal(commit::Store(mapping), {options_.journal_id, 1});
@@ -142,9 +147,8 @@ Result<void> SimBook::rebuild_from(journal::Storage& storage, uint64_t promised_
   uint64_t lsn = committed.lsn();
   for (const std::string& name : *names)
     lsn = std::max(lsn, journal::checkpoint_position(name).value_or(Position{}).lsn());
-  auto request = api::plan_arena(kName, create_options(options_.directory));
+  const auto request = plan();
   if (!request) return request.error();
-  request->geometry.hash_seed = kHashSeed;
   if (is_open()) replicate::announce_role(store(), ReplicaRole::sealed);
   const auto source = daemon::find_source(storage, options_.journal_id, *request, lsn);
   if (!source) return source.error();

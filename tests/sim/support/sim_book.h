@@ -19,6 +19,7 @@ enum class SimBug {
   undone_in_place,         // a deposed leader's arena is taken back instead of replaced
   positions_without_term,  // who waits compares LSNs
   tokens_without_term,     // so does who compares tokens
+  damage_cut_off,          // a host cuts its log at a damaged entry, and votes
 };
 
 struct SimHostOptions {
@@ -37,6 +38,7 @@ class SimBook final : public replicate::HostedBook {
   Result<void> rebuild(raft::Log& log, Position committed);
   // The same from checkpoint and journal, at least up to the checkpoint.
   Result<void> rebuild_from(journal::Storage& storage, uint64_t promised_term, Position committed);
+  Result<arena::CreateRequest> plan() const;
   // An empty one, where nothing is.
   Result<void> make_empty();
   Result<void> apply(const raft::LogEntry& entry);

@@ -108,6 +108,23 @@ bool SimNode::can_reach(const SimNode& other) const {
          !network_.link(other.id(), options_.id).is_cut;
 }
 
+Result<std::unique_ptr<journal::CopySource>> SimNode::open_copy_source() const {
+  const uint64_t end = log_->persisted_index();
+  return journal::CopySource::open(
+      storage_, state_.journal_id, {end, log_->term_at(end)},
+      [this](uint64_t) { return node_->consensus().encode_kept_configuration(); });
+}
+
+Result<std::unique_ptr<journal::CopyTarget>> SimNode::open_copy_target(
+    const journal::BookShape& shape) {
+  const auto before = daemon::segments_before_copy(storage_);
+  if (!before) return before.error();
+  return journal::CopyTarget::open(storage_, {.journal_id = state_.journal_id,
+                                              .shape = shape,
+                                              .segments_before = *before,
+                                              .segment_bytes = kSegmentBytes});
+}
+
 void SimNode::look_for_copy() {
   if (copying_ || !book_.is_open() || events_.now() < next_copy_ns_) return;
   const auto wanted = node_->catch_up_wanted();
@@ -118,17 +135,9 @@ void SimNode::look_for_copy() {
   copying_ = std::make_unique<Copying>();
   copying_->from = from, copying_->life = from->life_;
   copying_->hold = from->holds_.hold();
-  const uint64_t end = from->log_->persisted_index();
-  auto source = journal::CopySource::open(
-      from->storage_, from->state_.journal_id, {end, from->log_->term_at(end)},
-      [from](uint64_t) { return from->node_->consensus().encode_kept_configuration(); });
+  auto source = from->open_copy_source();
   if (!source) return give_up_copy(source.error());
-  const auto before = daemon::segments_before_copy(storage_);
-  if (!before) return give_up_copy(before.error());
-  auto target = journal::CopyTarget::open(storage_, {.journal_id = state_.journal_id,
-                                                     .shape = book_.shape(),
-                                                     .segments_before = *before,
-                                                     .segment_bytes = kSegmentBytes});
+  auto target = open_copy_target(book_.shape());
   if (!target) return give_up_copy(target.error());
   copying_->hold->narrow((*source)->begin().base_next_lsn);
   copying_->source = std::move(*source), copying_->target = std::move(*target);
@@ -163,7 +172,7 @@ void SimNode::on_copy() {
     if (!*next) return install_copy();
     if (auto taken = copying_->target->take(message); !taken) {
       if (taken.error().code == Code::damaged && !from.storage_.fault_has_struck() &&
-          !storage_.fault_has_struck() && storage_.has_power())
+          !storage_.fault_has_struck() && storage_.has_power() && !from.may_be_damaged)
         truth_.fail("a copy is none: " + taken.error().message());
       give_up_copy(taken.error());
       return settle({});
@@ -186,14 +195,7 @@ void SimNode::install_copy() {
   end_life();
   book_.let_go();
   terms_at_death_.clear();  // not a crash takes what is replaced
-  const auto state = journal::read_state(storage_);
-  Result<void> done = state ? Result<void>() : state.error();
-  if (state && offered.last_term > state->reserved_term) {
-    state_ = *state;
-    state_.reserved_term = offered.last_term, state_.voted_for = 0;
-    done = journal::write_state(storage_, state_);
-  }
-  if (done) done = journal::install(storage_, copy.installation());
+  const auto done = daemon::install_fetched_journal(storage_, copy);
   if (done && storage_.has_power()) {
     ++copies_;
     return start();

@@ -42,7 +42,7 @@ class Cluster {
         random_(options.seed * 0x9e3779b97f4a7c15),
         events_(options.is_traced),
         voter_count_(random_.one_in(4) ? 5 : 3),
-        spare_count_(random_.one_in(2) || options.must_change ? 2 : 0),
+        spare_count_((random_.one_in(2) || options.must_change) && !options.damages_disks ? 2 : 0),
         truth_(events_),
         network_(events_, random_.next(), voter_count_ + spare_count_,
                  [this](uint64_t to, const std::vector<std::byte>& datagram) {
@@ -110,6 +110,7 @@ class Cluster {
   std::unique_ptr<SimFaults> faults_;
   std::unique_ptr<SimMembers> members_;
   std::unique_ptr<SimKeys> keys_;
+  std::optional<SimDamage> damage_;
   int64_t progress_ns_ = 0;
 };
 
@@ -152,7 +153,7 @@ void Cluster::begin() {
                        .entry_bytes_max = entry_bytes,
                        .window_entries = random_.one_in(4) ? 16ull : 4096,
                        .is_multicast = is_multicast,
-                       .is_compacting = options_.seed % 2 == 0,
+                       .is_compacting = options_.seed % 2 == 0 || options_.damages_disks,
                        .bug = options_.bug,
                        .directory = directory_.path() + "/" + std::to_string(id),
                        .key_file = keys_ ? keys_->file(id) : std::string(),
@@ -171,7 +172,9 @@ void Cluster::begin() {
   faults_ = std::make_unique<SimFaults>(events_, network_, nodes_, random_.next());
   members_ = std::make_unique<SimMembers>(events_, nodes_, random_.next());
   for (auto& node : nodes_) {
-    node->set_peers([this](uint64_t other) { return nodes_[other - 1].get(); });
+    node->set_peers([this](uint64_t other) {
+      return other <= nodes_.size() ? nodes_[other - 1].get() : nullptr;
+    });
     node->on_power_lost = [this, id = node->id()] {
       payers_->lose_host(id);
       if (host_clients_) host_clients_->lose_host(id);
@@ -181,6 +184,7 @@ void Cluster::begin() {
   }
   payers_->begin();
   if (keys_) keys_->begin(nodes_);
+  if (options_.damages_disks) damage_.emplace(events_, nodes_, options_.seed).begin();
   SimWeights weights = weights_of(random_);
   if (options_.has_blackouts) weights.slow_disk = 400, weights.power_of_all = 50;
   const int64_t pause_ms = options_.is_rough ? 50 + some(150) : 60 + some(400);
@@ -191,6 +195,7 @@ void Cluster::begin() {
 
 // Everything works again: soon a payment is durable, and in the end nothing is under way.
 void Cluster::heal() {
+  if (damage_) damage_->end();
   faults_->heal();
   payers_->allow(kPaymentsWell);
   const int64_t healed = events_.now();
@@ -353,6 +358,12 @@ SimReport Cluster::report() {
                    .progress_ns = progress_ns_};
   for (auto& node : nodes_)
     report.repair_bytes += node->repair_bytes(), report.copies += node->copies();
+  for (const auto& node : nodes_) {
+    report.repairs.mended += node->repairs().mended;
+    report.repairs.replaced += node->repairs().replaced;
+    report.repairs.waits += node->repairs().waits;
+  }
+  if (damage_) report.damaged = damage_->counts();
   if (host_clients_) report.forwarded = host_clients_->counts();
   if (keys_) {
     report.rotations = keys_->counts().rotations;
@@ -390,6 +401,10 @@ std::string describe(const SimReport& r) {
     more += ", " + std::to_string(r.forwarded.paid) + " forwarded payments, " +
             std::to_string(r.forwarded.resent) + " calls resent, " +
             std::to_string(r.forwarded.undone) + " answers undone";
+  if (r.repairs.mended + r.repairs.replaced + r.repairs.waits != 0)
+    more += ", " + std::to_string(r.repairs.mended) + " entries mended, " +
+            std::to_string(r.repairs.replaced) + " journals replaced, " +
+            std::to_string(r.repairs.waits) + " waits for a repair";
   return text + more + (r.violation.empty() ? std::string() : "\n  " + r.violation);
 }
 

@@ -2,6 +2,7 @@
 // end. One number decides everything.
 #pragma once
 
+#include "sim/support/sim_damage.h"
 #include "sim/support/sim_faults.h"
 #include "sim/support/sim_host_clients.h"
 #include "sim/support/sim_payers.h"
@@ -14,6 +15,7 @@ struct SimOptions {
   bool is_rough = false;  // longer, and more goes wrong at once
   bool must_change = false;  // its members; otherwise by chance
   bool has_blackouts = false;  // all nodes lose their power often, over slow disks
+  bool damages_disks = false;  // see sim_damage.h; the members then stay the same
   bool forwards = true;        // each host has a client of its own, and some seeds prefer a leader
   SimBug bug = SimBug::none;
 };
@@ -27,6 +29,8 @@ struct SimReport {
   uint64_t copies = 0;  // of journals, that took the place of others
   uint64_t rotations = 0, loaded_in_copies = 0;  // of keys, in every third seed
   SimHostClients::Counts forwarded{};
+  SimDamage::Counts damaged{};
+  SimNode::RepairCounts repairs{};
   int64_t virtual_ns = 0, progress_ns = 0;
 };
 

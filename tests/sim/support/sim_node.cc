@@ -59,7 +59,7 @@ void SimNode::enter() const {
 }
 
 void SimNode::start() {
-  if (node_) return;
+  if (node_ || repair_) return;
   enter();
   is_powered_ = true;
   ++life_;
@@ -79,9 +79,10 @@ void SimNode::start() {
 void SimNode::fail_to_start(const Error& error) {
   events_.note(who(), "does not start", static_cast<uint64_t>(error.code));
   events_.say(who(), [&] { return error.message(); });
+  log_.reset(), book_.let_go();
+  if (is_expected_damage(error)) return begin_repair(error);
   if (error.code != Code::io_error && error.code != Code::no_space)
     truth_.fail("node " + std::to_string(options_.id) + " does not start: " + error.message());
-  log_.reset(), book_.let_go();
   if (!storage_.has_power()) lose_power();
   start_later();
 }
@@ -143,7 +144,8 @@ Result<void> SimNode::open() {
   node_ = std::move(*node);
   commit_seen_ = commit_reached_ = log_->base_index(), term_seen_ = 0, role_seen_ = Role::follower;
   standing_seen_ = node_->standing();
-  durable_seen_ = quorum_seen_ = {};
+  // quorum_seen_ stays: a surviving book still shows that position, which the log may have lost.
+  durable_seen_ = {};
   task_ = {}, is_full_ = false, tick_at_ = 0;
   is_disk_scheduled_ = is_prepare_scheduled_ = is_task_scheduled_ = false;
   is_collect_scheduled_ = is_flush_scheduled_ = is_read_scheduled_ = false;
@@ -207,6 +209,7 @@ void SimNode::end_life() {
 }
 
 void SimNode::kill() {
+  repair_.reset();
   if (!node_) return;
   events_.note(who(), "is killed");
   enter();
@@ -220,6 +223,7 @@ void SimNode::lose_power() {
   enter();
   is_powered_ = false;
   on_power_lost();
+  repair_.reset();
   if (node_) end_life();
   storage_.fail({});
   storage_.crash();
@@ -387,7 +391,7 @@ Result<void> SimNode::carry_out_task() {
       auto rebuilt = options_.is_compacting
                          ? book_.rebuild_from(storage_, state_.reserved_term, task_.committed)
                          : book_.rebuild(*log_, task_.committed);
-      if (!rebuilt && !storage_.fault_has_struck())
+      if (!rebuilt && !storage_.fault_has_struck() && !is_expected_damage(rebuilt.error()))
         truth_.fail("node " + std::to_string(options_.id) +
                     " cannot rebuild its book: " + rebuilt.error().message());
       events_.note(who(), "rebuilt its book", book_.next_lsn());
@@ -437,7 +441,7 @@ void SimNode::give_up(const Error& error) {
   events_.say(who(), [&] { return error.message(); });
   // A disk that fails is one; anything else has to be told apart from a bug.
   const bool is_of_disk = error.code == Code::io_error || error.code == Code::no_space;
-  if (!is_of_disk)
+  if (!is_of_disk && !is_expected_damage(error))
     truth_.fail("node " + std::to_string(options_.id) + " gives up: " + error.message());
   start_later();
   if (!storage_.has_power()) return lose_power();
@@ -445,6 +449,7 @@ void SimNode::give_up(const Error& error) {
   book_.tell_leading_until(0);
   storage_.fail({});
   kill();
+  if (is_expected_damage(error)) begin_repair(error);
 }
 
 void SimNode::observe() {
@@ -567,6 +572,7 @@ bool SimNode::has_all_applied() const {
 
 std::string SimNode::describe() const {
   std::string text = "node " + std::to_string(options_.id) + ": ";
+  if (repair_) return text + "repairs " + repair_->damage().message();
   if (!node_) return text + "down";
   return text + "standing " + std::to_string(static_cast<int>(node_->standing())) + ", last " +
          std::to_string(log_->last_index()) + ", on disk " +

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "api/forward/call_runner.h"
+#include "daemon/cluster/journal_repair.h"
 #include "daemon/cluster/live_keys.h"
 #include "journal/copy_source.h"
 #include "journal/copy_target.h"
@@ -97,11 +98,22 @@ class SimNode {
   int64_t disk_ns = 200 * kSimUs;               // until something completes, up to twice that
   std::function<void()> on_power_lost = [] {};  // whoever else lives on this host is gone too
   uint64_t repair_bytes() const;
-  // Where the copies come from.
+  // Where the copies come from. Returns null for an ID after the last.
   void set_peers(std::function<SimNode*(uint64_t node)> peers) { peers_ = std::move(peers); }
   uint64_t copies() const { return copies_; }  // installed
   bool is_copying() const { return copying_ != nullptr; }
   journal::SegmentHolds& holds() { return holds_; }
+
+  struct RepairCounts {
+    uint64_t mended = 0;    // entries
+    uint64_t replaced = 0;  // journals
+    uint64_t waits = 0;     // rounds in which no other host could help
+  };
+  // Without this, an error that reports damage is a violation.
+  bool may_be_damaged = false;
+  // The daemon runs, but is not up.
+  bool is_repairing() const { return repair_.has_value(); }
+  const RepairCounts& repairs() const { return repairs_; }
 
  private:
   struct Ground;
@@ -164,12 +176,27 @@ class SimNode {
   uint64_t needed_from() const;
   Result<void> forget_entries_below(uint64_t lsn);
   Result<void> remove_segments(uint64_t lsn);
+  Result<std::unique_ptr<journal::CopySource>> open_copy_source() const;
+  Result<std::unique_ptr<journal::CopyTarget>> open_copy_target(const journal::BookShape& shape);
   void look_for_copy();
   void on_copy();
   bool can_reach(const SimNode& other) const;
   void give_up_copy(const Error& error);
   void install_copy();
   journal::OwnLog own_log() const;
+
+  // --- sim_repair.cc
+  bool is_expected_damage(const Error& error) const;
+  void begin_repair(const Error& cause);
+  bool cut_off_damage();
+  void repair_after(int64_t ns);
+  void on_repair();
+  void abandon_repair(const Error& error);
+  daemon::RepairPeer address_repair_peer(SimNode& other);
+  Result<void> connect_to(const SimNode& other) const;
+  Result<std::unique_ptr<journal::CopySource>> ask_for_copy(const SimNode& other) const;
+  Result<bool> replace_journal_from(const SimNode& other, const journal::OwnLog& own);
+
   SimWho who() const { return {'n', options_.id}; }
   int64_t some(int64_t ns) {
     return static_cast<int64_t>(random_.below(static_cast<uint64_t>(ns) + 1));
@@ -191,6 +218,7 @@ class SimNode {
   std::function<SimNode*(uint64_t node)> peers_;
   journal::SegmentHolds holds_;
   uint64_t copies_ = 0;
+  RepairCounts repairs_;
 
   // Of one life.
   uint64_t life_ = 0;
@@ -203,6 +231,7 @@ class SimNode {
   std::optional<daemon::LiveKeys> keys_;
   replicate::Task task_;
   std::unique_ptr<Copying> copying_;
+  std::optional<daemon::JournalRepair> repair_;
   int64_t next_copy_ns_ = 0;
   bool is_task_carried_out_ = false, is_full_ = false, is_blind_ = false;
   int64_t tick_at_ = 0;

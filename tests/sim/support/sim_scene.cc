@@ -19,6 +19,7 @@ SimScene::SimScene(const SimSceneOptions& options)
                        .seed = options.seed * 100 + id,
                        .entry_bytes_max = options.entry_bytes_max,
                        .is_compacting = options.is_compacting,
+                       .bug = options.bug,
                        .directory = directory_.path() + "/" + std::to_string(id)}));
   truth_.set_holds([this](uint64_t node, uint64_t index,
                           uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
@@ -31,7 +32,8 @@ SimScene::SimScene(const SimSceneOptions& options)
       SimPayersOptions{
           .payments_max = 3, .clients = 2, .have_sleepers = false, .take_leases = false});
   for (auto& node : nodes_) {
-    node->set_peers([this](uint64_t other) { return nodes_[other - 1].get(); });
+    node->set_peers(
+        [this](uint64_t other) { return other <= count() ? nodes_[other - 1].get() : nullptr; });
     node->start();
   }
   payers_->begin();

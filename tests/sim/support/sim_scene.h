@@ -16,6 +16,7 @@ struct SimSceneOptions {
   SimLink link{};
   uint64_t entry_bytes_max = 1;  // an entry for each record
   bool is_compacting = false;
+  SimBug bug = SimBug::none;
 };
 
 class SimScene {

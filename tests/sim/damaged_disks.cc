@@ -173,12 +173,15 @@ TEST_F(DamagedDisk, IsRepairedThroughAPowerLossAtAnyWrite) {
   for (; was_interrupted && !HasFailure(); ++nth) {
     second_.lose_power();
     StoppedDisk disk(second_);
-    disk.flip_in_segment_header(disk.entries().back().segment, nth);
+    const StoppedDisk::Entry& last = disk.entries().back();
+    disk.flip_in_segment_header(last.segment, nth);
     second_.start();
     second_.storage().lose_power_at(nth);
     ASSERT_TRUE(run_until([&] { return second_.is_up() || !second_.is_powered(); }, 5)) << nth;
     was_interrupted = !second_.is_powered();
     second_.storage().lose_power_at(0);
+    ASSERT_TRUE(run_until([&] { return second_.is_up(); }, 5)) << nth << violation();
+    EXPECT_GE(last_index(second_), last.header.index) << nth;
     ASSERT_TRUE(run_until([&] { return second_.has_all_applied(); }, 5)) << nth << violation();
   }
   EXPECT_GT(nth, 10u);

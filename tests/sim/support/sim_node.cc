@@ -443,13 +443,14 @@ void SimNode::give_up(const Error& error) {
   const bool is_of_disk = error.code == Code::io_error || error.code == Code::no_space;
   if (!is_of_disk && !is_expected_damage(error))
     truth_.fail("node " + std::to_string(options_.id) + " gives up: " + error.message());
-  start_later();
+  const bool needs_repair = is_expected_damage(error) && storage_.has_power();
+  if (!needs_repair) start_later();
   if (!storage_.has_power()) return lose_power();
   if (node_->standing() == Standing::leading) book_.seal(node_->book().led_term());
   book_.tell_leading_until(0);
   storage_.fail({});
   kill();
-  if (is_expected_damage(error)) begin_repair(error);
+  if (needs_repair) begin_repair(error);
 }
 
 void SimNode::observe() {

@@ -15,11 +15,10 @@ namespace {
 constexpr uint64_t kDamageSeeds = 32;
 
 SimReport simulate_damage(uint64_t seed) {
-  const SimReport report =
-      simulate({.seed = seed,
-                .is_traced = test_support::number_from("CASBOOK_SIM_TRACE", 0) != 0,
-                .is_rough = test_support::number_from("CASBOOK_SIM_ROUGH", 0) != 0,
-                .damages_disks = true});
+  SimReport report = simulate({.seed = seed,
+                               .is_traced = test_support::number_from("CASBOOK_SIM_TRACE", 0) != 0,
+                               .is_rough = test_support::number_from("CASBOOK_SIM_ROUGH", 0) != 0,
+                               .damages_disks = true});
   if (test_support::number_from("CASBOOK_SIM_VERBOSE", 0) != 0)
     std::printf("%s\n", describe(report).c_str());
   EXPECT_EQ(report.violation, "") << describe(report);

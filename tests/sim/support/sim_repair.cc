@@ -1,5 +1,5 @@
 // A simulated host that finds damage on its disk. The daemon's JournalRepair makes every decision,
-// and this file stands in for its connections. A round takes no virtual time, but the power and
+// and this file replaces its connections. A round takes no virtual time, but the power and
 // the disks can fail inside it.
 #include "base/assert.h"
 #include "base/error.h"

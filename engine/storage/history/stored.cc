@@ -88,6 +88,8 @@ const ArchiveHeader* find_foreign_file(std::span<const ArchiveHeader> files,
       if (file.layout.geometry.hash_seed != landmark.layout.geometry.hash_seed ||
           !is_of_same_history(file.last, landmark.position))
         return &file;
+  }
+  for (const ArchiveHeader& file : files) {
     if (&file != &files.back() && !is_of_same_history(file.last, (&file + 1)->first)) return &file;
   }
   return nullptr;

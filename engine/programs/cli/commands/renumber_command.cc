@@ -20,8 +20,8 @@ constexpr CommandText kRenumberText{
     "\n"
     "The backup keeps all state, the payment IDs and the history. Every position\n"
     "keeps its log sequence number (LSN), and moves to term 1. The book refuses the\n"
-    "earlier positions and fencing tokens. New tokens are lower than the old ones,\n"
-    "so other systems that compare tokens must be reset.\n"
+    "earlier positions and fencing tokens. New tokens can be lower than the old\n"
+    "ones, so other systems that compare tokens must be reset.\n"
     "\n"
     "In a cluster, stop all daemons, and use the journal for which\n"
     "casbook journal verify prints the highest position.\n"
@@ -31,6 +31,7 @@ constexpr CommandText kRenumberText{
 
 struct RenumberArguments {
   std::string directory, target, shm;
+  bool accepts_gaps = false;
 };
 
 Result<daemon::Renumbered> renumber_journal(const RenumberArguments& arguments,
@@ -45,8 +46,10 @@ Result<daemon::Renumbered> renumber_journal(const RenumberArguments& arguments,
   if (auto made = journal::make_directory_for(arguments.target, owner); !made) return made.error();
   const auto to = journal::DirectoryStorage::open(arguments.target);
   if (!to) return to.error();
-  return daemon::renumber_terms(**from, **to,
-                                arguments.shm.empty() ? common.directory : arguments.shm);
+  return daemon::renumber_terms(
+      **from, **to,
+      {.shm_directory = arguments.shm.empty() ? common.directory : arguments.shm,
+       .accepts_gaps = arguments.accepts_gaps});
 }
 
 }  // namespace
@@ -67,6 +70,8 @@ void add_renumber_command(Menu& menu, CLI::App& group) {
   command.add_option("TARGET", arguments->target, "Directory for the backup")
       ->required()
       ->type_name("");
+  command.add_flag("--accept-gaps", arguments->accepts_gaps,
+                   "Continue although the archive lacks some of the history");
   command.add_option("--shm", arguments->shm, "Directory of the book, and for building its copy")
       ->type_name("DIR")
       ->default_str("/dev/shm");

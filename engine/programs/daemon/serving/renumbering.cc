@@ -6,6 +6,7 @@
 #include "book/spill/spill_state.h"
 #include "daemon/serving/next_file.h"
 #include "daemon/serving/point_in_time.h"
+#include "history/archive.h"
 #include "log/durable.h"
 #include "renumber/cells.h"
 #include "renumber/files.h"
@@ -39,6 +40,19 @@ Result<void> expect_renumberable(const commit::Store& store, const journal::Repl
   return {};
 }
 
+// The result replaces the archives of all hosts, whose files no longer fit afterwards.
+Result<void> expect_whole_history(const std::string& directory, Position last) {
+  if (!past::is_archive_active(directory)) return {};
+  const auto archive = past::verify_archive(directory, last);
+  if (!archive) return archive.error();
+  if (archive->gaps.empty()) return {};
+  const past::Range gap = archive->gaps.front();
+  return base::error_of(Code::past_missing,
+                        "this host's archive lacks the records from LSN " +
+                            std::to_string(gap.first) + " to " + std::to_string(gap.last) +
+                            ". Copy the other hosts' archive files into it, or pass --accept-gaps");
+}
+
 Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& source,
                               const commit::Store& store, const journal::Replayed& loaded,
                               journal::Storage& to) {
@@ -62,12 +76,12 @@ Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& s
 }  // namespace
 
 Result<Renumbered> renumber_terms(const journal::Storage& from, journal::Storage& to,
-                                  const std::string& shm_directory) {
+                                  const RenumberOptions& options) {
   if (auto empty = journal::expect_empty(to); !empty) return empty.error();
   const auto starts = list_starts(from);
   if (!starts) return starts.error();
   const journal::CheckpointHeader& start = starts->front();
-  const auto wanted = plan_scratch_book(start.shape, shm_directory);
+  const auto wanted = plan_scratch_book(start.shape, options.shm_directory);
   if (!wanted) return wanted.error();
   auto source = find_source(from, start.journal_id, *wanted);
   if (!source) return source.error();
@@ -80,6 +94,8 @@ Result<Renumbered> renumber_terms(const journal::Storage& from, journal::Storage
     const commit::Store store(mapping);
     if (auto fit = expect_renumberable(store, *loaded); !fit) return fit;
     if (auto complete = expect_journal_complete(*source, last); !complete) return complete;
+    if (!options.accepts_gaps)
+      if (auto whole = expect_whole_history(from.describe(), last); !whole) return whole;
     return write_renumbered(from, *source, store, *loaded, to);
   };
   if (auto done = arena::create_unnamed(source->request, renumber_book); !done) return done.error();

@@ -10,15 +10,19 @@
 
 namespace casbook::daemon {
 
+struct RenumberOptions {
+  std::string shm_directory;  // the book is built there, in a file that never gets a name
+  bool accepts_gaps = false;  // in an active archive
+};
+
 struct Renumbered {
   Position last_before;
   Position last_after;
 };
 
-// The book is built in a file of `shm_directory` that never gets a name. Precondition: the caller
-// holds the journal's lock. Errors: bad_argument, if `to` is not empty or the book cannot be
-// renumbered; book_full; no_memory; damaged; those of the storages.
+// Precondition: the caller holds the journal's lock. Errors: bad_argument, if `to` is not empty or
+// the book cannot be renumbered; past_missing; book_full; no_memory; damaged; the storages' errors.
 Result<Renumbered> renumber_terms(const journal::Storage& from, journal::Storage& to,
-                                  const std::string& shm_directory);
+                                  const RenumberOptions& options);
 
 }  // namespace casbook::daemon

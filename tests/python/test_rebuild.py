@@ -4,8 +4,8 @@ import shutil
 import signal
 
 from recorded_metrics import read_metric
-from scene import (LARGE_PAYMENT, Scene, find_amount, flip_bit, flip_bit_at, main, pay_from_flipped_balance, payment,
-                   run, until)
+from scene import (LARGE_PAYMENT, Group, Scene, find_amount, flip_bit, flip_bit_at, main, pay_from_flipped_balance,
+                   payment, run, until)
 
 from casbook import Book, Level, Payment
 
@@ -169,12 +169,22 @@ class NoProof(RebuildScene):
 
     def test_nothing_is_rebuilt_if_no_majority_agrees(self):
         self.serve().follower().daemon.end()
-        sound = self.group.follower()
+        odd = self.group.follower()
+        flip_bit(odd, "balance till alice")
+        odd.daemon.await_words("majority=no")
+        self.expect_still_quarantined(odd)
+        self.assertEqual(list_evidence(odd), [])
+
+    def test_a_wrong_leader_does_not_overrule_the_only_other_host(self):
+        self.serve().follower().daemon.end()
+        sound, odd = self.group.follower(), self.group.leader()
         self.await_balance(sound, "alice", RIGHT)
-        flip_bit(self.group.leader(), "balance till alice")
-        sound.daemon.await_words("majority=no")
-        self.expect_still_quarantined(sound)
-        self.assertEqual(list_evidence(sound), [])
+        flip_bit(odd, "balance till alice")
+        odd.daemon.await_words("event=quarantine_ended")
+        self.assertEqual(sound.daemon.count("event=book_diverged"), 0)
+        self.group.run(payment("after"))
+        for host in sound, odd:
+            self.await_balance(host, "alice", "76543220.87")
 
     def test_a_follower_does_not_take_over_the_wrong_record_of_a_leader_that_carries_on(self):
         self.serve(NO_DIGESTS).follower().daemon.end()
@@ -185,6 +195,14 @@ class NoProof(RebuildScene):
         sound.daemon.expect("event=book_not_rebuilt .*does not continue")
         self.expect_still_quarantined(sound)
         self.assertEqual(sound.daemon.count("event=(rebuild_begun|copy_)"), 1)
+
+    def test_a_wrong_record_stops_a_cluster_in_which_a_host_is_down(self):
+        down = self.serve().follower()
+        down.daemon.end()
+        running = Group(host for host in self.group if host is not down)
+        pay_from_flipped_balance(running)
+        for host in running:
+            self.assertNotEqual(host.run(payment("next", "--durable --timeout 1s"), None).returncode, 0)
 
     def test_a_wrong_record_still_stops_the_cluster(self):
         leader = pay_from_flipped_balance(self.serve())

@@ -65,9 +65,18 @@ size_t DigestJudge::count_of(const Sent& sent, const DigestAnswer& claim, bool a
       }));
 }
 
+size_t DigestJudge::overrule(const Digest& digest, const DigestAnswer& claim, uint64_t voter) {
+  if (claim.differing >= digest.blocks.size()) return 0;
+  auto& voters = overruled_[digest.first_unit + uint64_t{claim.differing} * kDigestBlockUnits];
+  voters.insert(voter);
+  return voters.size();
+}
+
 void DigestJudge::suspect(const Digest& digest, const DigestAnswer& answer, int64_t now_ns) {
-  if (suspected_since_ns_ == 0 || now_ns - suspected_last_ns_ > kSuspicionKept)
+  if (suspected_since_ns_ == 0 || now_ns - suspected_last_ns_ > kSuspicionKept) {
     suspected_since_ns_ = now_ns;
+    own_check_ = OwnCheck::none;
+  }
   suspected_last_ns_ = now_ns;
   if (answer.differing < digest.blocks.size())
     suspect_unit_ = digest.first_unit + uint64_t{answer.differing} * kDigestBlockUnits;
@@ -82,7 +91,9 @@ DigestJudge::Judgement DigestJudge::answered(uint64_t from, const DigestAnswer& 
   });
   if (sent == sent_.end()) return judgement;
   if (answer.differing == DigestAnswer::kUnfit) {
-    if (std::ranges::find(voters, from) != voters.end()) unfit_.insert(from);
+    // The hosts that could confirm it may be down.
+    if (std::ranges::find(voters, from) != voters.end() && unfit_.insert(from).second)
+      own_check_ = OwnCheck::awaited;
     judgement.is_leader_odd = unfit_.size() >= majority;
     judgement.divergence = {.kind = Divergence::Kind::entry,
                             .position = sent->digest.position,
@@ -99,12 +110,18 @@ DigestJudge::Judgement DigestJudge::answered(uint64_t from, const DigestAnswer& 
     const bool is_leader_right = 1 + count_of(*sent, claim, true, voters) >= majority ||
                                  base::mutated(base::Mutant::digest_judged_alone);
     const bool is_late = now_ns - suspected_since_ns_ >= kUndecidedMax;
-    if (!is_leader_right && count_of(*sent, claim, false, voters) >= majority) {
+    if (!is_leader_right && is_late && own_check_ == OwnCheck::none) own_check_ = OwnCheck::awaited;
+    const bool is_overruled = !is_leader_right && is_late && own_check_ == OwnCheck::passed;
+    const bool is_voter = std::ranges::find(voters, node) != voters.end();
+    const bool is_leader_outvoted =
+        (!is_leader_right && count_of(*sent, claim, false, voters) >= majority) ||
+        (is_overruled && is_voter && overrule(sent->digest, claim, node) >= majority);
+    if (is_leader_outvoted) {
       judgement.is_leader_odd = true;
       judgement.divergence = divergence_of(sent->digest, claim);
       return judgement;
     }
-    if (!is_leader_right && !is_late) continue;
+    if (!is_leader_right && !is_overruled) continue;
     judgement.odd.push_back(node);
     judgement.verdict = {.term = term_, .number = answer.number, .is_of_majority = is_leader_right};
   }

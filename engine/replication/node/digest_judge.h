@@ -6,7 +6,9 @@
 //                the follower is alone with it        --> verdict: it quarantines its book
 //                a majority differs in the same way   --> the leader quarantines its own
 //                a majority cannot apply the log      --> the same
-//                no majority for two seconds          --> as the leader has it; it is said
+//                no majority for two seconds          --> the leader checks its book against its
+//                                                         journal, and if it is sound, prevails
+//                it would prevail over a majority     --> the leader quarantines its own
 //
 // What differs is looked at again with the next digest, until nobody differs there.
 //
@@ -44,14 +46,23 @@ class DigestJudge {
   // `voters`: the others whose books count; what a stand-by has is judged, and judges nothing.
   Judgement answered(uint64_t from, const DigestAnswer& answer, std::span<const uint64_t> voters,
                      int64_t now_ns);
+  // Returns whether a difference has found no majority. It is judged only after note_own_check(),
+  // which says that the leader's book has since been compared with its journal and found equal.
+  bool awaits_own_check() const { return own_check_ == OwnCheck::awaited; }
+  void note_own_check() {
+    if (awaits_own_check()) own_check_ = OwnCheck::passed;
+  }
 
  private:
+  enum class OwnCheck { none, awaited, passed };
   struct Sent {
     Digest digest;
     std::map<uint64_t, DigestAnswer> answers;  // by node
   };
   static size_t count_of(const Sent& sent, const DigestAnswer& claim, bool as_leader,
                          std::span<const uint64_t> voters);
+  // Returns how many voters have been overruled in that block, with this one.
+  size_t overrule(const Digest& digest, const DigestAnswer& claim, uint64_t voter);
   void suspect(const Digest& digest, const DigestAnswer& answer, int64_t now_ns);
 
   const uint64_t term_, bytes_per_second_;
@@ -61,6 +72,10 @@ class DigestJudge {
   std::optional<uint64_t> suspect_unit_;  // is looked at next
   int64_t suspected_since_ns_ = 0, suspected_last_ns_ = 0;
   bool is_out_of_turn_ = false;
+  OwnCheck own_check_ = OwnCheck::none;
+  // The voters that were judged without a majority, by the first unit of the block. They answer no
+  // later digest, so this is all that remains of their voices.
+  std::map<uint64_t, std::set<uint64_t>> overruled_;
   std::deque<Sent> sent_;
   std::set<uint64_t> unfit_;  // nodes that cannot apply what is committed
 };

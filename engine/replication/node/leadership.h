@@ -48,6 +48,8 @@ class Leadership {
   bool is_digest_due() const;
   Task plan_digest();
   void send_digest(const Digest& digest);
+  bool awaits_own_check() const { return judge_.awaits_own_check(); }
+  void note_own_check() { judge_.note_own_check(); }
 
  private:
   struct Round {

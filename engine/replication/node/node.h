@@ -109,6 +109,11 @@ class Node {
   bool are_members_current() const { return parts_.are_members_current(); }
   const transport::Transport& transport() const { return *parts_.transport; }
   bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
+  // As in DigestJudge.
+  bool awaits_own_check() const { return leadership_ && leadership_->awaits_own_check(); }
+  void note_own_check() {
+    if (leadership_) leadership_->note_own_check();
+  }
   bool is_pacing_elections() const { return !term_pace_.allows_election(parts_.now_ns); }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }

@@ -333,7 +333,7 @@ constexpr int64_t kMs = 1'000'000;
 
 class WatchOfALeader : public testing::Test {
  protected:
-  // The next digest, and the answers to it, by node: what is at block 1.
+  // The next digest, and the answers to it, by node: what is at block `differing_`.
   DigestJudge::Judgement ask(const std::map<uint64_t, uint64_t>& answers, size_t voters) {
     now_ns_ += 100 * kMs;
     const auto plan = watch_.plan(10, Position::of(5, 77), 4, now_ns_);
@@ -352,8 +352,11 @@ class WatchOfALeader : public testing::Test {
     std::iota(others.begin(), others.end(), 2);
     for (const auto& [node, value] : answers) {
       DigestAnswer answer{.term = 5, .number = digest.number, .equal = 0xf, .sums = {}};
-      if (value != kRight)
-        answer.equal = 0xd, answer.differing = 1, answer.sums = {value, 2 * value};
+      if (value != kRight) {
+        answer.equal ^= 1u << differing_;
+        answer.differing = differing_;
+        answer.sums = {value, 2 * value};
+      }
       auto judgement = watch_.answered(node, answer, others, now_ns_);
       if (judgement.is_leader_odd || !judgement.odd.empty()) last = judgement;
     }
@@ -364,6 +367,7 @@ class WatchOfALeader : public testing::Test {
   DigestJudge watch_{5, 8 << 20};
   std::vector<uint64_t> first_units_;
   int64_t now_ns_ = 1;
+  uint8_t differing_ = 1;
 };
 
 TEST_F(WatchOfALeader, SaysNothingWhereAllAreEqual) {
@@ -402,9 +406,23 @@ TEST_F(WatchOfALeader, LooksAgainUntilAMajoritySays) {
   EXPECT_EQ(first_units_[0], 0u);
   for (size_t i = 1; i < first_units_.size(); ++i)
     EXPECT_EQ(first_units_[i], i * kDigestBlockUnits) << "where it differed, each time";
+  EXPECT_FALSE(watch_.awaits_own_check());
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(ask({{2, 7}}, 3).odd.empty()) << i;
+  ASSERT_TRUE(watch_.awaits_own_check());
+  watch_.note_own_check();
   const auto judgement = ask({{2, 7}}, 3);
-  EXPECT_EQ(judgement.odd, std::vector<uint64_t>{2}) << "after two seconds, as the leader has it";
+  EXPECT_EQ(judgement.odd, std::vector<uint64_t>{2}) << "as the leader and its journal have it";
   EXPECT_FALSE(judgement.verdict.is_of_majority);
+}
+
+TEST_F(WatchOfALeader, DoesNotOverruleAMajorityOneByOne) {
+  differing_ = 0;
+  for (int i = 0; i < 30; ++i) ASSERT_TRUE(ask({{2, 7}}, 3).odd.empty());
+  watch_.note_own_check();
+  ASSERT_EQ(ask({{2, 7}}, 3).odd, std::vector<uint64_t>{2});
+  const auto judgement = ask({{3, 7}}, 3);
+  EXPECT_TRUE(judgement.is_leader_odd);
+  EXPECT_TRUE(judgement.odd.empty());
 }
 
 TEST_F(WatchOfALeader, BothDifferEachInItsOwnWay) {

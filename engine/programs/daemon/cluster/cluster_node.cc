@@ -221,6 +221,7 @@ void ClusterNode::look_after() {
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
   health_.look(*node_, base::monotonic_ns());
+  if (served) tie_check_.look(*node_, served->mapping().journal(), base::monotonic_ns());
   // The worker may have replaced a quarantined book before this turn began.
   if (!node_->book().quarantine() && served && served->is_quarantined() &&
       served == arena_->served())

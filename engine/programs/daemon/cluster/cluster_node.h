@@ -33,6 +33,7 @@
 #include "daemon/cluster/node_health.h"
 #include "daemon/cluster/peer_names.h"
 #include "daemon/cluster/published_members.h"
+#include "daemon/cluster/tie_check.h"
 #include "daemon/runtime/background_job.h"
 #include "daemon/runtime/bell.h"
 #include "daemon/runtime/config.h"
@@ -174,6 +175,7 @@ class ClusterNode {
   api::DeadHolders dead_holders_;          // main thread
   Diagnosis diagnosis_{config_, settings_};
   NodeHealth health_{config_};
+  TieCheck tie_check_;
   NetworkWatch network_watch_;
   PeerNames peer_names_{config_.cluster};
   PublishedMembers published_members_{config_};

@@ -1,9 +1,12 @@
 #include "daemon/cluster/group_resize.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "base/error.h"
 #include "base/window.h"
+#include "journal/checkpoint.h"
+#include "journal/entry_mending.h"
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
@@ -25,6 +28,13 @@ NewLimits limits_in(const journal::ResizeOrder& order) {
   if (order.sessions != 0) limits.sessions = order.sessions;
   if (order.records != 0) limits.records = order.records;
   return limits;
+}
+
+// Other causes of io_error, such as a lack of descriptors, say nothing about the file.
+bool is_checkpoint_lost(const Error& error) {
+  return journal::is_damage(error.code) || error.code == Code::format_older ||
+         (error.code == Code::io_error &&
+          error.detail.find(strerrordesc_np(EIO)) != std::string::npos);
 }
 
 }  // namespace
@@ -60,6 +70,20 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
   });
   if (!tried) return tried.error();
   return order;
+}
+
+Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Position position) {
+  const auto names = journal::list_checkpoints(storage);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    if (journal::checkpoint_position(name).value_or(Position{}) <= position) break;
+    const auto verified = journal::verify_checkpoint(storage, name);
+    if (verified) continue;
+    if (!is_checkpoint_lost(verified.error())) return verified.error();
+    if (auto removed = storage.remove(name); !removed) return removed;
+    log_event(Severity::warn, "checkpoint_removed", {{"error", verified.error().message()}});
+  }
+  return {};
 }
 
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,

@@ -20,6 +20,11 @@ namespace casbook::daemon {
 Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
                                         const NewLimits& limits);
 
+// Deletes the damaged checkpoints that are newer than `position`, up to which the book was rebuilt
+// without them. Only the two newest are kept, so they would displace the checkpoint of an order
+// that is carried out again. Precondition: the journal has the records after `position`.
+Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Position position);
+
 // Carries out the order in `entry` as far as the checkpoint at its position. `old` ends right
 // before it. `request`: with the journal's id, and the founding digest in its shape.
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,

@@ -318,6 +318,8 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
       !equal)
     return equal;
   const auto write = [&] {
+    if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
+      return removed;
     return checkpoint_resized_book(
         config_, arena.store(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/error.h"
 
 namespace casbook::replicate {
@@ -35,24 +36,30 @@ bool has_nearly_all(uint64_t id, const MembershipView& view) {
          view.match(id) + Membership::kLagMax >= view.last_index;
 }
 
-// The voter that is there and has most; 0: none is.
-uint64_t fittest(const MembershipView& view) {
+bool has_responded(uint64_t id, const MembershipView& view, int64_t since_ns) {
+  return view.is_there(id) && view.is_heard_after(id, since_ns);
+}
+
+// The voter that has responded since then and has most; 0: none has.
+uint64_t fittest(const MembershipView& view, int64_t since_ns) {
   uint64_t to = 0, best = 0;
   for (const Server& server : view.configuration.servers) {
-    const bool is_fit = server.is_voter() && server.id != view.self && view.is_there(server.id);
+    const bool is_fit =
+        server.is_voter() && server.id != view.self && has_responded(server.id, view, since_ns);
     if (is_fit && view.match(server.id) > best) to = server.id, best = view.match(server.id);
   }
   return to;
 }
 
 // Returns the refusal if the voters that respond would be no majority without this one.
-std::optional<Error> find_lost_majority(uint64_t removed, const MembershipView& view) {
+std::optional<Error> find_lost_majority(uint64_t removed, const MembershipView& view,
+                                        int64_t since_ns) {
   if (!view.configuration.has_voter(removed)) return std::nullopt;
   uint32_t responding = 0;
   std::string silent;
   for (const Server& server : view.configuration.servers) {
     if (!server.is_voter() || server.id == removed) continue;
-    if (server.id == view.self || view.is_there(server.id))
+    if (server.id == view.self || has_responded(server.id, view, since_ns))
       ++responding;
     else
       silent += (silent.empty() ? "" : ", ") + node(server.id);
@@ -147,6 +154,7 @@ MembershipStep Membership::next(const MembershipView& view) {
     Asked& asked = waiting_.front();
     const uint64_t ticket = asked.ticket;
     const Stage stage = asked.stage;
+    if (!asked.turn_ns) asked.turn_ns = view.now_ns;
     if (is_over(asked, view)) continue;
     const Step step = asked.stage == Stage::begin ? begin(asked, view) : advance(asked, view);
     if (step.kind != Step::Kind::none) return step;
@@ -180,7 +188,7 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
     return answer(error), true;
   }
   if (view.now_ns < asked.request.until_ns) return false;
-  if (asked.lost_majority) return answer(*asked.lost_majority), true;
+  if (asked.silence) return answer(*asked.silence), true;
   Error error{.code = Code::wait_timeout, .detail = {}};
   if (asked.stage == Stage::begin) error.detail = "another membership change is still in progress";
   if (asked.stage == Stage::committing)
@@ -193,6 +201,8 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
         std::to_string(view.last_index - std::min(view.last_index, view.match(asked.request.id))) +
         " log entries" +
         (asked.request.kind == Kind::add ? ". It becomes a voter when it has caught up" : "");
+  if (asked.stage == Stage::promoting && !has_responded(asked.request.id, view, *asked.turn_ns))
+    error.detail += ". It is not responding";
   if (asked.stage >= Stage::transferring) error.detail = "no other node became the leader";
   return answer(error), true;
 }
@@ -201,17 +211,29 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
 bool Membership::keeps_majority(Asked& asked, const MembershipView& view) {
   if (asked.request.kind != Kind::remove || asked.request.is_forced || !view.may_change)
     return true;
-  asked.lost_majority = find_lost_majority(asked.request.id, view);
-  if (!asked.lost_majority) return true;
+  asked.silence = find_lost_majority(asked.request.id, view, *asked.turn_ns);
+  if (!asked.silence) return true;
   if (asked.refused_by_ns == 0) asked.refused_by_ns = view.now_ns + 2 * view.election_timeout_ns;
-  if (view.now_ns >= asked.refused_by_ns) answer(*asked.lost_majority);
+  if (view.now_ns >= asked.refused_by_ns) answer(*asked.silence);
   return false;
+}
+
+// Payments go on meanwhile. The wait ends within an election timeout, because a silent node is no
+// longer there by then.
+bool Membership::awaits_heir(Asked& asked, const MembershipView& view) {
+  CASBOOK_ASSERT(asked.request.kind == Kind::transfer && asked.turn_ns);
+  const uint64_t heir = asked.request.id ? asked.request.id : fittest(view, 0);
+  asked.silence.reset();
+  if (heir == 0 || !view.is_there(heir) || view.is_heard_after(heir, *asked.turn_ns)) return false;
+  asked.silence = Error{.code = Code::wait_timeout, .detail = node(heir) + " has not responded"};
+  return true;
 }
 
 MembershipStep Membership::begin(Asked& asked, const MembershipView& view) {
   if (!keeps_majority(asked, view)) return {};
   const bool is_transfer = asked.request.kind == Kind::transfer;
   if (is_transfer && asked.request.id == view.self) return answer({}), Step{};
+  if (is_transfer && awaits_heir(asked, view)) return {};
   if (is_transfer || (asked.request.kind == Kind::remove && asked.request.id == view.self)) {
     if (!view.may_change) return {};
     asked.stage = Stage::draining, is_draining_ = true;
@@ -273,8 +295,8 @@ MembershipStep Membership::drain(Asked& asked, const MembershipView& view) {
   const bool is_time_over = view.now_ns >= asked.drained_by_ns;
   if (!view.is_drained && !is_time_over) return {};
   if (asked.request.kind == Kind::remove) return change_or_done(asked, view);
-  const uint64_t to = asked.request.id ? asked.request.id : fittest(view);
-  if (to == 0 || !view.is_there(to)) {
+  const uint64_t to = asked.request.id ? asked.request.id : fittest(view, *asked.turn_ns);
+  if (to == 0 || !has_responded(to, view, *asked.turn_ns)) {
     answer(Error{.code = Code::wait_timeout,
                  .detail = to ? node(to) + " has not responded within an election timeout"
                               : std::string("no other voter is reachable")});
@@ -289,7 +311,8 @@ MembershipStep Membership::promote(Asked& asked, const MembershipView& view) {
   if (!server) return answer(no_member(asked.request.id, view.configuration)), Step{};
   if (!view.may_change) return {};
   if (server->is_voter()) return answer({}), Step{};
-  if (!has_nearly_all(server->id, view)) return {};
+  if (!has_nearly_all(server->id, view) || !view.is_heard_after(server->id, *asked.turn_ns))
+    return {};
   return {.kind = Step::Kind::change,
           .configuration = with_role(view.configuration, server->id, ServerRole::voter)};
 }

@@ -8,6 +8,9 @@
 //   transfer  no more payments, all of them into the log, then the lead
 //   move      unasked: a member that is heard at another address has that one from now on
 //
+// A node that has just died was still heard within an election timeout. So a request counts only on
+// nodes that have responded since its turn came, and waits for them.
+//
 // One at a time, and each change only when the one before and an entry of this term are committed
 // (raft/rules.h). Who joins is made a voter whoever leads and whether anybody waits: its role in
 // the configuration says so.
@@ -43,6 +46,7 @@ struct MembershipView {
   std::optional<Server> leader;
   std::function<uint64_t(uint64_t node)> match;
   std::function<bool(uint64_t node)> is_there;  // heard within an election timeout
+  std::function<bool(uint64_t node, int64_t ns)> is_heard_after;
   std::function<uint64_t(uint64_t index)> term_at;
   int64_t now_ns = 0, election_timeout_ns = 0;
   std::function<std::string(uint64_t node)> address_of{};  // as its present run said; or empty
@@ -83,12 +87,14 @@ class Membership {
     Stage stage = Stage::begin;
     uint64_t index = 0, term = 0;  // of the change
     int64_t drained_by_ns = 0;
-    std::optional<Error> lost_majority{};  // why a removal waits
+    std::optional<int64_t> turn_ns{};  // when its turn came
+    std::optional<Error> silence{};    // why it waits, if it waits for a response
     int64_t refused_by_ns = 0;
   };
 
   MembershipStep begin(Asked& asked, const MembershipView& view);
   bool keeps_majority(Asked& asked, const MembershipView& view);
+  static bool awaits_heir(Asked& asked, const MembershipView& view);
   MembershipStep advance(Asked& asked, const MembershipView& view);
   MembershipStep drain(Asked& asked, const MembershipView& view);
   MembershipStep promote(Asked& asked, const MembershipView& view);

@@ -406,6 +406,8 @@ MembershipView Node::membership_view() const {
           .leader = leader(),
           .match = [this](uint64_t node) { return rules().match_index(node); },
           .is_there = [this](uint64_t node) { return parts_.is_there(node); },
+          .is_heard_after = [this](uint64_t node,
+                                   int64_t ns) { return transport().heard_ns(node) > ns; },
           .term_at = [this](uint64_t index) { return parts_.log.term_at(index); },
           .now_ns = parts_.now_ns,
           .election_timeout_ns = parts_.election_timeout_ns(),

@@ -25,6 +25,7 @@ class Leader {
   bool leads = true, may_change = true, is_transferring = false, is_drained = true;
   std::map<uint64_t, uint64_t> match{{2, 100}, {3, 90}};
   std::set<uint64_t> away;
+  std::set<uint64_t> just_dead;  // heard within an election timeout, but no more
   std::optional<Server> leader{{1, "10.0.0.1:7400"}};
   int64_t now = 1'000 * kMs;
   Membership membership;
@@ -42,6 +43,8 @@ class Leader {
             .leader = leader,
             .match = [this](uint64_t node) { return match[node]; },
             .is_there = [this](uint64_t node) { return !away.contains(node); },
+            .is_heard_after = [this](uint64_t node,
+                                     int64_t ns) { return ns == 0 || !just_dead.contains(node); },
             .term_at = [this](uint64_t) { return term; },
             .now_ns = now,
             .election_timeout_ns = kTimeoutNs};
@@ -179,6 +182,44 @@ TEST(Remove, IsRefusedIfNoMajorityWouldRespond) {
     EXPECT_THAT(node.answer(*ticket),
                 HasSubstr("only 1 of 2 voters would respond, so payments would stop. Not "
                           "responding: node 3."));
+  }
+}
+
+TEST(Remove, DoesNotCountOnAVoterThatHasJustDied) {
+  Leader node;
+  node.just_dead = {3};
+  const auto ticket = node.ask({.kind = Kind::remove, .id = 2});
+  EXPECT_EQ(node.next().kind, Step::Kind::none);
+  node.now += 2 * kTimeoutNs;
+  EXPECT_EQ(node.next().kind, Step::Kind::none);
+  EXPECT_THAT(node.answer(*ticket), HasSubstr("Not responding: node 3."));
+}
+
+TEST(Promote, WaitsForAResponseOfTheStandby) {
+  for (const Kind kind : {Kind::promote, Kind::add}) {
+    Leader node;
+    node.configuration.servers.push_back({4, kFourth, ServerRole::standby});
+    node.match[4] = node.last;
+    node.just_dead = {4};
+    ASSERT_TRUE(node.ask({.kind = kind, .id = 4, .address = kFourth}));
+    EXPECT_EQ(node.next().kind, Step::Kind::none);
+    node.just_dead = {};
+    EXPECT_EQ(node.next().kind, Step::Kind::change);
+  }
+}
+
+TEST(Transfer, HoldsNoPaymentsForAnHeirThatHasJustDied) {
+  for (const uint64_t id : {0, 2}) {
+    Leader node;
+    node.match[3] = node.last;
+    node.just_dead = {2};
+    const auto ticket = node.ask({.kind = Kind::transfer, .id = id});
+    EXPECT_EQ(node.next().kind, Step::Kind::none);
+    EXPECT_FALSE(node.membership.holds_payments());
+    node.away = {2};
+    EXPECT_EQ(node.next().kind, Step::Kind::drain);
+    EXPECT_EQ(node.next().to, id == 0 ? 3u : 0u);
+    EXPECT_THAT(node.answer(*ticket), HasSubstr(id == 0 ? "none" : "node 2 has not responded"));
   }
 }
 

@@ -1,5 +1,6 @@
 #include "raft/consensus.h"
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/probe.h"
 
@@ -71,6 +72,14 @@ bool Consensus::has_rejection() const {
 
 std::vector<std::byte> Consensus::encode_kept_configuration() const {
   return kept_.index == 0 ? std::vector<std::byte>() : journal::encode(kept_);
+}
+
+Configuration Consensus::last_committed_configuration() const {
+  if (kept_.index <= rules_->committed_configuration_index())
+    return rules_->committed_configuration();
+  auto kept = decode_configuration(kept_.body);
+  CASBOOK_ASSERT(kept);  // recover() has decoded it, or this node has encoded it
+  return std::move(*kept);
 }
 
 Result<void> Consensus::carry_out(Result<Update>&& update, int64_t now_ns) {

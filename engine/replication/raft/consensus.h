@@ -60,6 +60,9 @@ class Consensus {
   }
   // Encodes the file `configuration` for a copy of the journal; empty: there is none yet.
   std::vector<std::byte> encode_kept_configuration() const;
+  // Returns the last configuration that is known to be committed. After a start, the Rules know
+  // only an earlier one until they hear a leader.
+  Configuration last_committed_configuration() const;
 
  private:
   Result<void> carry_out(Result<Update>&& update, int64_t now_ns);

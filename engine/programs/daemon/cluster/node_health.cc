@@ -43,9 +43,9 @@ void NodeHealth::look(const replicate::Node& node, int64_t now_ns) {
 
 void NodeHealth::look_at_membership(const replicate::Node& node) {
   const uint64_t self = config_.cluster.node;
-  const bool is_member =
-      node.rules().configuration().find(self) || node.rules().committed_configuration().find(self);
-  was_member_ |= is_member;
+  const raft::Configuration committed = node.consensus().last_committed_configuration();
+  const bool is_member = node.rules().configuration().find(self) || committed.find(self);
+  was_member_ |= is_member || node.rules().committed_configuration().find(self);
   const bool is_removed = was_member_ || !config_.cluster.is_joining;
   if (is_member)
     clear_trouble("not_a_member");

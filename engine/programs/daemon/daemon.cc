@@ -10,6 +10,7 @@
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/history_service.h"
 #include "daemon/serving/journal_place.h"
+#include "journal/entry_mending.h"
 #include "shared/event_log.h"
 
 namespace casbook::daemon {
@@ -45,7 +46,10 @@ Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& stor
     keys = std::move(*read);
   }
   auto left = run_node(config, storage, *keys, legacy, stop);
-  return left ? left : repair_journal(config, storage, keys->keys(), stop, left.error());
+  if (left || !journal::is_damage(left.error().code)) return left;
+  auto repaired = repair_journal(config, storage, keys->keys(), stop, left.error());
+  if (!repaired) log_event(Severity::error, "stopped", {{"error", repaired.error().message()}});
+  return repaired;
 }
 
 }  // namespace

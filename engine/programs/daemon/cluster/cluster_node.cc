@@ -12,6 +12,7 @@
 #include "daemon/runtime/threads.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/introduction.h"
+#include "journal/entry_mending.h"
 #include "shared/event_log.h"
 #include "shared/service_manager.h"
 
@@ -305,7 +306,9 @@ Error ClusterNode::give_up(const Error& error) {
   }
   stop_threads();
   arena_->tell_journal(JournalState::failed, error.code);
-  log_event(Severity::error, "stopped", {{"error", error.message()}});
+  // The daemon tries to repair damage, and reports its stop only if that fails.
+  if (!journal::is_damage(error.code))
+    log_event(Severity::error, "stopped", {{"error", error.message()}});
   return error;
 }
 

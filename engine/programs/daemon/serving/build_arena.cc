@@ -77,7 +77,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
   if (!names) return names.error();
   Error lack = damaged(storage,
                        "there is no valid checkpoint, and the journal does not reach back to the "
-                       "book's first record. See 'Loss of a disk' in RUNBOOK.md");
+                       "book's first record. See 'A damaged disk' in runbook.md");
   for (const std::string& name : *names) {
     auto header = journal::read_checkpoint_header(storage, name);
     auto verified = header ? journal::verify_checkpoint(storage, name)

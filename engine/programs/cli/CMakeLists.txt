@@ -13,8 +13,8 @@ set(probed_sources asked_to_write.cc levels.cc
   apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc apply/apply_worker.cc
   apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc apply/paid_before.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
-  commands/init_command.cc commands/journal_commands.cc commands/renumber_command.cc
-  commands/serve_command.cc)
+  commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
+  commands/renumber_command.cc commands/serve_command.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
 if(CASBOOK_TESTS)

@@ -3,7 +3,9 @@
 #include <set>
 
 #include "api/admission.h"
+#include "api/book_impl.h"
 #include "base/error.h"
+#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "daemon/runtime/troubles.h"
@@ -72,14 +74,20 @@ void judge_table(const TableRoom& table, Health& health) {
                  " full. Enlarge it with casbook resize " + table.resize_option);
 }
 
-void judge_room(const BookStatus& status, Health& health) {
+// A daemon that moves IDs to disk makes room, and reports a trouble if it cannot.
+void judge_window(const Book& book, const BookStatus& status, Health& health) {
+  const auto core = BookAccess::core_of(book);
+  if (book::can_spill(core->store, core->tables)) return;
   if (status.payments_fill >= 1)
     health.problems.emplace_back(
-        "the window of payment IDs is full, so new payments can be refused. Unless the daemon "
-        "reports that it cannot move IDs to disk, enlarge it with casbook resize");
+        "the window of payment IDs is full, so new payments can be refused. Enlarge it with "
+        "casbook resize");
   else if (status.payments_fill >= kNearlyFull)
     health.warnings.emplace_back(
         "the window of payment IDs is nearly full. Enlarge it with casbook resize");
+}
+
+void judge_room(const BookStatus& status, Health& health) {
   judge_table({"accounts", "--accounts", status.accounts, status.accounts_max}, health);
   judge_table({"ledgers", "--ledgers", status.ledgers, status.ledgers_max}, health);
   judge_table({"holds and refunds", "--holds", status.holds_used, status.holds_max}, health);
@@ -111,10 +119,11 @@ void judge_admission(const BookStatus& status, const Common& common, Health& hea
     health.problems.push_back(admitted.error().message());
 }
 
-Health judge_health(const BookStatus& status, const Common& common) {
+Health judge_health(const Book& book, const BookStatus& status, const Common& common) {
   Health health;
   judge_service(status, health);
   judge_admission(status, common, health);
+  judge_window(book, status, health);
   judge_room(status, health);
   for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))
     (trouble.severity == daemon::Severity::error ? health.problems : health.warnings)
@@ -126,10 +135,14 @@ ExitCode show_health(const std::string& name, const Common& common) {
   const auto book = Book::observe(name, common.directory);
   if (!book) return refuse(common, book.error(), {{"book", name}, {"healthy", false}});
   const BookStatus status = book->status();
-  Health health = judge_health(status, common);
+  Health health = judge_health(*book, status, common);
   if (health.problems.empty() && is_journal_stalled(*book, status))
     health.problems.emplace_back(
         "the journal is stalled. Check whether the daemon is paused or its disk hangs");
+  if (health.problems.empty() && status.journal.journaled &&
+      daemon::is_daemon_frozen(common.directory, status.name))
+    health.problems.emplace_back(
+        "the daemon has shown no sign of life for 10 seconds. Check whether it is paused");
   print_object({{"book", name},
                 {"healthy", health.problems.empty()},
                 {"problems", health.problems},

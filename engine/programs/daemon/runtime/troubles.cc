@@ -4,8 +4,13 @@
 #include <mutex>
 #include <optional>
 #include <sstream>
+#include <thread>
 
+#include <sys/stat.h>
+
+#include "arena/arena.h"
 #include "arena/trouble_file.h"
+#include "base/clock.h"
 #include "daemon/runtime/stop_signal.h"
 
 namespace casbook::daemon {
@@ -46,6 +51,20 @@ void make_printable(Trouble& trouble) {
     for (char& c : *text)
       if (c < ' ' || c > '~') c = '?';
   }
+}
+
+// Returns when the file of arena::TroubleFile was written. As in arena::read_trouble_file(), a file
+// that belongs to a stranger does not count.
+std::optional<int64_t> read_refresh_time_ms(const std::string& directory, const std::string& book) {
+  const auto book_path = arena::book_path(directory, book);
+  struct stat own {};
+  struct stat of_book {};
+  if (!book_path || lstat(book_path->c_str(), &of_book) != 0 ||
+      lstat((directory + "/.casbook-troubles." + book).c_str(), &own) != 0)
+    return std::nullopt;
+  if (own.st_uid != 0 && own.st_uid != of_book.st_uid && own.st_gid != of_book.st_gid)
+    return std::nullopt;
+  return own.st_mtim.tv_sec * 1000 + own.st_mtim.tv_nsec / base::kNsPerMs;
 }
 
 }  // namespace
@@ -116,6 +135,15 @@ std::vector<Trouble> read_troubles(const std::string& directory, const std::stri
     make_printable(trouble);
   }
   return troubles;
+}
+
+bool is_daemon_frozen(const std::string& directory, const std::string& book) {
+  constexpr int64_t kFrozenAfterMs = 10'000;
+  const auto refreshed_ms = read_refresh_time_ms(directory, book);
+  if (!refreshed_ms || base::wall_clock_ms() - *refreshed_ms < kFrozenAfterMs) return false;
+  // The clock may have been set forward since the last refresh.
+  std::this_thread::sleep_for(std::chrono::seconds(2));
+  return read_refresh_time_ms(directory, book) == refreshed_ms;
 }
 
 }  // namespace casbook::daemon

@@ -53,4 +53,8 @@ class PublishedTroubles {
 // Returns the troubles of that book's daemon, in any process; none of a dead daemon.
 std::vector<Trouble> read_troubles(const std::string& directory, const std::string& book);
 
+// Returns whether that book's daemon has not refreshed its troubles for 10 seconds, although it
+// does so every second. Blocks for up to 2 seconds. Precondition: the daemon's process exists.
+bool is_daemon_frozen(const std::string& directory, const std::string& book);
+
 }  // namespace casbook::daemon

@@ -2,6 +2,7 @@
 
 #include "base/duration.h"
 #include "book/ids/window_fill.h"
+#include "book/spill/spill_state.h"
 #include "daemon/runtime/troubles.h"
 
 namespace casbook::daemon {
@@ -10,6 +11,8 @@ void WindowWatch::look(const commit::Store& store, int64_t now_ns) {
   if (now_ns < next_ns_) return;
   if (!store.is_leading()) return clear_troubles("payment_window_filling");
   next_ns_ = now_ns + kEveryNs;
+  // A spill makes room, and one that fails has its own trouble.
+  if (book::can_spill(store, book::Tables(store))) return clear_troubles("payment_window_filling");
   const auto fill = book::estimate_window_fill(store);
   if (fill.share < kCalmBelow) clear_trouble("payment_window_filling");
   if (fill.share < kWarnFrom) return;

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from recorded_metrics import read_metric
 from scene import Group, Host, Process, Scene, issue_certificate, main, need, open_accounts, payment, until
+from small_table import SmallHost
 
 DAY = 86400
 
@@ -71,6 +72,33 @@ class Certificate(HealthScene):
         host.start_gateway("--listen", host.gateway_endpoint, *options)
         self.await_trouble(host, "certificate_expiring", "warnings")
         self.assertAlmostEqual(read_metric(host, "casbook_gateway_certificate_left_seconds") / DAY, 5, delta=0.1)
+
+
+class Frozen(HealthScene):
+    def test_an_idle_host_whose_daemon_is_paused(self):
+        hosts = self.served_host(), self.served_group().follower()
+        for host in hosts:
+            host.run("checkpoint till")
+            self.await_recovery(host, "paused")
+            host.daemon.pause()
+        for host in hosts:
+            until(lambda: "is paused" in host.run("health till", None).stdout)
+            host.run("health till", 1)
+            host.daemon.send_signal(signal.SIGCONT)
+            self.await_recovery(host, "paused")
+
+
+class Window(HealthScene):
+    def test_a_table_of_ids_that_a_spill_will_empty_is_no_trouble(self):
+        open_accounts(host := SmallHost(self).start())
+        host.daemon.end()
+        rows = "".join(f"p{n},bank,bob,1,EUR\n" for n in range(950))
+        (self.folder / "rows.csv").write_text("payment_id,debit_account,credit_account,amount,ledger\n" + rows)
+        host.run(f"apply till {self.folder}/rows.csv")
+        self.assertNotIn("window", host.run("health till", 1).stdout)
+        host.start()
+        until(host.list_runs, host.daemon.said)
+        self.assertNotIn("payment_window_filling", host.daemon.said())
 
 
 class Cluster(HealthScene):

@@ -63,9 +63,9 @@ class Damage(Scene):
         self.pay(host, 8)
         return host
 
-    def serve_cluster(self, **options):
+    def serve_cluster(self, election_timeout="600ms", **options):
         group = Group(self.make_host(node, **options) for node in (1, 2, 3))
-        group.configure()
+        group.configure(election_timeout=election_timeout)
         for host in group:
             host.start()
         open_accounts(group)
@@ -141,6 +141,29 @@ class AtTheStart(Damage):
             damage(victim)
             victim.start().daemon.await_words("event=copy_installed")
             self.expect_whole(group)
+            self.assertNotIn("event=stopped", victim.daemon.said())
+            self.assertNotIn("Loss of a disk", victim.daemon.said())
+
+    def test_a_host_with_damaged_checkpoints_carries_out_earlier_resizes_again(self):
+        group = self.serve_cluster()
+        for accounts in 3000, 4000:
+            group.run(f"resize till --accounts {accounts}")
+            self.pay(group, 2)
+            self.await_all_paid(*group)
+        victim = group.follower()
+        victim.run("checkpoint till")
+        victim.daemon.end()
+        victim.clear_shm()
+        self.assertTrue(has_all_records(victim))
+        for checkpoint in list_checkpoints(victim):
+            flip_bit_at(checkpoint, BLOCK + 100)
+        victim.start()
+        self.expect_whole(group)
+        self.assertEqual(victim.ask("status till")[0]["accounts_max"], 4000)
+        victim.daemon.end()
+        victim.clear_shm()
+        victim.start()
+        self.expect_whole(group)
 
     def test_a_damaged_host_neither_votes_nor_takes_a_shorter_log(self):
         group = self.serve_cluster()
@@ -278,6 +301,24 @@ class Members(Damage):
         removed = group.follower()
         group.run(f"cluster remove till {removed.node}")
         self.await_health(removed, "not_a_member")
+
+    def test_a_removal_does_not_count_on_a_host_that_has_just_died(self):
+        group = self.serve_cluster(election_timeout="2s")
+        leader = group.leader()
+        dead, living = (host for host in group if host is not leader)
+        dead.daemon.end()
+        removal = f"cluster remove till {living.node}"
+        refusal = until(lambda: "not_leader" not in (done := leader.run(removal, None)).stderr and done)
+        self.assertIn(f"Not responding: node {dead.node}", refusal.stderr)
+        self.pay(group)
+
+    def test_a_removed_leader_still_says_so_after_a_restart(self):
+        group = self.serve_cluster()
+        removed = group.leader()
+        group.run(f"cluster remove till {removed.node}")
+        self.await_health(removed, "not_a_member")
+        removed.daemon.stop()
+        self.await_health(removed.start(), "not_a_member")
 
     def test_a_forced_removal_is_made_without_a_living_majority(self):
         group = self.serve_cluster()

@@ -85,7 +85,7 @@ Result<void> Book::set_quarantine(bool on) {
     if (seen >> 1 == kTermMax)
       return Error{Code::book_full, false, 0, 0,
                    "all 32,767 terms are used. The book can still be read, but further payments "
-                   "need a renumbering. Follow 'Running out of terms' in RUNBOOK.md"};
+                   "need a renumbering. Follow 'Running out of terms' in runbook.md"};
     if (const auto journal = log::journal_of(core.store);
         journal.id != 0 && journal.promised_term <= seen >> 1)
       return Error{Code::book_closed, false, 0, 0,

@@ -45,7 +45,7 @@ uint64_t last_term_to_skip(uint64_t term, uint64_t wanted) {
 Error no_term_left() {
   return {.code = Code::book_full,
           .detail = "the book has used all of its " + std::to_string(kTermMax) +
-                    " terms. Follow 'Running out of terms' in RUNBOOK.md"};
+                    " terms. Follow 'Running out of terms' in runbook.md"};
 }
 
 RestoreNote::RestoreNote(const std::string& journal_directory, const BookShape& book) {

@@ -18,7 +18,7 @@ void TermWatch::look(uint64_t term) {
   raise_trouble({.name = "terms_low",
                  .severity = Severity::warn,
                  .text = "the book has used three quarters of its 32,767 terms, and stops when "
-                         "none is left. Follow 'Running out of terms' in RUNBOOK.md"},
+                         "none is left. Follow 'Running out of terms' in runbook.md"},
                 {{"term", term}});
 }
 

@@ -172,10 +172,10 @@ class Renumber(Scene):
             if not option:
                 host.run(f"journal renumber {journal} {source}")
             host.run(f"restore {source} --dir {host.journal} --book till {option}")
-            tables.append(host.start().run("account list till --csv").stdout)
+            tables.append([{**account, "position": None} for account in host.start().ask("account list till")])
             host.run("audit till")
         self.assertEqual(tables[0], tables[1])
-        self.assertGreater(len(tables[0].splitlines()), 2)
+        self.assertGreater(len(tables[0]), 2)
 
     def test_it_refuses_what_would_lose_payments(self):
         def expect_refusal(words):

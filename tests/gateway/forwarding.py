@@ -124,7 +124,13 @@ class RealClients(ForwardingCase):
         ip, port = endpoint.split(":")
         until(lambda: self.is_answering((ip, int(port))))
         survivor = self.followers()[0]
-        for account, count in self.pay_across("plain", endpoint, self.leader().kill).items():
+
+        def kill_leader():
+            leader = self.leader()
+            leader.gateway.end()  # first, because a gateway that outlives its daemon replies CLUSTERDOWN
+            leader.daemon.end()
+
+        for account, count in self.pay_across("plain", endpoint, kill_leader).items():
             available = fields(ask_once(survivor, f"CASBOOK.BALANCE {account}"))["available"]
             self.assertIn(available, (f"{count}.00", f"{count + 1}.00"))
 

@@ -62,7 +62,7 @@ class Wire:
             return self.input.read(int(head) + 2)[:-2].decode("latin-1")
         if kind == "%":
             return {self.read(): self.read() for _ in range(int(head))}
-        assert kind == "*", line
+        assert kind in "*>", line
         return [self.read() for _ in range(int(head))]
 
     def is_silent(self) -> bool:

@@ -17,18 +17,21 @@ class AsRedis(BookCase):
         forms = ["SET K V", "SET K V W", "SET K V W W", "SET K V W EX T", "SET K V PX T W", "SETNX K V", "GET K",
                  "GETSET K V", "SETEX K T V", "PSETEX K T V", "DEL K K", "UNLINK K", "EXISTS K K", "EXPIRE K T",
                  "PEXPIRE K T", "PEXPIRE K T W", "PERSIST K", "TTL K", "PTTL K", "MGET K K", "MSET K V K V",
-                 "MSETNX K V K V", "MSET K V K", "GETRANGE K I I"]
-        choices = {"K": "abc", "V": ["", "x", "\0\xff\r\n"], "W": ["NX", "xx", "GET", "KEEPTTL"],
+                 "MSETNX K V K V", "MSET K V K", "GETRANGE K I I", "INCR K", "DECR K", "HINCRBY K f I", "HGET K F",
+                 "HEXISTS K F", "HDEL K F", "SELECT D"]
+        choices = {"K": ["a", "b", "\0long" * 51], "F": "fg", "D": (0, 15),
+                   "V": ["", "x", "7", "\0\xff\r\n", "\0cb\2\0\1\0\0\0f", "v" * 256],
+                   "W": ["NX", "xx", "GET", "KEEPTTL"],
                    "T": [10**7, 10**8, 10**9, 0, -1, "x"], "I": range(-6, 6)}
         draw = random.Random(1)
-        for _ in range(3000):
+        for _ in range(6000):
             words = [draw.choice(choices.get(word, [word])) for word in draw.choice(forms).split()]
             if words[0] == "SET" and words[-1] == words[-2]:
                 continue  # Redis takes an option twice
-            script = ["EVAL", "return redis.pcall(unpack(ARGV))", 0] * draw.randrange(2)
+            script = ["EVAL", "return redis.pcall(unpack(ARGV))", 0] * draw.randrange(2) * (words[0] != "SELECT")
             ours, theirs = self.redis(*script, *words), real(*script, *words)
             if isinstance(theirs, Refusal):
-                self.assert_refused(ours, "^ERR")
+                self.assert_refused(ours, "^" + theirs.split()[0])
             elif "TTL" in words[0] and theirs > 0:
                 self.assertAlmostEqual(ours / theirs, 1, delta=0.05)
             else:
@@ -55,8 +58,8 @@ class Locks(BookCase):
 
     def test_what_does_not_fit_is_refused_whole(self) -> None:
         self.assertEqual(self.redis("SET", "k" * 64, "v" * 80), "OK")
-        self.assert_refused(self.redis("MSET", "a", "v", "k" * 65, "v"), "1 to 64 bytes")
-        self.assert_refused(self.redis("MSET", "a", "v", "b", "v" * 144), "at most 144")
+        self.assert_refused(self.redis("MSET", "a", "v", "k" * 257, "v"), "at most 256 bytes")
+        self.assert_refused(self.redis("MSET", "a", "v", "b", "v" * 257), "at most 256 bytes")
         self.assert_refused(self.redis("MSET", "a", "v", *range(32)), "at most 16")
         self.assert_refused(self.redis("SET a v EX 9223372036854775807"), "100 years")
         self.assert_refused(self.redis("SET a v PXAT 1"), "PXAT")

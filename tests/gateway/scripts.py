@@ -37,7 +37,7 @@ class Scripts(BookCase):
         for source, error in {
                 "error('own')": "own",
                 "(": "user_script:1",
-                "redis.call('hincrby', 'h', 'f', 1)": "unknown command 'hincrby'",
+                "redis.call('hset', 'h', 'f', 1)": "unknown command 'hset'",
                 "redis.call('eval', 'return 1', 0)": "a lock command",
                 "redis.call('set', 'other', redis.call('casbook.token', 'k'))": "can only return it",
                 "return 'x' .. redis.call('casbook.token', 'k')": "userdata",

@@ -13,6 +13,8 @@ constexpr uint64_t kSliceMs = 5;
 constexpr size_t kSliceAnswerBytes = 128 << 10;
 constexpr uint64_t kDrainMs = 1000;
 constexpr uint64_t kRetryPauseMsMax = 100;
+constexpr size_t kUnreadMessageBytesMax = 1 << 20;
+constexpr size_t kSubscriptionBytes = 1024;  // an upper estimate
 
 }  // namespace
 
@@ -23,11 +25,13 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
       poll_(service.loop, this, uv_poll_init, channel_.fd()),
       client_(std::move(client)) {
   service_.clients.emplace(id(), &client_);
+  client_.deliver = [this](std::string_view message) { deliver(message); };
   update_poll();
 }
 
 Connection::~Connection() {
   service_.clients.erase(id());
+  service_.channels.unsubscribe_all(client_);
   service_.client_bytes -= memory_bytes_;
 }
 
@@ -55,6 +59,7 @@ void Connection::send(const Watermarks& watermarks) {
   if (client_.is_dismissed) {
     input_.clear();
     resume_ms_.reset();
+    client_.wait.reset();
   }
   if (client_.is_dismissed && answers_.is_empty()) {
     if (has_hung_up_) return close();
@@ -78,7 +83,8 @@ void Connection::check_standing() {
     return close();
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
-  if (!is_pending_ && now_ms > active_ms_ + idle_max_ms) return close();
+  const bool is_listening = !client_.channels.empty() && !client_.is_dismissed;
+  if (!is_pending_ && !is_listening && now_ms > active_ms_ + idle_max_ms) return close();
   if (client_.is_dismissed) join_agenda();
 }
 
@@ -87,6 +93,7 @@ void Connection::evict() {
   if (!answers_.is_empty() || client_.is_dismissed) return close();
   input_.clear();
   client_.transaction = {};
+  service_.channels.unsubscribe_all(client_);
   refuse("OOM the gateway has reached max_memory and is closing this connection");
   update_memory();
   join_agenda();
@@ -95,6 +102,8 @@ void Connection::evict() {
 void Connection::handle_readiness(int status, int events) {
   if (status != 0) return close();
   join_agenda();
+  // A client that has left must not be granted the lock that it waited for.
+  if ((events & UV_DISCONNECT) != 0 && client_.wait) has_hung_up_ = client_.is_dismissed = true;
   if (((events & UV_READABLE) != 0 || channel_.must_write_to_read()) && !resume_ms_) receive();
 }
 
@@ -146,7 +155,9 @@ size_t Connection::run_requests(std::string_view input) {
     if (!reader.words().empty()) {
       const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
       if (!condition) {
-        resume_ms_ = now_ms + std::min(1 + (now_ms - *client_.postponed_ms) / 4, kRetryPauseMsMax);
+        const uint64_t pause_ms =
+            std::min(1 + (now_ms - *client_.postponed_ms) / 4, kRetryPauseMsMax);
+        resume_ms_ = client_.retry_ms.value_or(now_ms + pause_ms);
         break;
       }
       answers_.push(buffers_.reply.bytes(), *condition);
@@ -177,6 +188,17 @@ std::span<const RequestReader> Connection::read_ahead(std::string_view input) {
   return requests;
 }
 
+// It may be called while any connection runs a request, so it must not close this one at once.
+void Connection::deliver(std::string_view message) {
+  if (state_ != State::serving || client_.is_dismissed) return;
+  if (answers_.memory_bytes() > kUnreadMessageBytesMax)
+    client_.is_dismissed = true;
+  else
+    answers_.push(message);
+  count_memory();
+  join_agenda();
+}
+
 void Connection::refuse(std::string_view error) {
   answers_.push(Reply().error(error).bytes());
   client_.is_dismissed = true;
@@ -186,7 +208,8 @@ void Connection::refuse(std::string_view error) {
 void Connection::update_poll() {
   const bool reads = !resume_ms_ && !has_hung_up_;
   const bool writes = !answers_.sendable().empty() || (reads && channel_.must_write_to_read());
-  const int events = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
+  const int events =
+      (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0) | (client_.wait ? UV_DISCONNECT : 0);
   if (std::exchange(polled_events_, events) == events) return;
   uv_poll_start(poll_.get(), events, [](uv_poll_t* poll, int status, int ready) {
     owner_of<Connection>(poll).handle_readiness(status, ready);
@@ -195,7 +218,12 @@ void Connection::update_poll() {
 
 void Connection::update_memory() {
   if (input_.capacity() > 4 * input_.size() + 1024) input_.shrink_to_fit();
-  const size_t bytes = input_.size() + answers_.memory_bytes() + client_.transaction.queue_bytes;
+  count_memory();
+}
+
+void Connection::count_memory() {
+  const size_t bytes = input_.size() + answers_.memory_bytes() + client_.transaction.queue_bytes +
+                       client_.channels.size() * kSubscriptionBytes;
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }
 
@@ -211,6 +239,8 @@ void Connection::close() {
   input_.clear();
   answers_ = {};
   client_.transaction = {};
+  client_.wait.reset();
+  service_.channels.unsubscribe_all(client_);
   update_memory();
   join_agenda();
 }

@@ -54,9 +54,11 @@ class Connection {
   std::shared_ptr<const User> find_implicit_user() const;
   size_t run_requests(std::string_view input);
   std::span<const RequestReader> read_ahead(std::string_view input);
+  void deliver(std::string_view message);
   void refuse(std::string_view error);
   void update_poll();
   void update_memory();
+  void count_memory();
   void join_agenda();
   void close();
 

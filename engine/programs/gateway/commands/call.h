@@ -6,6 +6,7 @@
 // the command clears `needs_confirmation`.
 #pragma once
 
+#include "gateway/commands/key_step.h"
 #include "gateway/commands/service.h"
 
 namespace casbook::gateway {
@@ -22,11 +23,11 @@ struct Call {
   bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
 
   BookFile* file = nullptr;        // once entered
-  LeaseStep* step = nullptr;       // within a step
+  KeyStep* step = nullptr;         // within a step
   StepChanges* changes = nullptr;  // within a step
   // Of a command in a script or transaction: the request's call, which notes the keys seen free.
   Call* request = nullptr;
-  std::vector<std::string> free_keys{};
+  std::vector<std::string> free_leases{};
   Condition condition{};  // its LSN may be set by a command that shows less than all
   bool is_postponed = false;
   // Set on entering a group's leader. A command clears it if its answer reports its own commit: a

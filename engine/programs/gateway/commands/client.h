@@ -1,8 +1,12 @@
 // What commands know of one connection.
 #pragma once
 
+#include <set>
+
 #include "api/forward/caller.h"
 #include "gateway/commands/job_queue.h"
+#include "gateway/commands/key_form.h"
+#include "gateway/commands/wait_lines.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
 #include "gateway/protocol/users.h"
@@ -56,6 +60,9 @@ struct Client {
   bool has_forgotten_grants = false;  // set by GrantMemory
   bool has_read_slot_map = false;     // so it follows MOVED
   Transaction transaction{};
+  uint32_t database = 0;
+  std::set<std::string, std::less<>> channels{};  // set by Channels
+  std::function<void(std::string_view message)> deliver{};
 
   // See forwarding.h.
   std::deque<ForwardedPayments> forwarded{};  // some may be done
@@ -68,11 +75,19 @@ struct Client {
   api::CallPtr awaited{};
   std::shared_ptr<ForwardedStep> step{};
   uint32_t finished_steps = 0;
+  bool skips_signals = false;  // see run_step()
+  api::CallPtr share_call{};
+  std::shared_ptr<Wait> wait{};
+  std::optional<uint64_t> retry_ms{};  // when it wants to be tried again; none: soon
   // When the first measured wait of the current slice of requests began, or 0. The requests of a
   // slice share it, so that a pipeline reads the clock only once.
   int64_t waits_began_ns = 0;
 
-  bool has_news() const { return (job && job->is_done) || (awaited && awaited->is_done()); }
+  bool has_news() const {
+    return (job && job->is_done) || (awaited && awaited->is_done()) || (wait && wait->is_called);
+  }
+  bool is_only_subscriber() const { return protocol == Protocol::resp2 && !channels.empty(); }
+  std::string lease_of(std::string_view key) const { return lease_name_of({database, key}); }
 };
 
 }  // namespace casbook::gateway

@@ -128,12 +128,20 @@ Result<void> run_echo(Call& call) { return answered(call.reply.text(call.words[1
 
 Result<void> run_ping(Call& call) {
   if (call.words.size() > 2) return wrong_arity("ping");
+  if (call.client.is_only_subscriber())
+    return answered(
+        call.reply.array(2).text("pong").text(call.words.size() == 2 ? call.words[1] : ""));
   return call.words.size() == 2 ? run_echo(call) : answered(call.reply.status("PONG"));
 }
 
 Result<void> run_select(Call& call) {
-  if (call.words[1] == "0") return answered(call.reply.ok());
-  return redis_error("ERR DB index is out of range: casbook has only database 0");
+  if (!call.client.transaction.watches.empty())
+    return redis_error("ERR SELECT after WATCH is not supported: send UNWATCH first");
+  if (parse_within("database", call.words[1], 0, kDatabaseCount - 1, call.client.database))
+    return answered(call.reply.ok());
+  // Clients go on after the error, and would then release the locks of another database.
+  call.client.is_dismissed = true;
+  return redis_error("ERR DB index is out of range: casbook has the databases 0 to 15");
 }
 
 Result<void> run_quit(Call& call) {
@@ -148,11 +156,11 @@ Result<void> run_readonly(Call& call) {
 }
 
 constexpr Command kClientCommands[] = {
-    {"ping", -1, run_ping, kQueueable | kScriptable},
+    {"ping", -1, run_ping, kQueueable | kScriptable | kWhileSubscribed},
     {"echo", 2, run_echo, kQueueable},
     {"auth", -2, run_auth, kBeforeLogin},
     {"hello", -1, run_hello, kBeforeLogin},
-    {"quit", -1, run_quit, kBeforeLogin | kImmediate},
+    {"quit", -1, run_quit, kBeforeLogin | kImmediate | kWhileSubscribed},
     {"client", -2, run_client},
     {"select", 2, run_select},
     {"readonly", 1, run_readonly<true>},

@@ -25,9 +25,10 @@ std::string_view Command::first_key(Words words) const {
 Commands all_commands() {
   static const std::vector<Command> all = [] {
     std::vector<Command> joined;
-    for (const Commands part : {payment_commands(), batch_commands(), lease_commands(),
-                                step_commands(), reading_commands(), client_commands(),
-                                server_commands(), cluster_commands(), group_commands()})
+    for (const Commands part :
+         {payment_commands(), batch_commands(), lease_commands(), step_commands(), lock_commands(),
+          reading_commands(), client_commands(), typed_commands(), channel_commands(),
+          lock_listing_commands(), server_commands(), cluster_commands(), group_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;
   }();

@@ -15,9 +15,10 @@ enum Trait : uint32_t {
   kImmediate = 1 << 3,        // or run at once; all others are refused there
   kEndsTransaction = 1 << 4,  // whatever it answers
   kBeforeLogin = 1 << 5,
-  kCountsKeys = 1 << 6,  // as EVAL: the third word says how many keys follow
-  kWrites = 1 << 7,      // for COMMAND: clients send it to the leader
-  kAsks = 1 << 8,        // the next request has followed an ASK
+  kCountsKeys = 1 << 6,       // as EVAL: the third word says how many keys follow
+  kWrites = 1 << 7,           // for COMMAND: clients send it to the leader
+  kAsks = 1 << 8,             // the next request has followed an ASK
+  kWhileSubscribed = 1 << 9,  // in RESP2, a subscriber may send only these
 };
 
 // Which words are keys, as COMMAND says it. `last` -1: up to the end.
@@ -40,6 +41,10 @@ struct Command {
 using Commands = std::span<const Command>;
 
 Commands lease_commands();
+Commands lock_commands();
+Commands lock_listing_commands();
+Commands typed_commands();
+Commands channel_commands();
 Commands step_commands();
 Commands payment_commands();
 Commands batch_commands();

@@ -31,6 +31,9 @@ Result<void> run_command(Call& call, const Command& command) {
   Transaction& transaction = call.client.transaction;
   if (!call.client.user && !command.is(kBeforeLogin))
     return redis_error("NOAUTH Authentication required.");
+  if (call.client.is_only_subscriber() && !command.is(kWhileSubscribed))
+    return redis_error("ERR Can't execute '" + std::string(command.name) +
+                       "': only SUBSCRIBE / UNSUBSCRIBE / PING / QUIT are allowed in this context");
   call.routing_key = command.first_key(call.words);
   if (transaction.is_open && !command.is(kImmediate)) return queue_command(call, command);
   auto outcome = command.is(kInStep) ? run_step(call, command.run) : command.run(call);
@@ -80,6 +83,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   reply.clear();
   reply.set_protocol(client.protocol);
   client.awaited.reset();
+  client.retry_ms.reset();
   Call call{service, client, words, reply};
   const auto command = resolve_command(words);
   auto outcome = command ? run_command(call, **command) : command.error();
@@ -97,6 +101,9 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.job.reset();
   client.step.reset();
   client.finished_steps = 0;
+  client.skips_signals = false;
+  client.share_call.reset();
+  client.wait.reset();
   client.is_asking = command && (*command)->is(kAsks);
   ++service.counters.requests;
   if (!outcome) write_refusal(call, outcome.error());

@@ -61,6 +61,13 @@ Result<void> catch_up(Call& call) {
                                 : without_redirect(position.error()));
 }
 
+Error await_own_call(Call& call, const api::CallPtr& sent) {
+  call.client.awaited = sent;
+  call.file = nullptr;
+  call.is_postponed = true;
+  return {.code = Code::wait_timeout};
+}
+
 int64_t deadline_ns_of(const Call& call) {
   const uint64_t now_ms = call.service.loop.now_ms();
   return api::deadline_after(

@@ -32,6 +32,10 @@ Result<void> await_forwarded_payments(Call& call, bool is_forwarded_payment);
 // arrived. Precondition: the call has entered the book.
 Result<void> catch_up(Call& call);
 
+// Postpones the request until a call that it has sent is done. It stays postponed beyond its
+// deadline, because the call ends by itself then.
+Error await_own_call(Call& call, const api::CallPtr& sent);
+
 // Returns the deadline of the request on the monotonic clock.
 int64_t deadline_ns_of(const Call& call);
 // Sends payments, which count as `payments` against the connection's limit.

@@ -13,6 +13,10 @@ uint64_t hash_for_client(uint64_t client_id, std::string_view text) {
   return base::hash_bytes(text.data(), text.size(), base::hash_bytes(&client_id, sizeof client_id));
 }
 
+uint64_t name_grant(uint64_t client_id, uint32_t database, std::string_view key) {
+  return hash_for_client(client_id, key) + database;
+}
+
 }  // namespace
 
 std::string FencingToken::text() const {
@@ -25,7 +29,7 @@ GrantMemory::Verdict GrantMemory::judge(const Client& client, std::string_view k
                                         FencingToken current) const {
   const Verdict by_value =
       value && value->size() >= kNonceBytesMin ? Verdict::permitted : Verdict::uncertain;
-  const Grant* const own = find(hash_for_client(client.id, key));
+  const Grant* const own = find(name_grant(client.id, client.database, key));
   if (!own) return client.has_forgotten_grants ? by_value : Verdict::permitted;
   // A pool of connections may ask here about a grant that it got through another connection.
   if (value && hash_for_client(client.id, *value) != own->value_hash) return Verdict::permitted;
@@ -59,7 +63,7 @@ void GrantMemory::forget(uint64_t name, Position token) {
 }
 
 StepChanges::Change& StepChanges::change_of(std::string_view key) {
-  const uint64_t name = hash_for_client(client_id_, key);
+  const uint64_t name = name_grant(client_id_, database_, key);
   for (Change& change : changes_)
     if (change.name == name) return change;
   CASBOOK_ASSERT(changes_.size() < kLeaseStepNamesMax);  // the step has read each of these keys

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include <boost/container/static_vector.hpp>
@@ -61,10 +62,16 @@ class GrantMemory {
   Generation newer_, older_;
 };
 
+// What other clients are told when a step has committed.
+struct StepNews {
+  std::set<std::string> leases;                               // whose first waiter is called
+  std::vector<std::pair<std::string, std::string>> messages;  // with their channels
+};
+
 // The changes that one run of a step makes to its keys. They take effect when the step commits.
 class StepChanges {
  public:
-  explicit StepChanges(uint64_t client_id) : client_id_(client_id) {}
+  explicit StepChanges(const Client& client) : client_id_(client.id), database_(client.database) {}
 
   void note_grant(std::string_view key, std::string_view value, uint32_t epoch);
   void note_renewal(std::string_view key) { change_of(key).is_renewed = true; }
@@ -78,6 +85,8 @@ class StepChanges {
   // Completes the tokens in `reply`, and updates `memory`. `position` is that of the commit.
   void finish(Position position, Reply& reply, GrantMemory& memory) const;
 
+  StepNews news;
+
  private:
   struct Change {
     uint64_t name = 0;
@@ -89,6 +98,7 @@ class StepChanges {
   Change& change_of(std::string_view key);
 
   const uint64_t client_id_;
+  const uint32_t database_;
   boost::container::static_vector<Change, kLeaseStepNamesMax> changes_;
 };
 

@@ -1,9 +1,7 @@
 // Redis's commands on strings with a time to live, on leases.
-//
-// A command checks all its keys before it writes one: a script may catch its error and go on.
+#include "gateway/commands/key_access.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/routing.h"
-#include "gateway/commands/steps.h"
 
 namespace casbook::gateway {
 
@@ -12,11 +10,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr int64_t kSecondMs = 1000;
-
-Result<int64_t> parse_redis_integer(std::string_view word) {
-  if (const auto number = parse_integer<int64_t>(word)) return *number;
-  return redis_error("ERR value is not an integer or out of range");
-}
 
 // Returns zero for any time that has passed.
 Result<milliseconds> parse_expiry(std::string_view word, int64_t unit_ms) {
@@ -27,41 +20,16 @@ Result<milliseconds> parse_expiry(std::string_view word, int64_t unit_ms) {
   return milliseconds(std::max<int64_t>(*count, 0) * unit_ms);
 }
 
-// Rounds up, so that setting it again shortens nothing.
-milliseconds time_left(const LeaseView& view) {
-  if (!view.held || view.remaining == kNoEndRemaining) return kNoEnd;
-  return std::max(std::chrono::ceil<milliseconds>(view.remaining), milliseconds(1));
+bool is_string(const KeyView& view) {
+  return view.held && (view.type == KeyType::string || view.type == KeyType::owned);
 }
 
-Reply& write_value(Reply& reply, const LeaseView& view) {
-  return view.held ? reply.text(view.value) : reply.nil();
+Result<KeyView> read_string(Call& call, std::string_view key, Right right) {
+  return expect_type(read_key(call, key, right), KeyType::string);
 }
 
-Error held_natively(std::string_view key) {
-  return base::error_of(Code::lease_held, "a process on the host holds or waits for the lease " +
-                                              base::quoted(key) +
-                                              ", so the gateway cannot change it. To take it from "
-                                              "its holder, run casbook lease revoke");
-}
-
-Result<LeaseView> read_to_change(Call& call, std::string_view key) {
-  auto view = read_key(call, key, Right::lease);
-  if (view && view->native) return held_natively(key);
-  return view;
-}
-
-// A revocation caps the time. That is an error, not 0: scripts that extend ignore the number, and
-// their client would count on time that it does not have.
-Result<void> retime(Call& call, std::string_view key, milliseconds ttl) {
-  call.step->set_deadline(key, ttl);
-  const auto after = call.step->read(key);
-  if (!after) return after.error();
-  call.changes->note_renewal(key);
-  if (time_left(*after) >= ttl) return {};
-  return base::error_of(
-      Code::lease_expired,
-      "the lock " + base::quoted(key) +
-          " is being revoked and cannot be extended past its grace period. Release it");
+Reply& write_value(Reply& reply, const KeyView& view) {
+  return is_string(view) ? reply.text(view.value) : reply.nil();
 }
 
 struct Assignment {
@@ -71,33 +39,33 @@ struct Assignment {
   std::string_view expected{};
   enum { ok, former_value, count, token } answer = ok;
 
-  bool applies_to(const LeaseView& view) const {
+  bool applies_to(const KeyView& view) const {
     if (when == if_free) return !view.held;
     return when == always || (view.held && (when == if_held || view.value == expected));
   }
 };
 
 // The holder's own value renews, and keeps the token. Another is a takeover with a new token.
-Result<void> put_value(Call& call, const Assignment& set, const LeaseView& view) {
+Result<void> put_value(Call& call, const Assignment& set, const KeyView& view) {
   if (view.native) return held_natively(set.key);
-  if (view.held && view.value == set.value)
-    return set.ttl ? retime(call, set.key, *set.ttl) : Result<void>();
-  call.step->grant(set.key, set.value, set.ttl.value_or(time_left(view)));
-  call.changes->note_grant(set.key, set.value, epoch_of_key(call.service, set.key));
-  return {};
+  if (is_string(view) && view.value == set.value)
+    return set.ttl ? retime_key(call, set.key, *set.ttl) : Result<void>();
+  grant_key(call, set.key, KeyType::string, set.value, set.ttl.value_or(time_left(view)));
+  return call.step->outcome();
 }
 
 Result<void> assign(Call& call, const Assignment& set) {
   if (set.ttl == milliseconds(0)) return redis_error("ERR invalid expire time in 'set' command");
-  const auto view = read_key(call, set.key, Right::lease);
+  const bool needs_string =
+      set.answer == Assignment::former_value || set.when == Assignment::if_equal;
+  const auto view = (needs_string ? read_string : read_key)(call, set.key, Right::lease);
   if (!view) return view.error();
   const bool applies = set.applies_to(*view);
   if (applies)
     if (auto put = put_value(call, set, *view); !put) return put;
   if (set.answer == Assignment::former_value) return answered(write_value(call.reply, *view));
   if (set.answer == Assignment::count) return answered(call.reply.integer(applies));
-  if (set.answer == Assignment::token && applies)
-    return answered(call.reply.pending_token(call.changes->number_of_grant(set.key)));
+  if (set.answer == Assignment::token && applies) return write_own_token(call, set.key);
   return answered(applies ? call.reply.ok() : call.reply.nil());
 }
 
@@ -166,6 +134,12 @@ Result<void> run_mset(Call& call) {
 }
 
 Result<void> run_get(Call& call) {
+  const auto view = read_string(call, call.words[1], Right::read);
+  return view ? answered(write_value(call.reply, *view)) : view.error();
+}
+
+Result<void> run_mget(Call& call) {
+  call.reply.array(call.words.size() - 1);
   for (const std::string_view key : call.words.subspan(1)) {
     const auto view = read_key(call, key, Right::read);
     if (!view) return view.error();
@@ -174,15 +148,10 @@ Result<void> run_get(Call& call) {
   return {};
 }
 
-Result<void> run_mget(Call& call) {
-  call.reply.array(call.words.size() - 1);
-  return run_get(call);
-}
-
 Result<void> run_getrange(Call& call) {
   const auto from = parse_redis_integer(call.words[2]), to = parse_redis_integer(call.words[3]);
   if (!from || !to) return (from ? to : from).error();
-  const auto view = read_key(call, call.words[1], Right::read);
+  const auto view = read_string(call, call.words[1], Right::read);
   if (!view) return view.error();
   const int64_t size = std::ssize(view->value);
   const auto index_of = [size](int64_t at) {
@@ -211,12 +180,8 @@ Result<void> release_keys(Call& call, Words keys) {
     count += view->held && std::find(keys.begin(), key, *key) == key;
   }
   if (count == 0) return answered(call.reply.integer(0));
-  for (const std::string_view key : keys) {
-    const auto view = call.step->read(key);
-    if (!view) return view.error();
-    call.step->release(key);
-    call.changes->note_release(key, view->lease.token);
-  }
+  for (const std::string_view key : keys)
+    if (auto released = release_key(call, key); !released) return released;
   return answered(call.reply.integer(count));
 }
 
@@ -224,7 +189,7 @@ Result<void> run_del(Call& call) { return release_keys(call, call.words.subspan(
 
 Result<void> run_delex(Call& call) {
   if (!is_keyword(call.words[2], "ifeq")) return bad_word("DELEX", "IFEQ", call.words[2]);
-  const auto view = read_key(call, call.words[1], Right::lease);
+  const auto view = read_string(call, call.words[1], Right::lease);
   if (!view) return view.error();
   if (view->value != call.words[3]) return answered(call.reply.integer(0));
   return release_keys(call, call.words.subspan(1, 1));
@@ -254,7 +219,7 @@ Result<void> run_expire(Call& call) {
   if (!view->held || !*is_allowed) return answered(call.reply.integer(0));
   if (ttl->count() == 0) return release_keys(call, {&key, 1});
   call.reply.integer(1);
-  return retime(call, key, *ttl);
+  return retime_key(call, key, *ttl);
 }
 
 Result<void> run_persist(Call& call) {
@@ -262,7 +227,7 @@ Result<void> run_persist(Call& call) {
   if (!view) return view.error();
   const bool has_end = time_left(*view) != kNoEnd;
   call.reply.integer(has_end);
-  return has_end ? retime(call, call.words[1], kNoEnd) : Result<void>();
+  return has_end ? retime_key(call, call.words[1], kNoEnd) : Result<void>();
 }
 
 template <int64_t UnitMs>
@@ -277,7 +242,7 @@ Result<void> take_lock_ttl(Assignment& into, Words values) {
   return parse_ttl(values[0], kNoEnd, into.ttl.emplace());
 }
 
-// As SET NX, but it answers with the token. Further ways to acquire belong among its options.
+// As SET NX, but it answers with the token.
 Result<void> run_acquire(Call& call) {
   static constexpr Option<Assignment> kOptions[] = {{"ttl", 1, take_lock_ttl}};
   Assignment set{.key = call.words[1],
@@ -286,9 +251,7 @@ Result<void> run_acquire(Call& call) {
                  .when = Assignment::if_free,
                  .answer = Assignment::token};
   if (auto parsed = parse_options(call.words.subspan(3), kOptions, set); !parsed) return parsed;
-  if (!set.ttl)
-    return base::bad_argument(
-        "the option TTL is required. Give a number of milliseconds, or forever");
+  if (!set.ttl) return missing_ttl();
   return assign(call, set);
 }
 
@@ -314,32 +277,30 @@ Result<void> run_token(Call& call) {
       ". Take the lock with CASBOOK.ACQUIRE, or use a random value of at least 16 bytes");
 }
 
-constexpr uint32_t kReadsLeases = kInStep | kScriptable | kQueueable;
-constexpr uint32_t kWritesLeases = kReadsLeases | kWrites;
 constexpr KeyRange kKeysAndValues{1, -1, 2};
 
 constexpr Command kLeaseCommands[] = {
-    {"set", -3, run_set, kWritesLeases, kOneKey},
-    {"del", -2, run_del, kWritesLeases, kAllKeys},
-    {"get", 2, run_get, kReadsLeases, kOneKey},
-    {"pexpire", -3, run_expire<1>, kWritesLeases, kOneKey},
-    {"expire", -3, run_expire<kSecondMs>, kWritesLeases, kOneKey},
-    {"persist", 2, run_persist, kWritesLeases, kOneKey},
-    {"pttl", 2, run_ttl<1>, kReadsLeases, kOneKey},
-    {"ttl", 2, run_ttl<kSecondMs>, kReadsLeases, kOneKey},
-    {"exists", -2, run_exists, kReadsLeases, kAllKeys},
-    {"setnx", 3, run_setnx, kWritesLeases, kOneKey},
-    {"psetex", 4, run_setex<1>, kWritesLeases, kOneKey},
-    {"setex", 4, run_setex<kSecondMs>, kWritesLeases, kOneKey},
-    {"getset", 3, run_getset, kWritesLeases, kOneKey},
-    {"unlink", -2, run_del, kWritesLeases, kAllKeys},
-    {"delex", 4, run_delex, kWritesLeases, kOneKey},
-    {"mget", -2, run_mget, kReadsLeases, kAllKeys},
-    {"mset", -3, run_mset<false>, kWritesLeases, kKeysAndValues},
-    {"msetnx", -3, run_mset<true>, kWritesLeases, kKeysAndValues},
-    {"getrange", 4, run_getrange, kReadsLeases, kOneKey},
-    {"casbook.acquire", -3, run_acquire, kWritesLeases, kOneKey},
-    {"casbook.token", -2, run_token, kReadsLeases, kOneKey},
+    {"set", -3, run_set, kWritesKeys, kOneKey},
+    {"del", -2, run_del, kWritesKeys, kAllKeys},
+    {"get", 2, run_get, kReadsKeys, kOneKey},
+    {"pexpire", -3, run_expire<1>, kWritesKeys, kOneKey},
+    {"expire", -3, run_expire<kSecondMs>, kWritesKeys, kOneKey},
+    {"persist", 2, run_persist, kWritesKeys, kOneKey},
+    {"pttl", 2, run_ttl<1>, kReadsKeys, kOneKey},
+    {"ttl", 2, run_ttl<kSecondMs>, kReadsKeys, kOneKey},
+    {"exists", -2, run_exists, kReadsKeys, kAllKeys},
+    {"setnx", 3, run_setnx, kWritesKeys, kOneKey},
+    {"psetex", 4, run_setex<1>, kWritesKeys, kOneKey},
+    {"setex", 4, run_setex<kSecondMs>, kWritesKeys, kOneKey},
+    {"getset", 3, run_getset, kWritesKeys, kOneKey},
+    {"unlink", -2, run_del, kWritesKeys, kAllKeys},
+    {"delex", 4, run_delex, kWritesKeys, kOneKey},
+    {"mget", -2, run_mget, kReadsKeys, kAllKeys},
+    {"mset", -3, run_mset<false>, kWritesKeys, kKeysAndValues},
+    {"msetnx", -3, run_mset<true>, kWritesKeys, kKeysAndValues},
+    {"getrange", 4, run_getrange, kReadsKeys, kOneKey},
+    {"casbook.acquire", -3, run_acquire, kWritesKeys, kOneKey},
+    {"casbook.token", -2, run_token, kReadsKeys, kOneKey},
 };
 
 }  // namespace

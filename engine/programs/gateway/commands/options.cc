@@ -26,6 +26,11 @@ Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
   return parse_within("TTL in ms", word, 1, kLeaseTtlMax.count(), into);
 }
 
+Error missing_ttl() {
+  return base::bad_argument(
+      "the option TTL is required. Give a number of milliseconds, or forever");
+}
+
 Result<void> parse_position(std::string_view field, std::string_view word,
                             std::optional<Position>& into) {
   const auto number = parse_integer<uint64_t>(word);

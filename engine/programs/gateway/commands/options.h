@@ -19,6 +19,7 @@ Result<void> parse_timeout(std::string_view word, WaitPolicy& into);
 // Parses "ms" or "forever", for which it stores `forever`.
 Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
                        std::chrono::milliseconds& into);
+Error missing_ttl();
 Result<void> parse_position(std::string_view field, std::string_view word,
                             std::optional<Position>& into);
 

@@ -7,11 +7,11 @@
 #include "api/payment_uses.h"
 #include "book/postings.h"
 #include "gateway/commands/forwarding.h"
+#include "gateway/commands/key_access.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/receipts.h"
 #include "gateway/commands/routing.h"
-#include "lease/arguments.h"
 
 namespace casbook::gateway {
 
@@ -30,6 +30,7 @@ struct Instruction {
     std::string_view lease;
     std::optional<Position> token;
     uint32_t epoch = 0;
+    std::string_view counter{};  // in place of the token: the value that the key must still have
   };
 
   Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
@@ -65,11 +66,22 @@ Result<void> take_ledger(Instruction& into, Words values) {
   return {};
 }
 
-Result<void> take_guard(Instruction& into, Words values) {
+Result<void> add_fence(Instruction& into, std::string_view key) {
   if (into.fences.size() == kPaymentGuardsMax)
     return base::bad_argument("GUARD: expected at most 4 guards in one payment");
-  if (auto named = lease::check_name(values[0]); !named) return named;
-  into.fences.push_back({values[0], {}});
+  into.fences.push_back({key, {}});
+  return check_key(key);
+}
+
+Result<void> take_counter(Instruction& into, Words values) {
+  if (auto added = add_fence(into, values[0]); !added) return added;
+  if (!parse_integer<int64_t>(values[1])) return bad_word("COUNTER", "a whole number", values[1]);
+  into.fences.back().counter = values[1];
+  return {};
+}
+
+Result<void> take_guard(Instruction& into, Words values) {
+  if (auto added = add_fence(into, values[0]); !added) return added;
   std::string_view token = values[1];
   if (const size_t colon = token.find(':'); colon != token.npos) {
     auto parsed =
@@ -113,6 +125,7 @@ constexpr auto pay_options_and(More... more) {
                     PayOption{"credit", 2, take_leg<Side::credit>, true},
                     PayOption{"ledger", 1, take_ledger, true},
                     PayOption{"guard", 2, take_guard, true},
+                    PayOption{"counter", 2, take_counter, true},
                     PayOption{"code", 1, take_code},
                     PayOption{"reference", 1, take_reference},
                     kLevelOption<Instruction>,
@@ -138,18 +151,27 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
   return {};
 }
 
+// A number is short, so the key's own lease has all of it.
+bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
+  if (!is_encoded(holder.value)) return holder.value == number;
+  const auto read_nothing = [](const std::string&) { return std::string(); };
+  return decode_key(holder.name, holder.value, false, read_nothing).value == number;
+}
+
 Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
   Call& call = sent.call;
-  if (!call.user().has_over_lease(Right::read, fence.lease))
+  if (!check_right_over_key(call.user(), Right::read, fence.lease))
     return call.user().lacks(Right::lease, fence.lease);
   // Else the lock might move to another group, and have another holder there, before the commit.
   if (call.slot && slot_of(fence.lease) != *call.slot)
     sent.objection = bad_word(
         "GUARD", "a key in the slot of the first debited account (give both the same {tag})",
         fence.lease);
-  Lease guard{.token = *fence.token};
+  Lease guard{.token = fence.token.value_or(kTokenThatMatchesNoLease)};
   bool is_token_known = false;
-  for (const LeaseInfo& holder : call.file->book().lease_holders(fence.lease)) {
+  for (const LeaseInfo& holder :
+       call.file->book().lease_holders(call.client.lease_of(fence.lease))) {
+    if (!fence.token && has_counter_value(holder, fence.counter)) guard.token = holder.lease.token;
     is_token_known |= holder.lease.token == guard.token;
     if (holder.lease.token == guard.token || guard.place == Lease{}.place)
       guard.place = holder.lease.place;
@@ -157,7 +179,7 @@ Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
   if (!is_token_known)
     if (auto current = catch_up(call); !current) return current;
   // A position of another group: no token here, though it may be the same number.
-  if (sent.objection || fence.epoch != epoch_of_key(call.service, fence.lease))
+  if (sent.objection || (fence.token && fence.epoch != epoch_of_key(call.service, fence.lease)))
     guard.token = kTokenThatMatchesNoLease;
   sent.payment.guard(guard);
   return {};

@@ -84,11 +84,12 @@ Result<void> run_command_table(Call& call) {
 }
 
 Result<void> run_config(Call& call) {
+  static_assert(kDatabaseCount == 16);
   if (!is_subcommand(call.words, "get", -3)) return unknown_subcommand(call.words);
   const BookFile* const file = call.service.file();
   const bool is_journaled = file && file->best_level() == Level::durable;
   std::vector<std::pair<std::string_view, std::string_view>> parameters = {
-      {"save", ""}, {"appendonly", is_journaled ? "yes" : "no"}, {"databases", "1"}};
+      {"save", ""}, {"appendonly", is_journaled ? "yes" : "no"}, {"databases", "16"}};
   std::erase_if(parameters, [&](const auto& parameter) {
     return std::none_of(call.words.begin() + 2, call.words.end(), [&](std::string_view asked) {
       return asked == "*" || is_keyword(asked, parameter.first);

@@ -1,6 +1,7 @@
 // What all commands share. Used by the loop's thread only.
 #pragma once
 
+#include "gateway/commands/channels.h"
 #include "gateway/commands/client.h"
 #include "gateway/commands/forwarder.h"
 #include "gateway/commands/grants.h"
@@ -39,6 +40,8 @@ struct Service {
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
+  WaitLines lines{};
+  Channels channels{};
   size_t client_bytes = 0;
   Counters counters{};
 

@@ -1,6 +1,7 @@
 #include "gateway/commands/steps.h"
 
 #include "gateway/commands/forwarding.h"
+#include "gateway/commands/key_access.h"
 #include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
@@ -25,20 +26,11 @@ Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
   return (*command)->run(inner);
 }
 
-// An expiry is no commit, and a failover gives each lease its TTL again: "it is free" would be
-// undone. So the step commits the expiry. This writes nothing where the lease was released.
-void keep_free(Call& call, std::string_view key) {
-  call.step->release(key);
-  if (!call.request) return;
-  std::vector<std::string>& keys = call.request->free_keys;
-  if (std::find(keys.begin(), keys.end(), key) == keys.end()) keys.emplace_back(key);
-}
-
 // A script that fails commits nothing, and its error may yet tell what it saw.
 Error keep_free_after_failure(Call& call, const Error& failure) {
   const auto kept = call.file->session().change_leases([&](LeaseStep& step) {
-    for (const std::string& key : call.free_keys)
-      if (const auto view = step.read(key); view && !view->held) step.release(key);
+    for (const std::string& lease : call.free_leases)
+      if (const auto view = step.read(lease); view && !view->held) step.release(lease);
   });
   return kept ? failure : kept.error();
 }
@@ -161,13 +153,23 @@ Result<void> run_script(Call& call) {
 Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work, LeaseStep& step,
                       std::optional<StepChanges>& changes) {
   call.reply.clear();
-  call.free_keys.clear();
-  call.step = &step;
-  call.changes = &changes.emplace(call.client.id);
+  call.free_leases.clear();
+  KeyStep keys(step, call.client.database, call.client.skips_signals);
+  call.step = &keys;
+  call.changes = &changes.emplace(call.client);
   auto done = work(call);
   call.step = nullptr;
   call.changes = nullptr;
+  if (!keys.outcome()) return keys.outcome();
   return done;
+}
+
+void finish_step(Call& call, const StepChanges& changes, Position position) {
+  Service& service = call.service;
+  changes.finish(position, call.reply, service.grants);
+  for (const std::string& lease : changes.news.leases) service.lines.call_first(lease);
+  for (const auto& [channel, message] : changes.news.messages)
+    service.channels.publish(channel, message);
 }
 
 // The result is durable already, so the answer waits for nothing.
@@ -176,7 +178,7 @@ Result<void> finish_forwarded_step(Call& call, const Result<Position>& position)
   call.condition = {.is_forwarded = true};
   if (position) {
     call.reply = std::move(step->reply);
-    step->changes->finish(*position, call.reply, call.service.grants);
+    finish_step(call, *step->changes, *position);
     return {};
   }
   // The connection ends, as it does on a leader (answer_queue.h).
@@ -189,14 +191,6 @@ Result<void> finish_forwarded_step(Call& call, const Result<Position>& position)
   return without_redirect(position.error());
 }
 
-// The request stays postponed beyond its deadline, because the call ends by itself then.
-Error await_forwarded_step(Call& call) {
-  call.client.awaited = call.client.step->remote.call();
-  call.file = nullptr;
-  call.is_postponed = true;
-  return {.code = Code::wait_timeout};
-}
-
 Result<void> forward_step(Call& call, const std::function<Result<void>(Call&)>& work) {
   if (!call.client.step) call.client.step = std::make_shared<ForwardedStep>(deadline_ns_of(call));
   ForwardedStep& step = *call.client.step;
@@ -204,7 +198,35 @@ Result<void> forward_step(Call& call, const std::function<Result<void>(Call&)>& 
       call.file->core(), call.service.forwarder.caller(),
       [&](LeaseStep& remote) { return run_work(call, work, remote, step.changes); });
   step.reply = call.reply;
-  return result ? finish_forwarded_step(call, *result) : await_forwarded_step(call);
+  return result ? finish_forwarded_step(call, *result)
+                : await_own_call(call, call.client.step->remote.call());
+}
+
+Result<void> try_step(Call& call, const std::function<Result<void>(Call&)>& work) {
+  if (call.client.step) {
+    api::RemoteStep& remote = call.client.step->remote;
+    if (!remote.call()->is_done()) return await_own_call(call, call.client.step->remote.call());
+    if (const auto result = remote.take_answer()) return finish_forwarded_step(call, *result);
+  }
+  if (!call.routing_key.empty() && slots_of(call.service)) call.slot = slot_of(call.routing_key);
+  if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
+  call.service.scripts.renew_budget();
+  if (call.is_forwarded) return forward_step(call, work);
+  uint32_t tries = 0;
+  std::optional<StepChanges> changes;
+  const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
+    if (++tries <= kStepTriesMax) return run_work(call, work, step, changes);
+    return redis_error(
+        "TRYAGAIN other processes keep changing these keys. Nothing was changed, so send the "
+        "request again");
+  });
+  if (position) {
+    finish_step(call, *changes, *position);
+    if (changes->needs_commit()) call.needs_confirmation = false;
+    return {};
+  }
+  return call.free_leases.empty() ? position.error()
+                                  : keep_free_after_failure(call, position.error());
 }
 
 constexpr Command kStepCommands[] = {
@@ -222,31 +244,12 @@ constexpr Command kStepCommands[] = {
 
 Commands step_commands() { return kStepCommands; }
 
+// A lock must be released even if the table has no room for the signal that its library leaves.
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
-  if (call.client.step) {
-    api::RemoteStep& remote = call.client.step->remote;
-    if (!remote.call()->is_done()) return await_forwarded_step(call);
-    if (const auto result = remote.take_answer()) return finish_forwarded_step(call, *result);
-  }
-  if (!call.routing_key.empty() && slots_of(call.service)) call.slot = slot_of(call.routing_key);
-  if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
-  call.service.scripts.renew_budget();
-  if (call.is_forwarded) return forward_step(call, work);
-  uint32_t tries = 0;
-  std::optional<StepChanges> changes;
-  const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {
-    if (++tries <= kStepTriesMax) return run_work(call, work, step, changes);
-    return redis_error(
-        "TRYAGAIN other processes keep changing these keys. Nothing was changed, so send the "
-        "request again");
-  });
-  if (position) {
-    changes->finish(*position, call.reply, call.service.grants);
-    if (changes->needs_commit()) call.needs_confirmation = false;
-    return {};
-  }
-  return call.free_keys.empty() ? position.error()
-                                : keep_free_after_failure(call, position.error());
+  auto done = try_step(call, work);
+  if (done || done.error().code != Code::book_full || call.client.skips_signals) return done;
+  call.client.skips_signals = true;
+  return try_step(call, work);
 }
 
 Result<void> queue_command(Call& call, const Command& command) {
@@ -262,19 +265,6 @@ Result<void> queue_command(Call& call, const Command& command) {
   transaction.queue_bytes = bytes;
   transaction.queue.emplace_back(call.words.begin(), call.words.end());
   return answered(call.reply.status("QUEUED"));
-}
-
-Result<LeaseView> read_key(Call& call, std::string_view key, Right right) {
-  if (!call.user().has_over_lease(right, key)) return call.user().lacks(right, key);
-  auto view = call.step->read(key);
-  if (!view) return view;
-  if (!view->held) keep_free(call, key);
-  if (view->shares != 0 || (!view->held && view->awaited)) {
-    view->held = view->native = true;
-    view->remaining = kNoEndRemaining;
-  }
-  if (view->native) view->value = "casbook:" + std::to_string(view->lease.token.value);
-  return view;
 }
 
 }  // namespace casbook::gateway

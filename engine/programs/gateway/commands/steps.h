@@ -9,8 +9,5 @@ namespace casbook::gateway {
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work);
 // Keeps the request for EXEC.
 Result<void> queue_command(Call& call, const Command& command);
-// Returns a lease as Redis clients see it, if the user has `right` over it. What they cannot change
-// is `native`: held by a process, shared, or about to go to a process that waits in line.
-Result<LeaseView> read_key(Call& call, std::string_view key, Right right);
 
 }  // namespace casbook::gateway

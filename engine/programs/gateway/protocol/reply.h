@@ -27,6 +27,7 @@ class Reply {
     pending_tokens_.clear();
   }
   std::string_view bytes() const { return bytes_; }
+  bool is_nil() const { return bytes_ == "_\r\n" || bytes_ == "$-1\r\n" || bytes_ == "*-1\r\n"; }
 
   Reply& ok() { return append("+OK\r\n"); }
   Reply& status(std::string_view text) { return line('+', text); }
@@ -43,6 +44,7 @@ class Reply {
   Reply& nil_array() { return append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
   // The elements follow; of a map, key and value in turn.
   Reply& array(size_t count) { return head('*', static_cast<int64_t>(count)); }
+  Reply& push(uint32_t count) { return is_resp3() ? head('>', count) : array(count); }
   Reply& map(uint32_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }
 
   // Writes a placeholder. The answer cannot be sent before complete_tokens() has replaced it.

@@ -1,0 +1,111 @@
+#include "gateway/commands/key_step.h"
+
+#include <algorithm>
+
+#include "gateway/protocol/words.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+// A move of the slot reads and grants the leases one after the other.
+constexpr milliseconds kCompanionGrace{5000};
+
+milliseconds outlast(milliseconds ttl) {
+  return ttl == kNoEnd ? kNoEnd : std::min(ttl + kCompanionGrace, kLeaseTtlMax);
+}
+
+}  // namespace
+
+milliseconds time_left(const LeaseView& view) {
+  if (!view.held || view.remaining == kNoEndRemaining) return kNoEnd;
+  return std::max(std::chrono::ceil<milliseconds>(view.remaining), milliseconds(1));
+}
+
+Result<KeyView> KeyStep::read(std::string_view key) {
+  if (outcome_) outcome_ = check_key(key);
+  if (!outcome_) return outcome_.error();
+  if (skips_signals_) read_keys_.emplace_back(key);
+  std::string digest;
+  if (!is_own_lease_name({database_, key})) digest = lease_name_of({database_, key});
+  const std::string_view lease = digest.empty() ? key : digest;
+  auto stored = step_.read(lease);
+  if (!stored) return stored.error();
+  KeyView view{std::move(*stored)};
+  if (view.held && !view.native && is_encoded(view.value)) decode(lease, view);
+  if (!outcome_) return outcome_.error();
+  return view;
+}
+
+void KeyStep::decode(std::string_view lease, KeyView& view) {
+  has_met_encoded_ = true;
+  const auto read_value = [this](const std::string& name) {
+    const auto companion = step_.read(name);
+    if (!companion && outcome_) outcome_ = companion.error();
+    return companion ? companion->value : std::string();
+  };
+  view.type = read_key_head(lease, view.value).type;
+  view.value = decode_key(lease, std::move(view.value), false, read_value).value;
+  if (has_count(view.type))
+    view.count = parse_integer<int64_t>(read_value(name_count(lease))).value_or(1);
+}
+
+void KeyStep::visit_companions(const std::string& lease,
+                               const std::function<void(const std::string&)>& visit) {
+  const auto own = step_.read(lease);
+  if (!own || own->native || !is_encoded(own->value)) return;
+  const KeyHead head = read_key_head(lease, own->value);
+  const auto visit_if_held = [&](const std::string& name) {
+    if (const auto companion = step_.read(name); companion && companion->held) visit(name);
+  };
+  for (size_t part = 1; part <= head.parts; ++part) visit_if_held(name_part(lease, part));
+  if (has_count(head.type)) visit_if_held(name_count(lease));
+}
+
+bool KeyStep::grant(std::string_view key, KeyType type, std::string_view value, milliseconds ttl) {
+  if (outcome_) outcome_ = check_value(value);
+  if (!outcome_) return false;
+  if (skips_signals_ && is_release_signal(key) &&
+      std::ranges::count(read_keys_, find_lock_of(key).value_or("")) != 0)
+    return false;
+  const KeyName name{database_, key};
+  if (has_met_encoded_) release(key);
+  if (fits_plainly(name, type, value)) {
+    step_.grant(key, value, ttl);
+    return true;
+  }
+  has_met_encoded_ = true;
+  const std::string lease = lease_name_of(name);
+  const std::string encoded = encode_key(name, type, value);
+  step_.grant(lease, cut_part(encoded, lease, 0), ttl);
+  for (size_t part = 1; part <= read_key_head(lease, encoded).parts; ++part)
+    step_.grant(name_part(lease, part), cut_part(encoded, lease, part), outlast(ttl));
+  // The count of a holder that has expired may still be there.
+  if (has_count(type)) step_.release(name_count(lease));
+  return true;
+}
+
+void KeyStep::set_deadline(std::string_view key, milliseconds ttl) {
+  if (is_plain(key)) return step_.set_deadline(key, ttl);
+  const std::string lease = lease_name_of({database_, key});
+  visit_companions(lease, [&](const std::string& name) { step_.set_deadline(name, outlast(ttl)); });
+  step_.set_deadline(lease, ttl);
+}
+
+void KeyStep::set_count(std::string_view key, int64_t count) {
+  const std::string lease = lease_name_of({database_, key});
+  if (count == 1) return step_.release(name_count(lease));
+  if (const auto own = step_.read(lease))
+    step_.grant(name_count(lease), std::to_string(count), outlast(time_left(*own)));
+}
+
+void KeyStep::release(std::string_view key) {
+  if (is_plain(key)) return step_.release(key);
+  const std::string lease = lease_name_of({database_, key});
+  visit_companions(lease, [this](const std::string& name) { step_.release(name); });
+  step_.release(lease);
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,59 @@
+// A step on leases, as a step on the keys of one database (key_form.h).
+//
+// A key's token and deadline are those of its own lease. Its parts and its count are written in the
+// same commit, and last a little longer, so that they are there for as long as it is.
+#pragma once
+
+#include <vector>
+
+#include <casbook/lease_step.h>
+
+#include "gateway/commands/key_form.h"
+
+namespace casbook::gateway {
+
+struct KeyView : LeaseView {
+  KeyType type = KeyType::string;
+  int64_t count = 1;
+};
+
+// Rounds up, so that setting it again shortens nothing. A free key has no end.
+std::chrono::milliseconds time_left(const LeaseView& view);
+
+// As with LeaseStep, the first error fails the step. Precondition of the writes: the key was read.
+class KeyStep {
+ public:
+  // With `skips_signals`, the signal of a lock that the step has read is not written.
+  KeyStep(LeaseStep& step, uint32_t database, bool skips_signals)
+      : step_(step), database_(database), skips_signals_(skips_signals) {}
+
+  Result<KeyView> read(std::string_view key);
+  // The key gets a new token and the count 1. Returns false if nothing was written.
+  bool grant(std::string_view key, KeyType type, std::string_view value,
+             std::chrono::milliseconds ttl);
+  // These two keep the token. Precondition: the key is held, and for the second it has a count.
+  void set_deadline(std::string_view key, std::chrono::milliseconds ttl);
+  void set_count(std::string_view key, int64_t count);
+  void release(std::string_view key);
+
+  // Returns the first error that the step on leases does not know of.
+  const Result<void>& outcome() const { return outcome_; }
+
+ private:
+  bool is_plain(std::string_view key) const {
+    return !has_met_encoded_ && is_own_lease_name({database_, key});
+  }
+  void decode(std::string_view lease, KeyView& view);
+  // Calls `visit` with the name of each part and of the count, as far as they are held.
+  void visit_companions(const std::string& lease,
+                        const std::function<void(const std::string&)>& visit);
+
+  LeaseStep& step_;
+  const uint32_t database_;
+  const bool skips_signals_;
+  std::vector<std::string> read_keys_;  // kept only with skips_signals_
+  bool has_met_encoded_ = false;
+  Result<void> outcome_;
+};
+
+}  // namespace casbook::gateway

@@ -1,0 +1,130 @@
+#include "gateway/commands/shares.h"
+
+#include "base/hash.h"
+#include "base/random_word.h"
+#include "gateway/commands/commands.h"
+#include "gateway/commands/forwarding.h"
+#include "gateway/commands/routing.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+uint64_t owner_id_of(const LockClaim& claim) {
+  return base::hash_bytes(claim.owner.data(), claim.owner.size()) | 1;
+}
+
+std::optional<Lease> find_share(const LockClaim& claim) {
+  const Call& call = claim.call;
+  for (const LeaseInfo& holder : call.file->book().lease_holders(call.client.lease_of(claim.key)))
+    if (holder.shared && holder.detached && holder.owner_id == owner_id_of(claim) &&
+        holder.remaining.count() > 0)
+      return holder.lease;
+  return std::nullopt;
+}
+
+// The value only describes the holder in listings, so a long one is cut short.
+api::AcquireCall plan_share(const LockClaim& claim) {
+  const KeyName name{claim.call.client.database, claim.key};
+  const std::string lease = lease_name_of(name);
+  const std::string value = fits_plainly(name, KeyType::string, claim.owner)
+                                ? std::string(claim.owner)
+                                : encode_key(name, KeyType::string, claim.owner);
+  return {.names = {lease},
+          .options = {.ttl = claim.ttl.value_or(kNoEnd),
+                      .owner_id = owner_id_of(claim),
+                      .detached = true,
+                      .operation_id = base::random_word(),
+                      .permits = claim.permits,
+                      .value = std::string(cut_part(value, lease, 0))}};
+}
+
+Result<void> write_share(Reply& reply, const Result<Grant>& grant) {
+  if (grant) return answered(reply.position(grant->lease.token));
+  return grant.error().code == Code::lease_held ? answered(reply.nil()) : grant.error();
+}
+
+bool has_lost_share(const Error& error) {
+  return error.code == Code::lease_missing || error.code == Code::lease_superseded ||
+         error.code == Code::lease_expired;
+}
+
+Result<void> write_release(Reply& reply, const Result<Released>& released) {
+  if (released) return answered(reply.integer(released->count));
+  return has_lost_share(released.error()) ? answered(reply.nil()) : released.error();
+}
+
+// A revocation can leave less time than was asked for. Half of it allows for a slow reply.
+Result<void> write_renewal(Reply& reply, const Result<Grant>& grant,
+                           std::chrono::milliseconds ttl) {
+  if (!grant && !has_lost_share(grant.error())) return grant.error();
+  const bool is_renewed =
+      grant && (grant->remaining == kNoEndRemaining ||
+                std::chrono::ceil<std::chrono::milliseconds>(grant->remaining) >= ttl / 2);
+  return answered(reply.integer(is_renewed));
+}
+
+// Returns nothing if the owner has no share.
+Result<std::optional<Lease>> enter_for_share(const LockClaim& claim) {
+  if (auto entered = claim.call.enter_to_change(Effect::changes_leases); !entered)
+    return entered.error();
+  return find_share(claim);
+}
+
+}  // namespace
+
+Result<void> try_share(const LockClaim& claim, bool is_first) {
+  Call& call = claim.call;
+  api::CallPtr& sent = call.client.share_call;
+  if (!sent) {
+    if (slots_of(call.service))
+      return base::bad_argument(
+          "SHARED, PERMITS: not available in a sharded deployment, because shares do not move "
+          "between groups");
+    const auto own = enter_for_share(claim);
+    if (!own) return own.error();
+    if (!is_first && !*own) return answered(call.reply.nil());
+    const api::AcquireCall request = plan_share(claim);
+    if (!call.is_forwarded)
+      return write_share(call.reply,
+                         call.file->session().try_acquire(request.names[0], request.options));
+    sent = call.service.forwarder.caller().submit(
+        request, {.deadline_ns = deadline_ns_of(call), .needs_confirmation = true});
+  }
+  if (!sent->is_done()) return await_own_call(call, sent);
+  const auto grant = api::first_answer(std::exchange(sent, {})->answer<std::vector<Grant>>());
+  call.condition = {.is_forwarded = true};
+  const auto written = write_share(call.reply, grant);
+  return written ? written : without_redirect(written.error());
+}
+
+Result<void> release_share(const LockClaim& claim) {
+  Call& call = claim.call;
+  const auto own = enter_for_share(claim);
+  if (!own) return own.error();
+  const std::optional<Lease>& share = *own;
+  if (!share) return answered(call.reply.nil());
+  call.service.lines.call_first(call.client.lease_of(claim.key));
+  if (!call.is_forwarded) return write_release(call.reply, call.file->session().release(*share));
+  const auto sent = forward_payments(call, api::ReleaseCall{*share, base::random_word()}, 1);
+  answer_when_forwarded(
+      call, [sent](Reply& reply) { return write_release(reply, sent->answer<Released>()); });
+  return {};
+}
+
+Result<void> renew_share(const LockClaim& claim) {
+  Call& call = claim.call;
+  const auto own = enter_for_share(claim);
+  if (!own) return own.error();
+  const std::optional<Lease>& share = *own;
+  if (!share) return answered(call.reply.integer(0));
+  const std::chrono::milliseconds ttl = claim.ttl.value_or(kNoEnd);
+  if (!call.is_forwarded)
+    return write_renewal(call.reply, call.file->session().set_ttl(*share, ttl), ttl);
+  const auto sent = forward_payments(call, api::RenewCall{*share, ttl, true}, 1);
+  answer_when_forwarded(
+      call, [sent, ttl](Reply& reply) { return write_renewal(reply, sent->answer<Grant>(), ttl); });
+  return {};
+}
+
+}  // namespace casbook::gateway

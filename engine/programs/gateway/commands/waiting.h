@@ -1,0 +1,22 @@
+// A request that waits in line (wait_lines.h). It stays postponed, and is run again when it is
+// called. The first of a line also looks by itself, because an expiry, a process on the host and
+// another gateway do not call it.
+#pragma once
+
+#include "gateway/commands/call.h"
+
+namespace casbook::gateway {
+
+struct WaitRequest {
+  std::string lease;
+  std::string owner{};  // by which it can be cancelled
+  std::chrono::milliseconds time{};
+  Reply& (Reply::*write_nothing)() = &Reply::nil;
+};
+
+// Runs `attempt` until it fails or answers something other than nil, or until the time is over.
+// Its argument says whether the request may take what is free. Errors also: wait_cancelled.
+Result<void> wait_in_line(Call& call, const WaitRequest& request,
+                          const std::function<Result<void>(bool is_first)>& attempt);
+
+}  // namespace casbook::gateway

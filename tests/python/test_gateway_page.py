@@ -9,9 +9,10 @@ from harness.wire import Refusal, Wire
 
 PAGE = "engine/docs/gateway.md"
 PERMISSIONS = ["read", "lease", "pay", "operate", "cluster"]
+WITHOUT_OPTIONS = ["TOKEN", "GROUP", "UNLOCK", "CANCEL"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
-            "ms": "60000", "seconds": "60", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
+            "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best",
             "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
@@ -65,7 +66,7 @@ class Tables(Scene):
         compared = 0
         for synopsis, _ in list_commands():
             name = synopsis.split()[0]
-            if not name.startswith("CASBOOK.") or name in ("CASBOOK.TOKEN", "CASBOOK.GROUP"):
+            if not name.startswith("CASBOOK.") or name.removeprefix("CASBOOK.") in WITHOUT_OPTIONS:
                 continue
             documented = set(re.findall(r" \[?([A-Z]+)\b", synopsis.replace("postings", "DEBIT CREDIT")))
             for row in read_rows(PAGE, "Option"):

@@ -13,7 +13,7 @@ WITHOUT_OPTIONS = ["TOKEN", "GROUP", "UNLOCK", "CANCEL"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
-            "count": "1", "debit": "bank", "credit": "alice", "level": "best",
+            "count": "1", "debit": "bank", "credit": "alice", "level": "best", "cursor": "now",
             "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 

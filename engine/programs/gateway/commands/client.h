@@ -78,6 +78,7 @@ struct Client {
   bool skips_signals = false;  // see run_step()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
+  std::optional<Position> followed_to{};
   std::optional<uint64_t> retry_ms{};  // when it wants to be tried again; none: soon
   // When the first measured wait of the current slice of requests began, or 0. The requests of a
   // slice share it, so that a pipeline reads the clock only once.

@@ -49,6 +49,7 @@ Commands step_commands();
 Commands payment_commands();
 Commands batch_commands();
 Commands reading_commands();
+Commands follow_commands();
 Commands client_commands();
 Commands server_commands();
 Commands cluster_commands();

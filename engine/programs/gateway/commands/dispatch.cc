@@ -104,6 +104,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.skips_signals = false;
   client.share_call.reset();
   client.wait.reset();
+  client.followed_to.reset();
   client.is_asking = command && (*command)->is(kAsks);
   ++service.counters.requests;
   if (!outcome) write_refusal(call, outcome.error());

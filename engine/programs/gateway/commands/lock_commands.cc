@@ -17,9 +17,7 @@ Result<void> take_claim_ttl(LockClaim& into, Words values) {
 }
 
 Result<void> take_claim_wait(LockClaim& into, Words values) {
-  into.wait = kNoEnd;
-  if (is_keyword(values[0], "forever")) return {};
-  return parse_within("WAIT", values[0], 0, kLeaseTtlMax.count(), into.wait);
+  return parse_wait(values[0], into.wait);
 }
 
 Result<void> take_permits(LockClaim& into, Words values) {

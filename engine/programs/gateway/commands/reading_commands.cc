@@ -1,8 +1,8 @@
 // CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
 #include "api/ring_history.h"
-#include "book/postings.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
+#include "gateway/commands/payment_reply.h"
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -130,20 +130,6 @@ Result<void> run_balance(Call& call) {
   return {};
 }
 
-// Begins the map of a payment, with room for `more` pairs if its record is held.
-void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
-  reply.map(payment.record_held ? 8 + more : 4);
-  reply.text("id").text(payment.id.value.text());
-  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
-  reply.text("position").position(payment.position);
-  reply.text("time_ms").integer(payment.time_ms);
-  if (!payment.record_held) return;
-  reply.text("kind").text(payment_kind_name(payment.kind));
-  reply.text("related").text(payment.related == PaymentId{} ? "" : payment.related.value.text());
-  reply.text("code").integer(payment.code);
-  reply.text("reference").text(payment.reference());
-}
-
 void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scale) {
   reply.array(lines.size());
   for (const HistoryLine& line : lines) {
@@ -199,7 +185,6 @@ Result<void> run_statement(Call& call) {
   return {};
 }
 
-// A user who may read one of a payment's accounts may read the payment.
 Result<void> run_payment(Call& call) {
   Query query{call};
   PaymentId id;
@@ -208,18 +193,7 @@ Result<void> run_payment(Call& call) {
   const auto payment = query.position ? find_payment_at(call, id, *query.position)
                                       : find_payment(call, id, Reach::window);
   if (!payment) return payment.error();
-  write_payment(call.reply, *payment, 1);
-  if (payment->record_held) call.reply.text("postings").array(payment->posting_count);
-  bool may_read = call.user().has_everywhere(Right::read);
-  for (const Posting& posting : book::postings_of(*payment)) {
-    const auto account = call.file->core().accounts.info(posting.account);
-    if (!account) return account.error();
-    may_read |= call.user().has_over_account(Right::read, account->ledger, account->id);
-    call.reply.array(4).text(posting.side == Side::debit ? "debit" : "credit");
-    call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
-    call.reply.text(account->ledger);
-  }
-  return may_read ? Result<void>() : call.user().lacks(Right::read);
+  return write_whole_payment(call, *payment);
 }
 
 // Waits for the best level also where the connection has asked for less: that is what it is for.

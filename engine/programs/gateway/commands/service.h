@@ -37,6 +37,7 @@ struct Service {
   VerifiedPasswords passwords{};
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
+  JobQueue subscription_jobs{loop};  // those that read the disk
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};

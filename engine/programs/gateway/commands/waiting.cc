@@ -19,6 +19,12 @@ Error sleep_until(Call& call, uint64_t time_ms) {
 
 }  // namespace
 
+Result<void> parse_wait(std::string_view word, std::chrono::milliseconds& into) {
+  into = kNoEnd;
+  if (is_keyword(word, "forever")) return {};
+  return parse_within("WAIT", word, 0, kLeaseTtlMax.count(), into);
+}
+
 Result<void> wait_in_line(Call& call, const WaitRequest& request,
                           const std::function<Result<void>(bool is_first)>& attempt) {
   std::shared_ptr<Wait>& wait = call.client.wait;

@@ -14,6 +14,9 @@ struct WaitRequest {
   Reply& (Reply::*write_nothing)() = &Reply::nil;
 };
 
+// Parses "ms" or "forever".
+Result<void> parse_wait(std::string_view word, std::chrono::milliseconds& into);
+
 // Runs `attempt` until it fails or answers something other than nil, or until the time is over.
 // Its argument says whether the request may take what is free. Errors also: wait_cancelled.
 Result<void> wait_in_line(Call& call, const WaitRequest& request,

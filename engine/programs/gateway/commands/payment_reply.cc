@@ -1,0 +1,35 @@
+#include "gateway/commands/payment_reply.h"
+
+#include "book/postings.h"
+
+namespace casbook::gateway {
+
+void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
+  reply.map(payment.record_held ? 8 + more : 4);
+  reply.text("id").text(payment.id.value.text());
+  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
+  reply.text("position").position(payment.position);
+  reply.text("time_ms").integer(payment.time_ms);
+  if (!payment.record_held) return;
+  reply.text("kind").text(payment_kind_name(payment.kind));
+  reply.text("related").text(payment.related == PaymentId{} ? "" : payment.related.value.text());
+  reply.text("code").integer(payment.code);
+  reply.text("reference").text(payment.reference());
+}
+
+Result<void> write_whole_payment(Call& call, const PaymentInfo& payment) {
+  write_payment(call.reply, payment, 1);
+  if (payment.record_held) call.reply.text("postings").array(payment.posting_count);
+  bool may_read = call.user().has_everywhere(Right::read);
+  for (const Posting& posting : book::postings_of(payment)) {
+    const auto account = call.file->core().accounts.info(posting.account);
+    if (!account) return account.error();
+    may_read |= call.user().has_over_account(Right::read, account->ledger, account->id);
+    call.reply.array(4).text(posting.side == Side::debit ? "debit" : "credit");
+    call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
+    call.reply.text(account->ledger);
+  }
+  return may_read ? Result<void>() : call.user().lacks(Right::read);
+}
+
+}  // namespace casbook::gateway

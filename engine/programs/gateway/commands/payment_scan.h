@@ -1,0 +1,37 @@
+// Reads the payments of a stretch of the log for CASBOOK.FOLLOW. It blocks, and runs as a job.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include <casbook/payment.h>
+
+#include "api/core.h"
+#include "gateway/protocol/users.h"
+
+namespace casbook::gateway {
+
+// The scans of other subscribers wait meanwhile.
+constexpr uint64_t kRecordsInScanMax = 16384;
+
+struct PaymentScan {
+  std::shared_ptr<api::Core> core;
+  std::shared_ptr<const User> user;
+  std::vector<AccountId> accounts;  // empty: all that the user may read
+  size_t count_max = 0;
+  Position after{};
+  uint64_t last_lsn = 0;  // a durable one
+};
+
+struct ScannedPayments {
+  std::vector<PaymentInfo> payments;
+  Position last;  // of the last record that was read
+};
+
+// Both stop after a bounded number of records, and never within a linked list. The first also stops
+// where the ring lacks a record.
+Result<ScannedPayments> scan_ring(const PaymentScan& scan);
+// Errors: past_missing, and those of the disk.
+Result<ScannedPayments> scan_history(const PaymentScan& scan);
+
+}  // namespace casbook::gateway

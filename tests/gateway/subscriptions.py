@@ -1,0 +1,126 @@
+"""CASBOOK.FOLLOW delivers each durable payment once, from any position and on any host."""
+import shutil
+import signal
+
+from access import hashed
+from cases import BookCase, Case, GroupCase, Host, payment
+from harness.wire import encode, fields
+from scene import until
+
+from casbook import Book, Payment
+
+
+def read_page(reply):
+    page = fields(reply)
+    return page["next"], [fields(each)["id"] for each in page["payments"]]
+
+
+def follow(redis, cursor, count, options=""):
+    """Returns the next cursor and the IDs, once there are at least so many."""
+    ids = []
+    while len(ids) < count:
+        cursor, more = read_page(redis(f"CASBOOK.FOLLOW {cursor} WAIT forever {options}"))
+        ids += more
+    return cursor, ids
+
+
+def pay_many(redis, ids):
+    redis.send_bytes(b"".join(encode(payment(id)) for id in ids))
+    for _ in ids:
+        fields(redis.read())
+
+
+class OneHost(BookCase):
+    is_served = has_accounts = True
+
+    def test_it_delivers_what_was_executed_in_whole_lists(self):
+        self.redis(payment("paid"))
+        self.redis(payment("refused", "9", "alice", "bank"))
+        with Book.attach("b", self.host.shm) as book:
+            book.pay_linked([Payment(id).debit("bank", 1).credit("shop", 1) for id in ("one", "two")])
+        self.redis("CASBOOK.HOLD held EUR DEBIT bank 5 TTL forever")
+        self.redis("CASBOOK.CAPTURE taken EUR OF held DEBIT bank 5 CREDIT alice 5")
+        self.redis("CASBOOK.REFUND back EUR OF taken")
+        cursor, ids = follow(self.redis, 0, 2, "COUNT 2")
+        self.assertEqual(ids, ["paid", "one", "two"])
+        self.assertEqual(follow(self.redis, cursor, 3)[1], ["held", "taken", "back"])
+        (first,) = fields(self.redis("CASBOOK.FOLLOW 0 COUNT 1"))["payments"]
+        self.assertEqual(first, self.redis("CASBOOK.PAYMENT paid"))
+        self.assertEqual(follow(self.redis, fields(first)["position"], 2, "ACCOUNT shop ACCOUNT x")[1], ["one", "two"])
+
+    def test_it_waits_for_a_payment_that_is_durable_and_readable(self):
+        users = self.folder / "users"
+        users.write_text(f"till {hashed('pw')} read:EUR:shop\n")
+        till = self.another_gateway("--users", users).connect()
+        till("AUTH till pw")
+        cursor, ids = read_page(till("CASBOOK.FOLLOW now WAIT 1"))
+        self.redis(payment("foreign"))
+        later, ids = read_page(till(f"CASBOOK.FOLLOW {cursor} ACCOUNT alice WAIT 30"))
+        self.assertEqual((ids, later != cursor), ([], True))
+        self.host.daemon.pause()
+        till.send(f"CASBOOK.FOLLOW {cursor} WAIT forever")
+        fields(self.redis(payment("own", payee="shop") + " LEVEL memory"))
+        self.assertTrue(all(till.is_silent() for _ in range(5)))
+        self.host.daemon.send_signal(signal.SIGCONT)
+        self.assertEqual(read_page(till.read())[1], ["own"])
+
+    def test_bad_cursors(self):
+        for cursor in "x", "-1", "1:2":
+            self.assert_refused(self.redis(f"CASBOOK.FOLLOW {cursor}"), "cursor: expected")
+        position = fields(self.redis(payment(1)))["position"]
+        for cursor in int(position) + 10**6, f"{position}:{'f' * 16}":
+            self.assert_refused(self.redis(f"CASBOOK.FOLLOW {cursor}"), "undone")
+
+
+class OldRecords(Case):
+    def serve(self, archive):
+        host = Host(self)
+        host.configure_table("journal", archive=archive)
+        host.start().open_accounts()
+        return host, host.start_gateway().connect()
+
+    def test_a_cursor_outlasts_the_ring_a_resize_and_a_reboot_but_not_a_restore(self):
+        host, redis = self.serve(archive=True)
+        ids = [f"p{n}" for n in range(12000)]
+        pay_many(redis, ids[:10])
+        early, _ = follow(redis, 0, 10)
+        host.casbook("resize b --payments 30000")
+        pay_many(redis, ids[10:])
+        host.casbook(f"backup b {self.folder}/backup")
+        host.kill()
+        host.clear_shm()
+        redis = host.start().start_gateway().connect()
+        pay_many(redis, ["dropped"])
+        late, delivered = follow(redis, early, len(ids) - 9, "COUNT 1000")
+        self.assertEqual(delivered, [*ids[10:], "dropped"])
+
+        host.kill()
+        host.clear_shm()
+        shutil.rmtree(host.journal)
+        host.run(f"restore {self.folder}/backup --dir {host.journal}")
+        redis = host.start().start_gateway().connect()
+        pay_many(redis, [f"other{n}" for n in range(20)])
+        self.assert_refused(redis(f"CASBOOK.FOLLOW {late}"), "undone")
+        self.assertEqual(follow(redis, early, 1, "COUNT 1")[1], ["p10"])
+
+    def test_a_gap_is_an_error(self):
+        host, redis = self.serve(archive=False)
+        pay_many(redis, ["lost"])
+        host.daemon.stop()
+        host.casbook("resize b --payments 30000 --drop-history")
+        host.start()
+        until(lambda: isinstance(redis(payment("kept")), list))
+        self.assert_refused(redis("CASBOOK.FOLLOW 0"), "past_missing")
+
+
+class Cluster(GroupCase):
+    def test_a_cursor_continues_on_each_host_after_a_failover(self):
+        self.ask_leader(payment("first"))
+        leader = self.leader()
+        cursor, _ = follow(leader.gateway.connect(), 0, 1)
+        self.ask_leader(payment("second"))
+        leader.kill()
+        waiters = [host.gateway.connect() for host in self.hosts if host is not leader]
+        self.ask_leader(payment("third"))
+        for redis in waiters:
+            self.assertEqual(follow(redis, cursor, 2)[1], ["second", "third"])

@@ -4,7 +4,7 @@ import time
 from access import hashed
 from cases import BookCase, payment
 from forwarding import ForwardingCase
-from harness.wire import fields
+from harness.wire import encode, fields
 from scene import until
 
 FOREVER = "TTL forever WAIT forever"
@@ -34,7 +34,7 @@ class Line(BookCase):
         token = self.redis("CASBOOK.LOCK k 0 TTL forever")
         waiters = [join_line(self.gateway, f"k {n} {FOREVER}") for n in range(1, 6)]
         for holder, waiter in enumerate(waiters):
-            self.redis.send(f"CASBOOK.UNLOCK k {holder}").send("CASBOOK.LOCK k newcomer TTL forever")
+            self.redis.send_bytes(encode(f"CASBOOK.UNLOCK k {holder}") + encode("CASBOOK.LOCK k newcomer TTL forever"))
             self.assertEqual([self.redis.read(), self.redis.read()], [0, None])
             stale, token = token, waiter.read()
             self.assertGreater(int(token), int(stale))

@@ -64,6 +64,8 @@ class Users(BookCase):
                 with self.subTest(request=request, user=name):
                     if name in allowed.split():
                         self.assertNotIsInstance(wire(request), Refusal)
+                    elif name == "usd" and request.startswith(("CASBOOK.BALANCE", "CASBOOK.HISTORY")):
+                        self.assert_refused(wire(request), "^CASBOOK account_missing")
                     else:
                         self.assert_refused(wire(request), "^NOPERM")
         self.assert_refused(wires["till"]("CASBOOK.BALANCE bank"), 'permission read for "bank"')

@@ -8,13 +8,13 @@ from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
 
 PAGE = "engine/docs/gateway.md"
-PERMISSIONS = ["read", "lease", "pay", "operate", "cluster"]
+PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
 WITHOUT_OPTIONS = ["TOKEN", "GROUP", "UNLOCK", "CANCEL"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
-            "count": "1", "debit": "bank", "credit": "alice", "level": "best", "cursor": "now",
-            "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
+            "limit": "0", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):

@@ -4,6 +4,7 @@
 // of results means that this request paid nothing. The exception is outcome_unknown, which replaces
 // the array if the end of the log does not reach the level (answer_queue.h).
 #include "api/refusal.h"
+#include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
@@ -90,16 +91,17 @@ Error explain_in_batch(Error refusal, std::string_view debit, std::string_view c
   return refusal;
 }
 
-void write_batch_result(Reply& reply, const Result<Receipt>& result, std::string_view debit,
-                        std::string_view credit) {
+void write_batch_result(Reply& reply, const User& user, const Result<Receipt>& result,
+                        std::string_view debit, std::string_view credit) {
   if (result)
     reply.status(result->replayed ? "replayed" : "paid", result->position);
   else
-    reply.error(error_line(explain_in_batch(result.error(), debit, credit)));
+    reply.error(error_line(explain_in_batch(redact(result.error(), user), debit, credit)));
 }
 
 // `names` has the debited and the credited account of each payment.
-Result<void> write_forwarded_batch(Reply& reply, std::span<const api::CallPtr> parts,
+Result<void> write_forwarded_batch(Reply& reply, const User& user,
+                                   std::span<const api::CallPtr> parts,
                                    std::span<const std::string> names) {
   // Without any answer, one error replaces the array, as it does on the leader.
   const auto has_failed = [](const api::CallPtr& part) { return !part->outcome(); };
@@ -110,7 +112,7 @@ Result<void> write_forwarded_batch(Reply& reply, std::span<const api::CallPtr> p
     results.assign(std::min(api::kPayCallPaymentsMax, names.size() / 2), Receipt{});
     api::read_payment_answers(*part, results);
     for (const Result<Receipt>& result : results) {
-      write_batch_result(reply, result, names[0], names[1]);
+      write_batch_result(reply, user, result, names[0], names[1]);
       names = names.subspan(2);
     }
   }
@@ -223,7 +225,7 @@ Result<void> Batch::pay_all() {
         shut = result.error();
         ++shut_count;
       }
-      write_batch_result(call.reply, result, words_of(i).debit, words_of(i).credit);
+      write_batch_result(call.reply, call.user(), result, words_of(i).debit, words_of(i).credit);
     }
   }
   // Nothing was done, so the request can be redirected or postponed like any other.
@@ -244,9 +246,9 @@ Result<void> Batch::forward_all() {
     parts.push_back(forward_payments(call, api::PayCall{{payments}}, payments.size()));
     payments.clear();
   }
-  answer_when_forwarded(call, [parts = std::move(parts), names = std::move(names)](Reply& reply) {
-    return write_forwarded_batch(reply, parts, names);
-  });
+  answer_when_forwarded(
+      call, [parts = std::move(parts), names = std::move(names), user = call.client.user](
+                Reply& reply) { return write_forwarded_batch(reply, *user, parts, names); });
   return {};
 }
 

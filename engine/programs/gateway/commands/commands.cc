@@ -29,7 +29,8 @@ Commands all_commands() {
          {payment_commands(), batch_commands(), lease_commands(), step_commands(), lock_commands(),
           reading_commands(), client_commands(), typed_commands(), channel_commands(),
           lock_listing_commands(), follow_commands(), server_commands(), cluster_commands(),
-          group_commands()})
+          group_commands(), linked_commands(), account_commands(), hold_reading_commands(),
+          book_reading_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;
   }();

@@ -51,11 +51,27 @@ Result<AccountInfo> check_account(const Call& call, Account account, Right right
   return info;
 }
 
-Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name) {
+Result<AccountInfo> find_account(const Call& call, const AccountId& id, Right right) {
+  const User& user = call.user();
+  if (!user.has_over_id(right, id)) return user.lacks(right, id.value.text());
+  if (const auto account = call.file->core().accounts.find(id)) {
+    auto info = check_account(call, *account, right);
+    if (info || info.error().code != Code::no_permission) return info;
+  }
+  const bool is_any_ledger_allowed = user.has_over_account(right, {}, id);
+  return base::error_of(Code::account_missing,
+                        "account " + base::quoted(id.value.text()) +
+                            (is_any_ledger_allowed ? "" : " in the ledgers of user " + user.name));
+}
+
+Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name, Right right) {
+  if (!call.user().has_within_ledger(right, name)) return call.user().lacks(right, name);
   auto ledger = call.file->find_ledger(name);
-  if (!ledger)
-    if (auto current = catch_up(call); !current) return current.error();
-  return ledger;
+  if (ledger) return ledger;
+  if (auto current = catch_up(call); !current) return current.error();
+  if (call.user().has_within_ledger(right, {})) return ledger;
+  // The book's message may suggest the name of another ledger.
+  return base::error_of(Code::ledger_missing, "ledger " + base::quoted(name));
 }
 
 bool is_of_slot(const Call& call, Account account) {

@@ -40,6 +40,12 @@ template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
                                         return parse_timeout(values[0], into.call.wait_policy);
                                       }};
+// For what has a member `wants_balances`.
+template <class Into>
+constexpr Option<Into> kBalancesOption{"balances", 0, [](Into& into, Words) {
+                                         into.wants_balances = true;
+                                         return Result<void>();
+                                       }};
 // For what has a member `position`.
 template <class Into>
 constexpr Option<Into> kPositionOption{

@@ -1,13 +1,11 @@
 // CASBOOK.PAY, .HOLD, .CAPTURE, .REFUND and .VOID.
 //
-// The right `pay` is needed over each account that money is taken from. A receipt shows no balance,
-// for its payer may have no right to read the payee's.
-#include <boost/container/static_vector.hpp>
-
+// The right `pay` is needed over each account that money is taken from.
 #include "api/payment_uses.h"
 #include "book/postings.h"
+#include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
-#include "gateway/commands/key_access.h"
+#include "gateway/commands/instruction.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/receipts.h"
@@ -16,93 +14,6 @@
 namespace casbook::gateway {
 
 namespace {
-
-using boost::container::static_vector;
-
-// A request as it was sent: judged without the book.
-struct Instruction {
-  struct Leg {
-    Side side;
-    AccountId account;
-    std::string_view account_word, amount, ledger;
-  };
-  struct Fence {
-    std::string_view lease;
-    std::optional<Position> token;
-    uint32_t epoch = 0;
-    std::string_view counter{};  // in place of the token: the value that the key must still have
-  };
-
-  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
-
-  Call& call;
-  Payment payment;          // postings and guards come with resolve()
-  std::string_view ledger;  // of the legs that follow
-  static_vector<Leg, kPaymentPostingsMax> legs;
-  static_vector<Fence, kPaymentGuardsMax> fences;
-  PaymentId related;
-  std::optional<Position> position;  // of the payment to refund
-  std::chrono::milliseconds ttl{};
-  std::optional<std::string_view> amount;
-  std::optional<AccountId> account;  // by which it is routed where it has no debit
-  // A rule of sharded deployments that the request breaks. It may have been executed before its
-  // book joined one, so it is still sent, with a guard that fails: only its id's first answer gets
-  // past.
-  std::optional<Error> objection;
-};
-
-constexpr Position kTokenThatMatchesNoLease{1};
-
-template <Side Which>
-Result<void> take_leg(Instruction& into, Words values) {
-  if (into.legs.size() == kPaymentPostingsMax)
-    return base::bad_argument("DEBIT, CREDIT: expected at most 8 postings");
-  into.legs.push_back({Which, {}, values[0], values[1], into.ledger});
-  return parse_id("account", values[0], into.legs.back().account);
-}
-
-Result<void> take_ledger(Instruction& into, Words values) {
-  into.ledger = values[0];
-  return {};
-}
-
-Result<void> add_fence(Instruction& into, std::string_view key) {
-  if (into.fences.size() == kPaymentGuardsMax)
-    return base::bad_argument("GUARD: expected at most 4 guards in one payment");
-  into.fences.push_back({key, {}});
-  return check_key(key);
-}
-
-Result<void> take_counter(Instruction& into, Words values) {
-  if (auto added = add_fence(into, values[0]); !added) return added;
-  if (!parse_integer<int64_t>(values[1])) return bad_word("COUNTER", "a whole number", values[1]);
-  into.fences.back().counter = values[1];
-  return {};
-}
-
-Result<void> take_guard(Instruction& into, Words values) {
-  if (auto added = add_fence(into, values[0]); !added) return added;
-  std::string_view token = values[1];
-  if (const size_t colon = token.find(':'); colon != token.npos) {
-    auto parsed =
-        parse_within("token", token.substr(0, colon), 1, book::kEpochMax, into.fences.back().epoch);
-    if (!parsed) return parsed;
-    token.remove_prefix(colon + 1);
-  }
-  return parse_position("token", token, into.fences.back().token);
-}
-
-Result<void> take_code(Instruction& into, Words values) {
-  uint32_t code = 0;
-  auto parsed = parse_within("CODE", values[0], 0, UINT32_MAX, code);
-  into.payment.code(code);
-  return parsed;
-}
-
-Result<void> take_reference(Instruction& into, Words values) {
-  into.payment.reference(values[0]);
-  return {};
-}
 
 Result<void> take_ttl(Instruction& into, Words values) {
   return parse_ttl(values[0], kHoldForever, into.ttl);
@@ -121,68 +32,17 @@ using PayOption = Option<Instruction>;
 
 template <class... More>
 constexpr auto pay_options_and(More... more) {
-  return std::array{PayOption{"debit", 2, take_leg<Side::debit>, true},
-                    PayOption{"credit", 2, take_leg<Side::credit>, true},
+  return std::array{PayOption{"debit", 2, take_debit, true},
+                    PayOption{"credit", 2, take_credit, true},
                     PayOption{"ledger", 1, take_ledger, true},
                     PayOption{"guard", 2, take_guard, true},
                     PayOption{"counter", 2, take_counter, true},
                     PayOption{"code", 1, take_code},
                     PayOption{"reference", 1, take_reference},
+                    kBalancesOption<Instruction>,
                     kLevelOption<Instruction>,
                     kTimeoutOption<Instruction>,
                     more...};
-}
-
-// An account or a lease that is not there gets no handle, and the engine refuses it in its order of
-// precedence: after the first answer to this payment id.
-Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payment) {
-  if (leg.side == Side::debit && !call.user().has_over_account(Right::pay, leg.ledger, leg.account))
-    return call.user().lacks(Right::pay, leg.account.value.text());
-  const auto ledger = find_ledger(call, leg.ledger);
-  if (!ledger) return ledger.error();
-  const auto amount = parse_amount(leg.amount, (*ledger)->scale);
-  if (!amount) return amount.error();
-  const auto found = call.file->accounts().find(leg.account_word);
-  if (!found)
-    if (auto current = catch_up(call); !current) return current;
-  if (found && !call.file->is_handle_stable(*found))
-    return postpone_for_opening(call, leg.account.value.text());
-  payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
-  return {};
-}
-
-// A number is short, so the key's own lease has all of it.
-bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
-  if (!is_encoded(holder.value)) return holder.value == number;
-  const auto read_nothing = [](const std::string&) { return std::string(); };
-  return decode_key(holder.name, holder.value, false, read_nothing).value == number;
-}
-
-Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
-  Call& call = sent.call;
-  if (!check_right_over_key(call.user(), Right::read, fence.lease))
-    return call.user().lacks(Right::lease, fence.lease);
-  // Else the lock might move to another group, and have another holder there, before the commit.
-  if (call.slot && slot_of(fence.lease) != *call.slot)
-    sent.objection = bad_word(
-        "GUARD", "a key in the slot of the first debited account (give both the same {tag})",
-        fence.lease);
-  Lease guard{.token = fence.token.value_or(kTokenThatMatchesNoLease)};
-  bool is_token_known = false;
-  for (const LeaseInfo& holder :
-       call.file->book().lease_holders(call.client.lease_of(fence.lease))) {
-    if (!fence.token && has_counter_value(holder, fence.counter)) guard.token = holder.lease.token;
-    is_token_known |= holder.lease.token == guard.token;
-    if (holder.lease.token == guard.token || guard.place == Lease{}.place)
-      guard.place = holder.lease.place;
-  }
-  if (!is_token_known)
-    if (auto current = catch_up(call); !current) return current;
-  // A position of another group: no token here, though it may be the same number.
-  if (sent.objection || (fence.token && fence.epoch != epoch_of_key(call.service, fence.lease)))
-    guard.token = kTokenThatMatchesNoLease;
-  sent.payment.guard(guard);
-  return {};
 }
 
 // Returns whether the request's id got its answer before this book joined a sharded deployment.
@@ -208,13 +68,7 @@ Result<void> resolve(Instruction& sent, PaymentKind kind) {
     if (auto current = catch_up(call); !current) return current;
   if (!routed && !was_answered_before_joining(sent, kind)) return routed;
   if (!routed) sent.objection = routed.error();
-  for (const auto& leg : sent.legs)
-    if (auto added = add_posting(call, leg, sent.payment); !added) return added;
-  for (const auto& fence : sent.fences)
-    if (auto added = add_guard(sent, fence); !added) return added;
-  if (sent.objection && sent.fences.empty())
-    sent.payment.guard({.token = kTokenThatMatchesNoLease});
-  return {};
+  return complete_payment(sent);
 }
 
 bool has_leg_elsewhere(const Instruction& sent) {
@@ -245,60 +99,27 @@ Result<void> send_in_cluster(const Instruction& sent, PaymentKind kind, Send sen
     if (code == Code::account_missing)
       if (const auto first = sharding::find_answer(call.file->core(), sent.payment.id(),
                                                    order_of(sent, kind).content()))
-        return answer_payment(call, *first);
+        return answer_payment(call, *first, sent.balances);
     if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
-      return answer_payment(call, receipt);
+      return answer_payment(call, receipt, sent.balances);
   }
   if (auto own = check_route(call); !own) return own;
-  return answer_across(call, order_of(sent, kind));
+  return answer_across(call, order_of(sent, kind), sent.balances);
 }
-
-// Adds the refused account or the guards to the detail. It uses only names from the request,
-// because the user may have no permission to read others. It keeps copies, for a late answer.
-class CauseNames {
- public:
-  explicit CauseNames(const Instruction& sent) {
-    for (const Instruction::Leg& leg : sent.legs)
-      legs_.push_back({leg.side, std::string(leg.account_word), std::string(leg.ledger)});
-    for (const Instruction::Fence& fence : sent.fences)
-      guards_ += (guards_.empty() ? "GUARD " : " or ") + base::quoted(fence.lease);
-  }
-
-  Error add_to(Error refusal) const {
-    std::string cause;
-    if (refusal.posting && *refusal.posting < legs_.size()) {
-      const Leg& leg = legs_[*refusal.posting];
-      cause = (leg.side == Side::debit ? "debit account " : "credit account ") +
-              base::quoted(AccountId::parse(leg.account)->value.text());
-      if (refusal.code == Code::ledger_mismatch)
-        cause += " is not in ledger " + base::quoted(leg.ledger);
-    } else if (refusal.code == Code::lease_missing || refusal.code == Code::lease_superseded) {
-      cause = guards_;
-    }
-    if (!cause.empty()) refusal.detail.insert(0, refusal.detail.empty() ? cause : cause + ": ");
-    return refusal;
-  }
-
- private:
-  struct Leg {
-    Side side;
-    std::string account, ledger;
-  };
-
-  std::vector<Leg> legs_;
-  std::string guards_;
-};
 
 // Forwards the request. The receipt that it returns is a placeholder, which the late answer
 // replaces. `read` makes the real one of the call when that is done.
 template <class Read>
-Receipt forward_instruction(const Instruction& sent, const api::AnyCall& request, Read read) {
-  answer_forwarded_payment(sent.call,
-                           [call = forward_payments(sent.call, request, 1), read,
-                            names = CauseNames(sent)]() -> Result<Receipt> {
-                             Result<Receipt> receipt = read(*call);
-                             return receipt ? receipt : names.add_to(receipt.error());
-                           });
+Receipt forward_instruction(const Instruction& sent, PaymentKind kind, const api::AnyCall& request,
+                            Read read) {
+  answer_forwarded_payment(
+      sent.call,
+      [call = forward_payments(sent.call, request, 1), read,
+       wording = RefusalWording(sent, kind)]() -> Result<Receipt> {
+        Result<Receipt> receipt = read(*call);
+        return receipt ? receipt : wording.reword(receipt.error());
+      },
+      sent.balances);
   return {};
 }
 
@@ -323,11 +144,8 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
     return parsed;
   if (auto resolved = resolve(sent, kind); !resolved) return resolved;
   auto outcome = call.slot ? send_in_cluster(sent, kind, send)
-                           : answer_payment(call, send(call.file->session(), sent));
-  const Code code = outcome ? Code{} : outcome.error().code;
-  const bool has_failed_guard = code == Code::lease_missing || code == Code::lease_superseded;
-  if (sent.objection && has_failed_guard) return *sent.objection;
-  if (!outcome) return CauseNames(sent).add_to(outcome.error());
+                           : answer_payment(call, send(call.file->session(), sent), sent.balances);
+  if (!outcome) return RefusalWording(sent, kind).reword(outcome.error());
   return {};
 }
 
@@ -368,7 +186,7 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   Refund refund{.of = sent.related};
   if (refund.of == PaymentId{})
     return base::bad_argument("OF: expected the ID of the payment to refund");
-  const auto ledger = call.file->find_ledger(sent.ledger);
+  const auto ledger = find_ledger(call, sent.ledger);
   if (!ledger) return ledger.error();
   if (sent.amount) {
     const auto amount = parse_amount(*sent.amount, (*ledger)->scale);
@@ -380,11 +198,17 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   if (!original && original.error().code != Code::payment_missing &&
       original.error().code != Code::past_missing)
     return original.error();
+  const bool is_foreign = original && !may_ask_for_refund(call, *original);
+  // A retry gets its first answer, even if another user's payment has the original's ID by now.
+  if (is_foreign && !call.file->book().lookup(sent.payment.id()))
+    return original->record_held
+               ? call.user().lacks(Right::pay)
+               : base::error_of(Code::overrun, "the record of the payment to refund");
   if (original && original->record_held) {
     const auto allowed = check_original(sent, *original);
     if (!allowed && allowed.error().code == Code::bad_argument)
       if (const auto first = find_first_refund(sent, refund)) return *first;
-    if (!allowed) return allowed.error();
+    if (!allowed) return is_foreign ? call.user().lacks(Right::pay) : allowed.error();
     refund.original = *original;
   }
   // Without the original there is only the first answer to give again.
@@ -393,10 +217,11 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
     api::CompoundCall request = compound_of(sent, PaymentKind::refund);
     request.refund = refund;
     const auto chosen = sent.position ? refund.original : std::nullopt;
-    return forward_instruction(sent, request, [chosen, book = call.file->share_book()](auto& done) {
-      auto answer = read_first_receipt(done);
-      return chosen ? api::expect_refund_of(*book, *chosen, std::move(answer)) : answer;
-    });
+    return forward_instruction(
+        sent, PaymentKind::refund, request, [chosen, book = call.file->share_book()](auto& done) {
+          auto answer = read_first_receipt(done);
+          return chosen ? api::expect_refund_of(*book, *chosen, std::move(answer)) : answer;
+        });
   }
   // The loop must not wait for the daemon to search again.
   auto answer = session.refund(refund, sent.payment, {.timeout = {}});
@@ -415,27 +240,30 @@ Result<Receipt> send_void(Session& session, const Instruction& sent) {
   };
   if (!sent.call.is_forwarded) return receipt_of(session.void_hold(sent.payment.id()));
   return forward_instruction(
-      sent, api::VoidCall{sent.payment.id()},
+      sent, PaymentKind::hold_void, api::VoidCall{sent.payment.id()},
       [receipt_of](const api::ForwardedCall& done) { return receipt_of(done.answer<HoldInfo>()); });
 }
 
 Result<Receipt> send_payment(Session& session, const Instruction& sent) {
   if (!sent.call.is_forwarded) return session.pay(sent.payment);
-  return forward_instruction(sent, api::PayCall{{{&sent.payment, 1}}}, [](auto& done) {
-    Result<Receipt> receipt = Code::outcome_unknown;
-    api::read_payment_answers(done, {&receipt, 1});
-    return receipt;
-  });
+  return forward_instruction(sent, PaymentKind::payment, api::PayCall{{{&sent.payment, 1}}},
+                             [](auto& done) {
+                               Result<Receipt> receipt = Code::outcome_unknown;
+                               api::read_payment_answers(done, {&receipt, 1});
+                               return receipt;
+                             });
 }
 
 Result<Receipt> send_hold(Session& session, const Instruction& sent) {
   if (!sent.call.is_forwarded) return session.hold(sent.payment, sent.ttl);
-  return forward_instruction(sent, compound_of(sent, PaymentKind::hold), read_first_receipt);
+  return forward_instruction(sent, PaymentKind::hold, compound_of(sent, PaymentKind::hold),
+                             read_first_receipt);
 }
 
 Result<Receipt> send_capture(Session& session, const Instruction& sent) {
   if (!sent.call.is_forwarded) return session.capture(sent.related, sent.payment);
-  return forward_instruction(sent, compound_of(sent, PaymentKind::capture), read_first_receipt);
+  return forward_instruction(sent, PaymentKind::capture, compound_of(sent, PaymentKind::capture),
+                             read_first_receipt);
 }
 
 constexpr PayOption kOfOption{"of", 1, take_related};

@@ -17,19 +17,26 @@ void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
   reply.text("reference").text(payment.reference());
 }
 
-Result<void> write_whole_payment(Call& call, const PaymentInfo& payment) {
-  write_payment(call.reply, payment, 1);
-  if (payment.record_held) call.reply.text("postings").array(payment.posting_count);
-  bool may_read = call.user().has_everywhere(Right::read);
+Result<void> write_whole_payment(Call& call, const PaymentInfo& payment, bool wants_refunded) {
+  write_payment(call.reply, payment, 1 + wants_refunded);
+  if (!payment.record_held) return {};
+  call.reply.text("postings").array(payment.posting_count);
+  std::vector<uint32_t> scales;
   for (const Posting& posting : book::postings_of(payment)) {
     const auto account = call.file->core().accounts.info(posting.account);
     if (!account) return account.error();
-    may_read |= call.user().has_over_account(Right::read, account->ledger, account->id);
+    scales.push_back(account->scale);
     call.reply.array(4).text(posting.side == Side::debit ? "debit" : "credit");
     call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
     call.reply.text(account->ledger);
   }
-  return may_read ? Result<void>() : call.user().lacks(Right::read);
+  if (!wants_refunded) return {};
+  const auto refunded = call.file->book().refunded(payment);
+  if (!refunded) return refunded.error();
+  call.reply.text("refunded").array(scales.size());
+  for (size_t i = 0; i < scales.size(); ++i)
+    call.reply.text(format_amount((*refunded)[i], scales[i]));
+  return {};
 }
 
 }  // namespace casbook::gateway

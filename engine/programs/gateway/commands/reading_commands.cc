@@ -1,8 +1,10 @@
 // CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
 #include "api/ring_history.h"
+#include "gateway/commands/disclosure.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/payment_reply.h"
+#include "gateway/commands/query.h"
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -11,35 +13,8 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr uint32_t kHistoryLinesMax = 1000;
-
-struct Query {
-  Call& call;
-  std::optional<Position> after{}, since{};
-  uint32_t count = 100;
-  uint32_t group = 0;  // of those positions
-  std::optional<AccountId> account{};
-  std::optional<Position> position{};
-  std::optional<int64_t> from_ms{};
-  std::optional<int64_t> to_ms{};
-  bool is_newest_first = false;
-  const char* since_keyword = "SINCE";
-};
-
-Result<void> take_after(Query& into, Words values) {
-  return parse_position("AFTER", values[0], into.after);
-}
-
 Result<void> take_since(Query& into, Words values) {
   return parse_position("SINCE", values[0], into.since);
-}
-
-Result<void> take_count(Query& into, Words values) {
-  return parse_within("COUNT", values[0], 1, kHistoryLinesMax, into.count);
-}
-
-Result<void> take_group(Query& into, Words values) {
-  return parse_within("GROUP", values[0], 1, kGroupsMax, into.group);
 }
 
 Result<void> take_time(std::string_view field, std::string_view word,
@@ -55,60 +30,24 @@ Result<void> take_from(Query& into, Words values) {
 
 Result<void> take_to(Query& into, Words values) { return take_time("TO", values[0], into.to_ms); }
 
-Result<void> take_cursor(Query& into, Words values) {
-  into.since_keyword = "CURSOR";
-  return parse_position(into.since_keyword, values[0], into.since);
-}
-
 Result<void> take_newest(Query& into, Words) {
   into.is_newest_first = true;
   return {};
 }
 
-constexpr Option<Query> kHistoryOptions[] = {kTimeoutOption<Query>,    kLevelOption<Query>,
-                                             {"group", 1, take_group}, {"after", 1, take_after},
-                                             {"since", 1, take_since}, {"count", 1, take_count}};
-constexpr std::span<const Option<Query>> kReadOptions{kHistoryOptions, 4};
-constexpr std::span<const Option<Query>> kWaitOptions{kHistoryOptions, 3};
-constexpr Option<Query> kStatementOptions[] = {
-    kReadOptions[0],           kReadOptions[1],
-    kReadOptions[2],           kReadOptions[3],
-    {"count", 1, take_count},  {"from", 1, take_from},
-    {"to", 1, take_to},        {"cursor", 1, take_cursor},
-    {"newest", 0, take_newest}};
-constexpr Option<Query> kPaymentOptions[] = {kReadOptions[0],       kReadOptions[1],
-                                             kReadOptions[2],       kReadOptions[3],
-                                             kAccountOption<Query>, kPositionOption<Query>};
-
-Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
-  Call& call = query.call;
-  if (auto parsed = parse_options(call.words.subspan(2), options, query); !parsed) return parsed;
-  if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
-  if (auto routed = route_by(call, query.account); !routed) return routed;
-  if (auto own = check_route(call); !own) return own;
-  if (!call.slot || query.group == slots_of(call.service)->head().group)
-    return call.enter_to_read(query.after);
-  if (query.since.value_or(Position{}).value != 0)
-    return base::bad_argument(
-        std::string(query.since_keyword) +
-        ": expected a position of the group that owns the account, together with GROUP " +
-        std::to_string(slots_of(call.service)->head().group));
-  // That position says nothing here; the leader has all that was answered.
-  return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
+Result<void> take_refunded(Query& into, Words) {
+  into.wants_refunded = true;
+  return {};
 }
 
-Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options) {
-  Call& call = query.call;
-  AccountId& id = query.account.emplace();
-  if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
-  if (auto begun = begin_reading(query, options); !begun) return begun.error();
-  const auto account = call.file->core().accounts.find(id);
-  if (!account) return account.error();
-  auto info = check_account(call, *account, Right::read);
-  if (!info && info.error().code == Code::no_permission)
-    return call.user().lacks(Right::read, id.value.text());
-  return info;
-}
+constexpr auto kHistoryOptions =
+    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption);
+constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
+constexpr auto kStatementOptions = read_options_and(
+    kCountOption, Option<Query>{"from", 1, take_from}, Option<Query>{"to", 1, take_to},
+    kCursorOption, Option<Query>{"newest", 0, take_newest});
+constexpr auto kPaymentOptions = read_options_and(kAccountOption<Query>, kPositionOption<Query>,
+                                                  Option<Query>{"refunded", 0, take_refunded});
 
 Result<void> run_balance(Call& call) {
   Query query{call};
@@ -193,7 +132,8 @@ Result<void> run_payment(Call& call) {
   const auto payment = query.position ? find_payment_at(call, id, *query.position)
                                       : find_payment(call, id, Reach::window);
   if (!payment) return payment.error();
-  return write_whole_payment(call, *payment);
+  if (!may_read_payment(call, *payment)) return call.user().lacks(Right::read);
+  return write_whole_payment(call, *payment, query.wants_refunded);
 }
 
 // Waits for the best level also where the connection has asked for less: that is what it is for.

@@ -86,6 +86,7 @@ std::string error_line(const Error& error) {
   line.append(code_name(error.code)).append(" retry=").append(retry_name(error));
   if (error.recorded) line.append(" position=").append(std::to_string(error.position));
   if (error.replayed) line.append(" replayed=1");
+  if (error.payment) line.append(" payment=").append(std::to_string(*error.payment));
   if (error.posting) line.append(" posting=").append(std::to_string(*error.posting));
   line.append(" - ").append(code_text(error.code));
   if (!error.detail.empty()) line.append(" (").append(error.detail).append(")");

@@ -8,8 +8,8 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr std::array<std::string_view, 5> kRightNames = {"read", "lease", "pay", "operate",
-                                                         "cluster"};
+constexpr std::array<std::string_view, 7> kRightNames = {"read",     "lease",   "pay",    "manage",
+                                                         "settings", "operate", "cluster"};
 constexpr size_t kUserNameBytesMax = 64;
 constexpr size_t kHashBytesMax = 127;
 
@@ -36,7 +36,7 @@ std::optional<Permission> parse_permission(std::string_view word) {
   Permission permission{static_cast<Right>(known - kRightNames.begin())};
   if (!has_more) return permission;
   if (permission.right >= Right::operate) return std::nullopt;
-  if (permission.right != Right::lease) {
+  if (permission.right != Right::lease && permission.right != Right::settings) {
     has_more = word.find(':') != word.npos;
     const std::string_view ledger = take_until(word, ":");
     if (ledger.empty()) return std::nullopt;
@@ -64,8 +64,8 @@ const char* add_user_word(std::string_view word, User& user) {
     user.permissions.push_back(std::move(*permission));
   } else {
     return "password=HASH, certificate, nopass, read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
-           "lease[:PREFIX], operate or cluster. A prefix cannot be empty or end with the wildcard "
-           "*";
+           "manage[:LEDGER[:PREFIX]], lease[:PREFIX], settings[:PREFIX], operate or cluster. A "
+           "prefix cannot be empty or end with the wildcard *";
   }
   return nullptr;
 }
@@ -94,6 +94,25 @@ bool User::has_over_account(Right right, std::string_view ledger, const AccountI
   return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
     return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&
            (one.prefix.empty() || id.value.canonical().text().starts_with(one.prefix));
+  });
+}
+
+bool User::has_within_ledger(Right right, std::string_view ledger) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == right && (one.ledger.empty() || one.ledger == ledger);
+  });
+}
+
+bool User::has_over_id(Right right, const AccountId& id) const {
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == right && has_over_account(right, one.ledger, id);
+  });
+}
+
+bool User::may_read_setting(std::string_view key) const {
+  if (key.starts_with(kUserSettingPrefix)) return false;
+  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
+    return one.right == Right::settings && key.starts_with(one.prefix);
   });
 }
 

@@ -2,6 +2,7 @@
 //
 //   password=HASH certificate nopass
 //   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
+//   manage[:LEDGER[:PREFIX]] settings[:PREFIX]
 #pragma once
 
 #include <map>
@@ -20,7 +21,7 @@ constexpr std::string_view kDefaultUser = "default";
 // Among the settings of a book, a user's name follows this.
 constexpr std::string_view kUserSettingPrefix = "gateway.user.";
 
-enum class Right { read, lease, pay, operate, cluster };
+enum class Right { read, lease, pay, manage, settings, operate, cluster };
 
 struct Permission {
   Right right;
@@ -45,6 +46,12 @@ struct User {
   // Returns whether it has the right over every account of the ledger.
   bool has_over_ledger(Right right, std::string_view ledger) const;
   bool has_over_account(Right right, std::string_view ledger, const AccountId& id) const;
+  // Returns whether it has the right over some account of the ledger.
+  bool has_within_ledger(Right right, std::string_view ledger) const;
+  // Returns whether it would have the right over an account with this ID in some ledger.
+  bool has_over_id(Right right, const AccountId& id) const;
+  // The settings that define users are never readable, because they hold password hashes.
+  bool may_read_setting(std::string_view key) const;
   // `lease` includes `read`.
   bool has_over_lease(Right right, std::string_view lease) const;
   // Returns no_permission, naming the right and its object, if there is one.

@@ -1,0 +1,24 @@
+// What a user may learn about payments and holds. The book words its refusals for a caller that can
+// read everything, so the gateway passes them through these rules.
+#pragma once
+
+#include "gateway/commands/call.h"
+
+namespace casbook::gateway {
+
+// A user who may read one of a payment's accounts may read the payment.
+// Precondition of both: the call has entered the book.
+bool may_read_payment(const Call& call, const PaymentInfo& payment);
+// Returns whether the user may read the payment, or may debit an account that it credited.
+bool may_ask_for_refund(const Call& call, const PaymentInfo& original);
+
+// Removes details that quote the book's amounts or describe another payment, unless the user may
+// read everything.
+Error redact(Error refusal, const User& user);
+
+// Returns whether the refusal of a capture may describe a hold on an account that the user can
+// neither read nor debit.
+bool describes_foreign_hold(const Error& refusal, const Book& book, const PaymentId& hold,
+                            const User& user);
+
+}  // namespace casbook::gateway

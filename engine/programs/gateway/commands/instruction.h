@@ -1,0 +1,80 @@
+// One payment of a request, from its words to the Payment that the book gets.
+#pragma once
+
+#include <boost/container/static_vector.hpp>
+
+#include "gateway/commands/receipts.h"
+
+namespace casbook::gateway {
+
+// A request as it was sent: judged without the book.
+struct Instruction {
+  struct Leg {
+    Side side;
+    AccountId account;
+    std::string_view account_word, amount, ledger;
+  };
+  struct Fence {
+    std::string_view lease;
+    std::optional<Position> token;
+    uint32_t epoch = 0;
+    std::string_view counter{};  // in place of the token: the value that the key must still have
+  };
+
+  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
+
+  Call& call;
+  Payment payment;          // postings and guards come with complete_payment()
+  std::string_view ledger;  // of the legs that follow
+  boost::container::static_vector<Leg, kPaymentPostingsMax> legs;
+  boost::container::static_vector<Fence, kPaymentGuardsMax> fences;
+  PaymentId related;
+  std::optional<Position> position;  // of the payment to refund
+  std::chrono::milliseconds ttl{};
+  std::optional<std::string_view> amount;
+  std::optional<AccountId> account;  // by which it is routed where it has no debit
+  // A rule of sharded deployments that the request breaks. It may have been executed before its
+  // book joined one, so it is still sent, with a guard that fails: only its id's first answer gets
+  // past.
+  std::optional<Error> objection;
+  bool wants_balances = false;
+  WantedBalances balances;  // set by complete_payment()
+};
+
+// Each of these takes the values of one option.
+Result<void> take_debit(Instruction& into, Words values);
+Result<void> take_credit(Instruction& into, Words values);
+Result<void> take_ledger(Instruction& into, Words values);
+Result<void> take_guard(Instruction& into, Words values);
+Result<void> take_counter(Instruction& into, Words values);
+Result<void> take_code(Instruction& into, Words values);
+Result<void> take_reference(Instruction& into, Words values);
+
+// Checks the user's rights, and adds the postings and guards to the payment.
+// Precondition: the call has entered the book.
+Result<void> complete_payment(Instruction& sent);
+
+// Rewrites the book's refusal of an instruction for its user. It withholds what the user may not
+// read, and adds the refused account or the guards, using only names from the request. It keeps
+// copies, for a late answer.
+class RefusalWording {
+ public:
+  RefusalWording(const Instruction& sent, PaymentKind kind);
+
+  Error reword(Error refusal) const;
+
+ private:
+  struct Leg {
+    Side side;
+    std::string account, ledger;
+  };
+
+  std::shared_ptr<const User> user_;
+  std::shared_ptr<const Book> book_;  // only for a capture
+  PaymentId hold_;
+  std::optional<Error> objection_;
+  std::vector<Leg> legs_;
+  std::string guards_;
+};
+
+}  // namespace casbook::gateway

@@ -2,6 +2,7 @@
 import signal
 import socket
 import ssl
+import time
 
 from cases import CASBOOK, BookCase, Gateway, GroupCase, needs, payment, run_for_text
 from harness.wire import Refusal, Wire
@@ -41,6 +42,10 @@ class Users(BookCase):
         wire.send_bytes(b"AUTH other\nGET k\nHELLO 3 AUTH ann secret\nSET k v\n")
         self.assertEqual([wire.read(), wire.read(), wire.read()["proto"], wire.read()], ["OK", None, 3, "OK"])
         self.assertEqual((self.guarded.count("login_refused"), self.guarded.count("secret")), (4, 0))
+
+    def test_a_byte_order_mark_is_not_part_of_the_first_name(self) -> None:
+        self.guard("\ufeffann nopass lease")
+        self.assertEqual(self.log_in("ann")("SET k v"), "OK")
 
     def test_each_right_reaches_as_far_as_its_ledger_and_prefix(self) -> None:
         self.host.open_accounts()
@@ -143,7 +148,7 @@ class Tls(BookCase):
     def issue(self, name: str, by: str = "") -> None:
         signer = f"-CA {by}.pem -CAkey {by}.key -addext subjectAltName=DNS:{name}" if by else ""
         run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem "
-            f"-addext keyUsage=keyCertSign,digitalSignature {signer}".split(), cwd=self.folder)
+            f"-addext keyUsage=keyCertSign,cRLSign,digitalSignature {signer}".split(), cwd=self.folder)
 
     def secure(self, *options: object) -> Gateway:
         self.issue("ca")
@@ -183,3 +188,64 @@ class Tls(BookCase):
         for name in ("eve", ""):
             with self.assertRaises((ssl.SSLError, ConnectionError)):
                 gateway.connect(self.context(name))("GET k")
+
+    def trust(self, *authorities: str) -> None:
+        (self.folder / "trusted.pem").write_text("".join((self.folder / f"{name}.pem").read_text()
+                                                         for name in authorities))
+
+    def test_sighup_ends_the_connections_of_a_withdrawn_authority(self) -> None:
+        for name, signer in (("old", ""), ("new", ""), ("ann", "old"), ("bob", "new")):
+            self.issue(name, by=signer)
+        self.trust("old", "new")
+        gateway = self.secure("--tls-client-ca", self.folder / "trusted.pem")
+        ann, bob = (gateway.connect(self.context(name)) for name in ("ann", "bob"))
+        self.assertEqual(ann("SET k v"), "OK")
+        early_ann, early_bob = gateway.connect(), gateway.connect()  # their handshakes follow the signal
+        until(lambda: bob.info("connected_clients") == 4)
+        self.trust("new")
+        reload(gateway)
+        self.assert_closed(ann)
+        self.assertEqual((bob("GET k"), gateway.count("client_distrusted")), ("v", 1))
+
+        def ping(wire: Wire, name: str) -> bytes:
+            with self.context(name).wrap_socket(wire.socket.dup(), server_hostname="localhost") as link:
+                link.sendall(b"PING\n")
+                return link.recv(100)
+
+        self.assertRaises((ssl.SSLError, ConnectionError), ping, early_ann, "ann")
+        self.assertEqual(ping(early_bob, "bob"), b"+PONG\r\n")
+
+    def test_a_revoked_certificate_is_refused_and_loses_its_connections(self) -> None:
+        (self.folder / "index").touch()
+        (self.folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=default\n")
+        authority = "openssl ca -config ca.cnf -cert clients.pem -keyfile clients.key".split()
+        publish = [*authority, "-gencrl", "-crldays", "1", "-out", "crl.pem"]
+        for name, signer in (("clients", ""), ("ann", "clients"), ("bob", "clients")):
+            self.issue(name, by=signer)
+        run(*publish, cwd=self.folder)
+        gateway = self.secure("--tls-client-ca", self.folder / "clients.pem",
+                              "--tls-client-crl", self.folder / "crl.pem")
+        ann, bob = (gateway.connect(self.context(name)) for name in ("ann", "bob"))
+        self.assertEqual((ann("PING"), bob("PING")), ("PONG", "PONG"))
+        (self.folder / "crl.pem").write_text("")
+        reload(gateway, "access_not_reloaded.*tls_client_crl")
+        self.assertEqual(ann("PING"), "PONG")
+        run(*authority, "-revoke", "ann.pem", cwd=self.folder)
+        run(*publish, cwd=self.folder)
+        reload(gateway)
+        self.assert_closed(ann)
+        with self.assertRaises((ssl.SSLError, ConnectionError)):
+            gateway.connect(self.context("ann"))("PING")
+        gateway.expect("(client_distrusted|handshake_refused).*certificate revoked", 2)
+        self.assertEqual((bob("PING"), gateway.connect(self.context("bob"))("PING")), ("PONG", "PONG"))
+
+    def test_every_refused_handshake_is_counted_and_few_are_logged(self) -> None:
+        gateway = self.secure()
+        wire = gateway.connect(self.context())
+        gateway.connect().close()  # a balancer's health check
+        began = time.monotonic()
+        for _ in range(50):
+            gateway.connect().send("PING")
+        until(lambda: wire.info("casbook_refused_handshakes") >= 50)
+        self.assertEqual(wire.info("casbook_refused_handshakes"), 50)
+        self.assertIn(gateway.count("event=handshake_refused"), range(1, int(time.monotonic() - began) + 3))

@@ -12,6 +12,9 @@ class Scripts(BookCase):
     def test_values_are_converted_as_by_redis(self) -> None:
         for source, expected in {
                 "return {1, 3.9, 'x', true, false, {KEYS[1], ARGV[1]}, nil, 2}": [1, 3, "x", 1, None, ["k", "v"]],
+                "return {{double = 0.1}, {double = 3}, {map = 1}}": ["0.10000000000000001", "3", []],
+                "return redis.error_reply('busy')": "ERR busy",
+                "return redis.error_reply('-BUSY now')": "BUSY now",
                 "return tostring(10000 / 2)": "5000",
                 "return redis.status_reply('A\\r\\nB')": "A  B",
                 "return redis.call('get', 'k') == false": 1,
@@ -21,6 +24,10 @@ class Scripts(BookCase):
                 "local t = {1, 2} table.insert(t, 3) table.insert(t, 1, 0) table.remove(t, 2) return t": [0, 2, 3],
         }.items():
             self.assertEqual(self.evaluate(source), expected)
+
+    def test_a_double_has_its_own_type_in_resp3(self) -> None:
+        self.redis("HELLO 3")
+        self.assertEqual(self.redis.send("EVAL", "return {double = 2.5}", 0).input.readline(), b",2.5\r\n")
 
     def test_scripts_are_kept_until_they_are_flushed_or_too_many(self) -> None:
         sha = hashlib.sha1(b"return 1").hexdigest()
@@ -50,6 +57,8 @@ class Scripts(BookCase):
                 "local function f() return 1 + f() end f()": "overflow|memory|100ms",
                 "local t = {} t[1] = t return t": "8 levels",
                 "unpack({}, 0, 2^31 - 1)": "too many",
+                "return {map = {a = 1}}": "map=...} is not available",
+                "return {{set = {a = true}}}": "set=...} is not available",
                 "leaked = 1": "readonly",
                 "redis.call = nil": "readonly",
                 "table.insert(math, 1)": "readonly",

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
 #include "gateway/commands/prefetch.h"
+#include "shared/event_log.h"
 
 namespace casbook::gateway {
 
@@ -15,6 +16,9 @@ constexpr uint64_t kDrainMs = 1000;
 constexpr uint64_t kRetryPauseMsMax = 100;
 constexpr size_t kUnreadMessageBytesMax = 1 << 20;
 constexpr size_t kSubscriptionBytes = 1024;  // an upper estimate
+constexpr size_t kUnreadBytesBeforeLoginMax = 64 << 10;
+constexpr uint64_t kHandshakeEventPauseMs = 1000;
+constexpr uint64_t kRatePauseMsMax = 1000;  // so that a change of the user's rate is noticed
 
 }  // namespace
 
@@ -50,12 +54,7 @@ void Connection::send(const Watermarks& watermarks) {
   };
   if (!answers_.settle(watermarks, service_.loop.now_ms(), record_wait))
     client_.is_dismissed = true;
-  if (!answers_.sendable().empty()) {
-    const auto sent = channel_.write(answers_.sendable());
-    if (sent.has_ended) return close();
-    if (sent.bytes != 0) active_ms_ = service_.loop.now_ms();
-    answers_.note_sent(sent.bytes);
-  }
+  if (!try_write_answers()) return close();
   if (client_.is_dismissed) {
     input_.clear();
     resume_ms_.reset();
@@ -99,6 +98,28 @@ void Connection::evict() {
   join_agenda();
 }
 
+void Connection::check_certificate(SSL_CTX* tls) {
+  if (state_ != State::serving || client_.is_dismissed) return;
+  const char* const reason = channel_.verify_client_again(tls);
+  if (!reason) return;
+  client_.is_dismissed = true;
+  join_agenda();
+  daemon::log_event(daemon::Severity::warn, "client_distrusted",
+                    {{"from", client_.there.text()}, {"reason", reason}});
+}
+
+// Writes until the socket takes less than it is offered. Returns false if the connection has ended.
+bool Connection::try_write_answers() {
+  for (std::string_view piece; !(piece = answers_.sendable()).empty();) {
+    const auto sent = channel_.write(piece);
+    if (sent.has_ended) return false;
+    if (sent.bytes != 0) active_ms_ = service_.loop.now_ms();
+    answers_.note_sent(sent.bytes);
+    if (sent.bytes < piece.size()) break;
+  }
+  return true;
+}
+
 void Connection::handle_readiness(int status, int events) {
   if (status != 0) return close();
   join_agenda();
@@ -110,9 +131,10 @@ void Connection::handle_readiness(int status, int events) {
 void Connection::receive() {
   const auto got = channel_.read(buffers_.received);
   if (got.has_ended && state_ == State::draining) return close();
+  if (got.handshake_failure && !has_hung_up_) report_refused_handshake(got.handshake_failure);
   if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
   if (got.bytes == 0 || client_.is_dismissed) return;
-  if (!std::exchange(has_spoken_, true)) client_.user = find_implicit_user();
+  if (!std::exchange(has_spoken_, true)) log_in_implicitly();
   client_.read_since_input.reset();
   const std::string_view bytes(buffers_.received.data(), got.bytes);
   if (input_.empty()) {
@@ -123,6 +145,23 @@ void Connection::receive() {
   }
   update_memory();
   buffers_.shed_memory();
+}
+
+// Any host that reaches the port can cause a refusal, so only one a second is logged.
+void Connection::report_refused_handshake(const char* reason) {
+  const uint64_t total = ++service_.counters.handshakes_refused;
+  const uint64_t now_ms = service_.loop.now_ms();
+  if (now_ms < service_.next_handshake_event_ms) return;
+  service_.next_handshake_event_ms = now_ms + kHandshakeEventPauseMs;
+  daemon::log_event(daemon::Severity::warn, "handshake_refused",
+                    {{"from", client_.there.text()}, {"reason", reason}, {"total", total}});
+}
+
+// A client that is over the quota stays connected, because it may go on to log in as another user.
+void Connection::log_in_implicitly() {
+  auto user = find_implicit_user();
+  client_.is_over_quota = user && lacks_connection(service_.clients, *user, client_);
+  if (!client_.is_over_quota) client_.user = std::move(user);
 }
 
 // Returns the user that needs no AUTH: that of the client's certificate, or an open default user.
@@ -148,11 +187,18 @@ size_t Connection::run_requests(std::string_view input) {
       resume_ms_ = now_ms;
       break;
     }
+    if (!client_.user && answers_.memory_bytes() > kUnreadBytesBeforeLoginMax) {
+      refuse("NOAUTH too many requests before authentication");
+      break;
+    }
     if (ahead.empty()) ahead = read_ahead(input.substr(consumed));
     if (ahead.empty()) break;
     const RequestReader& reader = ahead.front();
     ahead = ahead.subspan(1);
     if (!reader.words().empty()) {
+      const bool has_rate = client_.user && client_.user->quotas.requests_per_second != 0;
+      if (has_rate && !try_start_within_rate(reader.words())) break;
+      reservation_.reset();
       const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
       if (!condition) {
         const uint64_t pause_ms =
@@ -167,6 +213,22 @@ size_t Connection::run_requests(std::string_view input) {
     consumed += reader.bytes();
   }
   return consumed;
+}
+
+// Returns false if the request has to wait for its user's rate, and then arranges to resume.
+bool Connection::try_start_within_rate(Words request) {
+  if (client_.postponed_ms) return true;  // its first try was counted
+  const User& user = *client_.user;
+  const uint32_t rate = user.quotas.requests_per_second;
+  const uint64_t now_ms = service_.loop.now_ms();
+  if (!reservation_ || reservation_->rate != rate) {
+    reservation_ = Reservation{rate, service_.rates.reserve_start_ms(user, request, now_ms)};
+    service_.counters.requests_delayed += reservation_->start_ms > now_ms;
+  }
+  if (reservation_->start_ms <= now_ms) return true;
+  client_.awaited.reset();  // news for an earlier request must not end the pause
+  resume_ms_ = std::min(reservation_->start_ms, now_ms + kRatePauseMsMax);
+  return false;
 }
 
 // Returns the next complete requests, and prefetches for them. A malformed request is refused only
@@ -222,7 +284,10 @@ void Connection::update_memory() {
 }
 
 void Connection::count_memory() {
-  const size_t bytes = input_.size() + answers_.memory_bytes() + client_.transaction.queue_bytes +
+  const Transaction& transaction = client_.transaction;
+  const size_t bytes = (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() +
+                       transaction.queue_bytes +
+                       transaction.queue.capacity() * sizeof(transaction.queue[0]) +
                        client_.channels.size() * kSubscriptionBytes;
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }

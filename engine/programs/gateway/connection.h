@@ -45,14 +45,26 @@ class Connection {
   void check_standing();
   // Frees its memory at once. Its unsent answers are lost, as when the network fails.
   void evict();
+  // Dismisses the client if the authorities and revocation lists of `tls` refuse its certificate.
+  void check_certificate(SSL_CTX* tls);
 
  private:
   enum class State { serving, draining, closed };
 
+  // When the next request may start, under the rate that its user had when it was reserved.
+  struct Reservation {
+    uint32_t rate;
+    uint64_t start_ms;
+  };
+
+  bool try_write_answers();
   void handle_readiness(int status, int events);
   void receive();
+  void report_refused_handshake(const char* reason);
+  void log_in_implicitly();
   std::shared_ptr<const User> find_implicit_user() const;
   size_t run_requests(std::string_view input);
+  bool try_start_within_rate(Words request);
   std::span<const RequestReader> read_ahead(std::string_view input);
   void deliver(std::string_view message);
   void refuse(std::string_view error);
@@ -71,6 +83,7 @@ class Connection {
   std::string input_;  // received, and not run yet
   AnswerQueue answers_;
   std::optional<uint64_t> resume_ms_;
+  std::optional<Reservation> reservation_;
   const uint64_t opened_ms_ = service_.loop.now_ms();
   uint64_t active_ms_ = opened_ms_;
   size_t memory_bytes_ = 0;

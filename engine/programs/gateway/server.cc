@@ -141,6 +141,8 @@ Result<void> GatewayServer::load_access() {
     install_users(service_, std::move(*users));
   }
   tls_ = std::move(*tls);
+  if (!config().tls.client_ca.empty())
+    for (auto& [id, connection] : connections_) connection.check_certificate(tls_.get());
   return {};
 }
 

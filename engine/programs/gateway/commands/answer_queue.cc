@@ -1,7 +1,9 @@
 #include "gateway/commands/answer_queue.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "gateway/protocol/reply.h"
 
@@ -68,7 +70,7 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
       break;
     } else if (watermarks.are_of_group && condition.effect == Effect::changes_leases) {
       held_.clear();
-      held_bytes_.drop(held_bytes_.view().size());
+      held_bytes_ = {};
       return false;
     } else {
       const Error loss = explain_loss(condition, watermarks);
@@ -80,11 +82,30 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
 }
 
 size_t AnswerQueue::memory_bytes() const {
-  return held_.size() * sizeof(Held) + held_bytes_.view().size() + sendable().size();
+  return held_.size() * sizeof(Held) + held_bytes_.memory_bytes() + sendable_.memory_bytes();
+}
+
+void AnswerQueue::Bytes::append_slow(std::string_view bytes) {
+  if (bytes_.empty()) return void(bytes_ = bytes);
+  if (bytes.empty()) return;
+  if (later_.empty() || later_.back().size() + bytes.size() > later_.back().capacity()) {
+    later_.emplace_back().reserve(std::max(kPieceBytes, bytes.size()));
+    later_bytes_ += later_.back().capacity();
+  }
+  later_.back() += bytes;
 }
 
 void AnswerQueue::Bytes::drop(size_t count) {
+  CASBOOK_ASSERT(count <= bytes_.size() - dropped_);
   dropped_ += count;
+  if (!later_.empty()) {
+    if (dropped_ < bytes_.size()) return;
+    later_bytes_ -= later_.front().capacity();
+    bytes_.swap(later_.front());
+    later_.pop_front();
+    dropped_ = 0;
+    return;
+  }
   if (2 * dropped_ < bytes_.size()) return;
   bytes_.erase(0, std::exchange(dropped_, 0));
   if (bytes_.capacity() > kSpareBytesMax + 4 * bytes_.size()) bytes_.shrink_to_fit();

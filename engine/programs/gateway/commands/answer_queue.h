@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -74,24 +75,41 @@ class AnswerQueue {
   [[nodiscard]] bool settle(const Watermarks& watermarks, uint64_t now_ms,
                             const WaitObserver& observer = {});
 
+  // Returns the first piece of what may be sent. More may follow after note_sent().
   std::string_view sendable() const { return sendable_.view(); }
   void note_sent(size_t bytes) { sendable_.drop(bytes); }
   // Returns the condition of the first answer that is held back; null: none is.
   const Condition* awaited() const { return held_.empty() ? nullptr : &held_.front().condition; }
   bool is_empty() const { return held_.empty() && sendable().empty(); }
+  // Returns what is allocated for the answers, which is more than their size.
   size_t memory_bytes() const;
 
  private:
-  // First in, first out; each byte is moved once on average.
+  // First in, first out. It grows by pieces, because one string would need three times its size
+  // while it doubles. What is appended together stays in one piece.
   class Bytes {
    public:
-    void append(std::string_view bytes) { bytes_ += bytes; }
+    void append(std::string_view bytes) {
+      if (later_.empty() && bytes_.size() + bytes.size() <= kPieceBytes)
+        bytes_ += bytes;
+      else
+        append_slow(bytes);
+    }
+    // Returns the rest of the first piece, which is empty only if there is no other.
     std::string_view view() const { return std::string_view(bytes_).substr(dropped_); }
+    // Precondition: view() has that many bytes.
     void drop(size_t count);
+    size_t memory_bytes() const { return bytes_.empty() ? 0 : bytes_.capacity() + later_bytes_; }
 
    private:
-    std::string bytes_;
+    static constexpr size_t kPieceBytes = 128 << 10;
+
+    void append_slow(std::string_view bytes);
+
+    std::string bytes_;  // the first piece
     size_t dropped_ = 0;
+    std::list<std::string> later_;
+    size_t later_bytes_ = 0;  // their capacity
   };
   struct Held {
     Condition condition;

@@ -172,6 +172,7 @@ Result<void> Batch::resolve_chunk(size_t first) {
 
 Result<void> Batch::resolve(const TransferWords& words, Transfer& transfer) {
   if (auto parsed = parse_id("payment id", words.id, transfer.id); !parsed) return parsed;
+  if (auto own = call.user().check_payment_id(transfer.id); !own) return own;
   const auto amount = parse_amount(words.amount, ledger_->scale);
   if (!amount) return amount.error();
   transfer.amount = *amount;

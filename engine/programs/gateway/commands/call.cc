@@ -13,6 +13,14 @@ uint64_t Call::deadline_ms() const {
   return client.postponed_ms.value_or(service.loop.now_ms()) + wait_policy.timeout.count();
 }
 
+Error Call::refuse_without_login(std::string_view line) {
+  CASBOOK_ASSERT(!client.user);
+  if (!client.is_over_quota) return redis_error(line);
+  client.is_dismissed = true;
+  ++service.counters.connections_refused;
+  return too_many_connections();
+}
+
 Result<void> Call::enter_to_change(Effect effect) { return enter(effect, true); }
 
 Result<void> Call::enter_to_read(std::optional<Position> after) {

@@ -39,6 +39,8 @@ struct Call {
 
   const User& user() const { return *client.user; }
   uint64_t deadline_ms() const;
+  // Returns the error `line`, or dismisses a client that lacks a user only because of a quota.
+  Error refuse_without_login(std::string_view line);
 
   // Errors: not_leader, slot_moved, book_moved; level_unavailable, before anything is done.
   Result<void> enter_to_change(Effect effect);

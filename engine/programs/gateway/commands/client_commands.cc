@@ -25,6 +25,11 @@ Result<void> log_in(Call& call, std::string_view name, std::string_view password
   auto user = call.service.find_user(name);
   const auto matches = check_password(call, user ? user->credentials : Credentials{}, password);
   if (!matches) return matches.error();
+  if (*matches && lacks_connection(call.service.clients, *user, call.client)) {
+    call.client.is_dismissed = true;
+    ++call.service.counters.connections_refused;
+    return too_many_connections();
+  }
   if (*matches) {
     call.client.user = std::move(user);
     return {};
@@ -70,7 +75,7 @@ Result<void> run_hello(Call& call) {
   if (!login.empty())
     if (auto done = log_in(call, login[0], login[1]); !done) return done;
   if (!client.user)
-    return redis_error(
+    return call.refuse_without_login(
         "NOAUTH HELLO must be called with the AUTH option, or after the client has authenticated");
   client.name = name;
   client.protocol = protocol;

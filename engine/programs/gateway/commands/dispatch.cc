@@ -30,7 +30,7 @@ bool only_reads_leases(const Command& command) {
 Result<void> run_command(Call& call, const Command& command) {
   Transaction& transaction = call.client.transaction;
   if (!call.client.user && !command.is(kBeforeLogin))
-    return redis_error("NOAUTH Authentication required.");
+    return call.refuse_without_login("NOAUTH Authentication required.");
   if (call.client.is_only_subscriber() && !command.is(kWhileSubscribed))
     return redis_error("ERR Can't execute '" + std::string(command.name) +
                        "': only SUBSCRIBE / UNSUBSCRIBE / PING / QUIT are allowed in this context");

@@ -102,7 +102,8 @@ void call_waiter(Call& call, std::string_view key) {
 }
 
 Result<int64_t> parse_redis_integer(std::string_view word) {
-  if (const auto number = parse_integer<int64_t>(word)) return *number;
+  const bool has_leading_zero = word.starts_with("-0") || (word.starts_with('0') && word != "0");
+  if (const auto number = parse_integer<int64_t>(word); number && !has_leading_zero) return *number;
   return redis_error("ERR value is not an integer or out of range");
 }
 

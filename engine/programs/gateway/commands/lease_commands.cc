@@ -17,6 +17,7 @@ Result<milliseconds> parse_expiry(std::string_view word, int64_t unit_ms) {
   if (!count) return count.error();
   if (*count > kLeaseTtlMax.count() / unit_ms)
     return redis_error("ERR invalid expire time: expected at most 100 years");
+  if (*count < INT64_MIN / unit_ms) return redis_error("ERR invalid expire time: out of range");
   return milliseconds(std::max<int64_t>(*count, 0) * unit_ms);
 }
 

@@ -20,6 +20,7 @@ Result<void> take_member(LinkedList& into, Words values) {
     return base::bad_argument("PAYMENT: expected at most 32 linked payments");
   PaymentId id;
   if (auto parsed = parse_id("payment id", values[0], id); !parsed) return parsed;
+  if (auto own = into.call.user().check_payment_id(id); !own) return own;
   const std::string_view ledger =
       into.members.empty() ? into.call.words[1] : into.members.back().ledger;
   into.members.emplace_back(into.call, id).ledger = ledger;

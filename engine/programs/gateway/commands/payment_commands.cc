@@ -138,6 +138,7 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   const size_t first_option = kind == PaymentKind::hold_void ? 2 : 3;
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  if (auto own = call.user().check_payment_id(id); !own) return own;
   Instruction sent(call, id);
   if (first_option > 2) sent.ledger = call.words[2];
   if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)

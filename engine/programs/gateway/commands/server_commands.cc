@@ -38,6 +38,8 @@ std::string describe_server(Service& service) {
   field("total_commands_processed", counters.requests);
   field("total_error_replies", counters.errors);
   field("acl_access_denied_auth", counters.logins_refused);
+  field("casbook_refused_handshakes", counters.handshakes_refused);
+  field("casbook_delayed_requests", counters.requests_delayed);
   section("Replication");
   field("role", topology.leads() || serves_as_any_host(service) ? "master" : "slave");
   field("casbook_leads", topology.leads() ? 1 : 0);

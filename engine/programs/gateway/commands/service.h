@@ -5,6 +5,7 @@
 #include "gateway/commands/client.h"
 #include "gateway/commands/forwarder.h"
 #include "gateway/commands/grants.h"
+#include "gateway/commands/quotas.h"
 #include "gateway/commands/topology.h"
 #include "gateway/lua/scripts.h"
 #include "gateway/peers/shared_peer_state.h"
@@ -16,6 +17,7 @@ namespace casbook::gateway {
 struct Counters {
   uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
   uint64_t requests = 0, errors = 0, logins_refused = 0;
+  uint64_t handshakes_refused = 0, requests_delayed = 0;
   uint64_t confirmation_rounds = 0;
 };
 
@@ -35,6 +37,8 @@ struct Service {
 
   Users users{};
   VerifiedPasswords passwords{};
+  RateLimiter rates{};
+  uint64_t next_handshake_event_ms = 0;
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
   JobQueue subscription_jobs{loop};  // those that read the disk

@@ -1,6 +1,7 @@
 #include "gateway/lua/lua_values.h"
 
 #include <cmath>
+#include <utility>
 
 namespace casbook::gateway {
 
@@ -46,6 +47,40 @@ int count_elements(lua_State* lua) {
   }
 }
 
+// Lua itself would round to 14 digits.
+std::string format_lua_number(double number) {
+  char digits[32];
+  return {digits,
+          std::to_chars(digits, std::end(digits), number, std::chars_format::general, 17).ptr};
+}
+
+// Pushes the field `name` of the table on top, and returns its type.
+int push_field(lua_State* lua, const char* name) {
+  lua_pushstring(lua, name);
+  lua_rawget(lua, -2);
+  return lua_type(lua, -1);
+}
+
+std::optional<double> find_double(lua_State* lua) {
+  std::optional<double> number;
+  if (push_field(lua, "double") == LUA_TNUMBER) number = lua_tonumber(lua, -1);
+  lua_pop(lua, 1);
+  return number;
+}
+
+// Redis gives these tables a meaning, so they must not pass for empty lists.
+void refuse_other_resp3_types(lua_State* lua) {
+  for (const auto& [name, type] : {std::pair{"map", LUA_TTABLE},
+                                   {"set", LUA_TTABLE},
+                                   {"big_number", LUA_TSTRING},
+                                   {"verbatim_string", LUA_TTABLE}}) {
+    if (push_field(lua, name) == type)
+      luaL_error(lua, "a result of the form {%s=...} is not available. Return a list or a string",
+                 name);
+    lua_pop(lua, 1);
+  }
+}
+
 // Writes the value on top, of a list only the head. Returns how many elements have to follow.
 int write_top(lua_State* lua, Reply& reply) {
   const int type = lua_type(lua, -1);
@@ -64,7 +99,10 @@ int write_top(lua_State* lua, Reply& reply) {
     reply.error(*error);
   } else if (const auto status = find_field(lua, "ok")) {
     reply.status(*status);
+  } else if (const auto number = find_double(lua)) {
+    reply.real(format_lua_number(*number));
   } else {
+    refuse_other_resp3_types(lua);
     const int count = count_elements(lua);
     reply.array(count);
     return count;
@@ -89,10 +127,7 @@ std::string_view take_argument(lua_State* lua, int index) {
   if (!lua_isstring(lua, index))
     luaL_error(lua, "Lua redis lib command arguments must be strings or integers");
   if (lua_type(lua, index) == LUA_TNUMBER) {
-    char digits[32];  // Lua itself would round to 14 of them
-    const auto written = std::to_chars(digits, std::end(digits), lua_tonumber(lua, index),
-                                       std::chars_format::general, 17);
-    push_text(lua, {digits, written.ptr});
+    push_text(lua, format_lua_number(lua_tonumber(lua, index)));
     lua_replace(lua, index);
   }
   return view_string(lua, index);
@@ -141,10 +176,8 @@ void pop_result(lua_State* lua, Reply& reply) {
 }
 
 std::optional<std::string_view> find_field(lua_State* lua, const char* name) {
-  lua_pushstring(lua, name);
-  lua_rawget(lua, -2);
   std::optional<std::string_view> text;
-  if (lua_type(lua, -1) == LUA_TSTRING) text = view_string(lua, -1);
+  if (push_field(lua, name) == LUA_TSTRING) text = view_string(lua, -1);
   lua_pop(lua, 1);
   return text;
 }

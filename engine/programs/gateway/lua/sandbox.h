@@ -47,7 +47,11 @@ function tables.remove(list, at)
   return value
 end
 
-function redis.error_reply(text) return {err = text} end
+function redis.error_reply(text)
+  if type(text) ~= "string" then return {err = "ERR wrong number or type of arguments"} end
+  if string.sub(text, 1, 1) == "-" then text = string.sub(text, 2) end
+  return {err = string.find(text, " ", 1, true) and text or "ERR " .. text}
+end
 function redis.status_reply(text) return {ok = text} end
 function redis.replicate_commands() return true end
 function redis.log() end

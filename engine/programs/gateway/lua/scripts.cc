@@ -20,6 +20,9 @@ constexpr size_t kHeapBytesMax = 64 << 20;
 // one block too, with 8 bytes for each: the constants of the scripts that are kept must fit.
 constexpr size_t kBlockBytesMax = 4 * kSourceBytesMax;
 constexpr uint32_t kInstructionsMax = 1'000'000, kInstructionsPerCharge = 100;
+// One instruction on a larger string or table can take milliseconds. While the heap has such a
+// block, the budget is charged at every instruction.
+constexpr size_t kSmallBlockBytesMax = 16 << 10;
 constexpr int kCallWordsMax = 256;
 constexpr int64_t kCpuNsMax = 100'000'000;  // not of a clock: a busy host fails no script
 
@@ -117,7 +120,7 @@ Result<void> Scripts::run(std::string_view sha, const Invocation& invocation) {
     return redis_error("NOSCRIPT No matching script. Please use EVAL.");
   invocation_ = &invocation;
   return protect([&] {
-    lua_sethook(lua_, charge, LUA_MASKCOUNT, kInstructionsPerCharge);
+    lua_sethook(lua_, charge, LUA_MASKCOUNT, large_blocks_ == 0 ? kInstructionsPerCharge : 1);
     // Many scripts that are each too short for the hook count too.
     if (std::exchange(budget_.is_in_use, true)) charge(lua_, nullptr);
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
@@ -138,24 +141,36 @@ Scripts& Scripts::of(lua_State* lua) {
 }
 
 void* Scripts::allocate(void* scripts, void* block, size_t old_bytes, size_t bytes) {
-  size_t& heap_bytes = static_cast<Scripts*>(scripts)->heap_bytes_;
-  const size_t after = heap_bytes - old_bytes + bytes;
+  Scripts& self = *static_cast<Scripts*>(scripts);
+  const size_t after = self.heap_bytes_ - old_bytes + bytes;
   if (bytes > old_bytes && (bytes > kBlockBytesMax || after > kHeapBytesMax)) {
-    static_cast<Scripts*>(scripts)->has_lacked_memory_ = true;
+    self.has_lacked_memory_ = true;
     return nullptr;
   }
   void* const moved = bytes == 0 ? nullptr : std::realloc(block, bytes);
   if (bytes == 0) std::free(block);
-  if (bytes == 0 || moved) heap_bytes = after;
+  if (bytes != 0 && !moved) return nullptr;
+  self.heap_bytes_ = after;
+  if (old_bytes > kSmallBlockBytesMax) --self.large_blocks_;
+  if (bytes > kSmallBlockBytesMax) {
+    ++self.large_blocks_;
+    // Lua allows this at any time, even in a signal handler.
+    lua_sethook(self.lua_, charge, LUA_MASKCOUNT, 1);
+  }
   return moved;
 }
 
 void Scripts::charge(lua_State* lua, lua_Debug*) {
   Budget& budget = of(lua).budget_;
-  const int64_t now_ns = thread_cpu_ns();
-  if (budget.instructions == 0) budget.began_cpu_ns = now_ns;
-  budget.instructions += kInstructionsPerCharge;
-  if (budget.instructions <= kInstructionsMax && now_ns - budget.began_cpu_ns <= kCpuNsMax) return;
+  // Reading the processor time is a system call, so it is done once for each tick of a cheap clock.
+  const int64_t now_ms = base::wall_clock_ms();
+  if (std::exchange(budget.measured_ms, now_ms) != now_ms) {
+    const int64_t now_ns = thread_cpu_ns();
+    if (budget.instructions == 0) budget.began_cpu_ns = now_ns;
+    budget.used_cpu_ns = now_ns - budget.began_cpu_ns;
+  }
+  budget.instructions += lua_gethookcount(lua);
+  if (budget.instructions <= kInstructionsMax && budget.used_cpu_ns <= kCpuNsMax) return;
   // From now on at each instruction, so that a script that catches the error gets no further.
   lua_sethook(lua, charge, LUA_MASKCOUNT, 1);
   luaL_error(lua, "exceeded the limit of 1000000 instructions or 100ms of processor time");

@@ -45,7 +45,8 @@ class Scripts {
   };
   struct Budget {
     uint32_t instructions = 0;
-    int64_t began_cpu_ns = 0;
+    int64_t began_cpu_ns = 0, used_cpu_ns = 0;
+    int64_t measured_ms = 0;  // the wall clock when the processor time was last read
     bool is_in_use = false;
   };
 
@@ -62,6 +63,7 @@ class Scripts {
   void evict_oldest();
 
   size_t heap_bytes_ = 0, source_bytes_ = 0;
+  size_t large_blocks_ = 0;  // in the heap, including garbage
   bool has_lacked_memory_ = false;
   lua_State* const lua_;
   int environment_ = 0, globals_ = 0, collector_ = 0;  // in Lua's registry

@@ -51,6 +51,27 @@ Result<void> set_up_tls(SSL_CTX* tls, const TlsFiles& files) {
   return {};
 }
 
+// Every authority in a client's chain then needs a current list, so a missing one revokes all.
+Result<void> load_revocations(SSL_CTX* tls, const std::string& path) {
+  X509_STORE* const store = SSL_CTX_get_cert_store(tls);
+  X509_LOOKUP* const lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+  if (!lookup || X509_load_crl_file(lookup, path.c_str(), X509_FILETYPE_PEM) < 1) {
+    ERR_clear_error();
+    return base::bad_argument("tls_client_crl: cannot load " + path +
+                              ". Expected a readable PEM file of certificate revocation lists");
+  }
+  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+  return {};
+}
+
+// Returns one of OpenSSL's own texts, which contain nothing that the peer has sent.
+const char* explain_handshake_failure(const SSL* tls) {
+  const long verdict = SSL_get_verify_result(tls);
+  if (verdict != X509_V_OK) return X509_verify_cert_error_string(verdict);
+  const char* const reason = ERR_reason_error_string(ERR_peek_error());
+  return reason ? reason : "unknown";
+}
+
 }  // namespace
 
 Result<TlsContext> load_tls(const TlsFiles& files) {
@@ -62,6 +83,8 @@ Result<TlsContext> load_tls(const TlsFiles& files) {
   if (files.client_ca.empty()) return context;
   if (SSL_CTX_load_verify_file(tls, files.client_ca.c_str()) != 1)
     return tls_file_error("tls_client_ca", files.client_ca);
+  if (!files.client_crl.empty())
+    if (auto loaded = load_revocations(tls, files.client_crl); !loaded) return loaded.error();
   SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
 }
@@ -98,10 +121,13 @@ Channel::Channel(arena::OsFile socket, SSL_CTX* tls)
 Channel::Transfer Channel::read(std::span<char> buffer) {
   if (!tls_) return transfer_of(recv(fd(), buffer.data(), buffer.size(), 0));
   size_t bytes = 0;
+  const bool is_in_handshake = !SSL_is_init_finished(tls_.get());
   ERR_clear_error();
   const int status =
       SSL_get_error(tls_.get(), SSL_read_ex(tls_.get(), buffer.data(), buffer.size(), &bytes));
   must_write_to_read_ = status == SSL_ERROR_WANT_WRITE;
+  if (is_in_handshake && status == SSL_ERROR_SSL)
+    return {.has_ended = true, .handshake_failure = explain_handshake_failure(tls_.get())};
   return {status == SSL_ERROR_NONE ? bytes : 0, is_tls_over(status)};
 }
 
@@ -135,6 +161,23 @@ std::string Channel::certified_name() const {
   const int bytes = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName,
                                               name, sizeof name);
   return {name, static_cast<size_t>(std::max(bytes, 0))};
+}
+
+const char* Channel::verify_client_again(SSL_CTX* tls) {
+  CASBOOK_ASSERT(tls && (SSL_CTX_get_verify_mode(tls) & SSL_VERIFY_PEER) != 0);
+  constexpr const char* kNoMemory = "out of memory";
+  if (!tls_) return nullptr;
+  X509_STORE* const store = SSL_CTX_get_cert_store(tls);
+  X509* const certificate = SSL_get0_peer_certificate(tls_.get());
+  if (!certificate) return SSL_set1_verify_cert_store(tls_.get(), store) == 1 ? nullptr : kNoMemory;
+  const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(X509_STORE_CTX_new(),
+                                                                         X509_STORE_CTX_free);
+  STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(tls_.get());
+  if (!check || X509_STORE_CTX_init(check.get(), store, certificate, chain) != 1 ||
+      X509_STORE_CTX_set_default(check.get(), "ssl_client") != 1)
+    return kNoMemory;
+  if (X509_verify_cert(check.get()) == 1) return nullptr;
+  return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
 }
 
 }  // namespace casbook::gateway

@@ -24,6 +24,7 @@ class Channel {
   struct Transfer {
     size_t bytes = 0;
     bool has_ended = false;
+    const char* handshake_failure = nullptr;  // why read() has ended it, unless the peer just left
   };
 
   Channel(arena::OsFile socket, SSL_CTX* tls);
@@ -44,6 +45,9 @@ class Channel {
   void end_writing();
   // Returns the common name of the client's verified certificate; empty: none.
   std::string certified_name() const;
+  // Returns why `tls` refuses the client's certificate, or null. If the client has not shown one
+  // yet, its handshake will be judged by `tls`. Precondition: `tls` requires client certificates.
+  const char* verify_client_again(SSL_CTX* tls);
 
  private:
   arena::OsFile socket_;

@@ -70,6 +70,7 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "tls_certificate") return set_path(key, text, to.tls.certificate);
   if (key == "tls_key") return set_path(key, text, to.tls.key);
   if (key == "tls_client_ca") return set_path(key, text, to.tls.client_ca);
+  if (key == "tls_client_crl") return set_path(key, text, to.tls.client_crl);
   if (key == "timeout") return set_time(key, text, kAnswerTimeoutMax, to.timeout);
   if (key == "max_request") return set_size(key, text, 1 << 10, 128 << 10, to.request.bytes);
   if (key == "max_arguments") return parse_within(key, text, 8, 8192, to.request.words);
@@ -160,6 +161,8 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
   const TlsFiles& tls = config.tls;
   if (tls.certificate.empty() != tls.key.empty() || (tls.key.empty() && !tls.client_ca.empty()))
     return base::bad_argument("TLS needs both tls_certificate and tls_key");
+  if (tls.client_ca.empty() && !tls.client_crl.empty())
+    return base::bad_argument("tls_client_crl needs tls_client_ca");
   if (config.listen.empty() && config.socket.empty())
     return base::bad_argument(
         "listen and socket are both none, so no client could connect. Set at least one of them");

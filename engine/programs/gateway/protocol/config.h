@@ -21,7 +21,7 @@ struct Endpoint {
 };
 
 struct TlsFiles {
-  std::string certificate, key, client_ca;
+  std::string certificate, key, client_ca, client_crl;
 };
 
 struct GatewayConfig {

@@ -26,6 +26,7 @@ constexpr ConfigKey kConfigKeys[] = {
      "PEM certificate chain to present. Turns on TLS for every TCP connection", false, true},
     {"tls_key", "FILE", "PEM private key of the TLS certificate", false, true},
     {"tls_client_ca", "FILE", "Require client certificates signed by a CA in this PEM file"},
+    {"tls_client_crl", "FILE", "Refuse client certificates that a CRL in this PEM file revokes"},
     {"timeout", "TIME", "How long a request may wait for its level (default: 5s)"},
     {"max_request", "SIZE", "Maximum size of one request (default: 64KiB)"},
     {"max_arguments", "N", "Maximum number of arguments in one request (default: 1024)"},

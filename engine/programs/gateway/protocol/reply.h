@@ -40,6 +40,7 @@ class Reply {
   }
   // As text: the numbers of JavaScript and Lua have 53 bits.
   Reply& position(Position position);
+  Reply& real(std::string_view digits) { return is_resp3() ? line(',', digits) : text(digits); }
   Reply& nil() { return append(is_resp3() ? "_\r\n" : "$-1\r\n"); }
   Reply& nil_array() { return append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
   // The elements follow; of a map, key and value in turn.

@@ -12,6 +12,7 @@ constexpr std::array<std::string_view, 7> kRightNames = {"read",     "lease",   
                                                          "settings", "operate", "cluster"};
 constexpr size_t kUserNameBytesMax = 64;
 constexpr size_t kHashBytesMax = 127;
+constexpr uint32_t kQuotaMax = 100'000'000;
 
 // Takes what stands before the first of `separators`, and that separator.
 std::string_view take_until(std::string_view& text, std::string_view separators) {
@@ -47,6 +48,18 @@ std::optional<Permission> parse_permission(std::string_view word) {
   return permission;
 }
 
+// Returns what was expected, or null if the number is taken.
+const char* set_quota(std::string_view word, uint32_t& quota) {
+  take_until(word, "=");
+  if (quota == 0 && parse_within("quota", word, 1, kQuotaMax, quota)) return nullptr;
+  return "at most one rate=N and one connections=N, with N from 1 to 100000000";
+}
+
+// Returns whether `text` has the form of a long ID's digest, which is another spelling of that ID.
+bool is_digest_of_long_id(std::string_view text) {
+  return text.size() == kAccountIdBytesMax && text.starts_with("long:");
+}
+
 // Returns what was expected; null: the word is taken.
 const char* add_user_word(std::string_view word, User& user) {
   Credentials& credentials = user.credentials;
@@ -60,10 +73,20 @@ const char* add_user_word(std::string_view word, User& user) {
         word.size() > kHashBytesMax || !credentials.password_hash.empty())
       return "a single password hash, as printed by casbook gateway --hash-password";
     credentials.password_hash = word;
+  } else if (word.starts_with("rate=")) {
+    return set_quota(word, user.quotas.requests_per_second);
+  } else if (word.starts_with("connections=")) {
+    return set_quota(word, user.quotas.connections);
+  } else if (word.starts_with("ids=")) {
+    take_until(word, "=");
+    if (word.empty() || word.ends_with('*') || !user.quotas.id_prefix.empty())
+      return "a single ids=PREFIX. A prefix cannot be empty or end with the wildcard *";
+    user.quotas.id_prefix = word;
   } else if (auto permission = parse_permission(word)) {
     user.permissions.push_back(std::move(*permission));
   } else {
-    return "password=HASH, certificate, nopass, read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
+    return "password=HASH, certificate, nopass, rate=N, connections=N, ids=PREFIX, "
+           "read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
            "manage[:LEDGER[:PREFIX]], lease[:PREFIX], settings[:PREFIX], operate or cluster. A "
            "prefix cannot be empty or end with the wildcard *";
   }
@@ -133,6 +156,16 @@ Error User::lacks(Right right, std::string_view object) const {
   return base::error_of(Code::no_permission, std::move(detail));
 }
 
+// All spellings of an ID are judged by one text, so two users whose prefixes do not overlap share
+// no ID. A digest does not show the text that it stands for, and is refused.
+Result<void> User::check_payment_id_slow(const PaymentId& id) const {
+  const std::string text = id.value.has_digest() ? id.value.text() : id.value.canonical().text();
+  if (text.starts_with(quotas.id_prefix) && !is_digest_of_long_id(text)) return {};
+  std::string detail = "user " + name + " may use only payment IDs that begin with ";
+  detail += base::quoted(quotas.id_prefix) + " and are not digests, got " + base::quoted(text);
+  return base::error_of(Code::no_permission, std::move(detail));
+}
+
 Result<User> parse_user(std::string_view name, std::string_view text) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~' && c != '='; };
   if (name.empty() || name.size() > kUserNameBytesMax ||
@@ -155,6 +188,8 @@ Result<User> parse_user(std::string_view name, std::string_view text) {
 }
 
 Result<Users> parse_users(std::string_view lines) {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (lines.starts_with(kByteOrderMark)) lines.remove_prefix(kByteOrderMark.size());
   Users users;
   for (size_t number = 1; !lines.empty(); ++number) {
     std::string_view line = take_until(lines, "\n");

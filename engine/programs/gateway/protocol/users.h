@@ -1,6 +1,6 @@
 // Who may do what. A user is a name and one text, whose words docs/gateway.md explains:
 //
-//   password=HASH certificate nopass
+//   password=HASH certificate nopass rate=N connections=N ids=PREFIX
 //   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
 //   manage[:LEDGER[:PREFIX]] settings[:PREFIX]
 #pragma once
@@ -35,10 +35,18 @@ struct Credentials {
   bool operator==(const Credentials&) const = default;
 };
 
+// Zero or empty means that there is no limit.
+struct Quotas {
+  uint32_t requests_per_second = 0;
+  uint32_t connections = 0;
+  std::string id_prefix{};
+};
+
 struct User {
   std::string name;
   Credentials credentials{};
   std::vector<Permission> permissions{};
+  Quotas quotas{};
 
   // Returns whether it has the right over anything.
   bool has(Right right) const;
@@ -56,6 +64,11 @@ struct User {
   bool has_over_lease(Right right, std::string_view lease) const;
   // Returns no_permission, naming the right and its object, if there is one.
   Error lacks(Right right, std::string_view object = {}) const;
+  // Returns no_permission if the user is confined to other payment IDs.
+  Result<void> check_payment_id(const PaymentId& id) const {
+    return quotas.id_prefix.empty() ? Result<void>() : check_payment_id_slow(id);
+  }
+  Result<void> check_payment_id_slow(const PaymentId& id) const;
 };
 
 using Users = std::map<std::string, std::shared_ptr<const User>, std::less<>>;

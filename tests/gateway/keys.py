@@ -30,6 +30,14 @@ class LongKeys(BookCase):
         self.redis("DEL", LONG_KEY)
         self.assertEqual(count_leases(self.host), 1)
 
+    def test_only_a_key_without_control_characters_is_a_lease_of_its_name(self):
+        for byte in 0, 0x1f, 0x20, 0x7e, 0x7f, 0x80, 0xff:
+            for before, after in (0, 2), (0, 10), (7, 3), (10, 0):
+                key = "k" * before + chr(byte) + "k" * after
+                self.assertEqual(self.redis("SET", key, "v"), "OK")
+                is_digest = self.host.ask_one("lease list b")["name"].startswith("casbook~")
+                self.assertEqual((is_digest, self.redis("DEL", key)), (byte in (0, 0x1f, 0x7f), 1), key)
+
     def test_a_client_cannot_reach_the_leases_that_store_another_key(self):
         self.redis("SET", LONG_KEY, LONG_VALUE)
         names = [lease["name"] for lease in self.host.ask("lease list b")]

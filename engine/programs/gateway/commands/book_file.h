@@ -9,6 +9,7 @@
 #include <casbook/session.h>
 
 #include "api/core.h"
+#include "book/accounts/slot_table.h"
 #include "gateway/commands/account_cache.h"
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/event_relay.h"
@@ -28,6 +29,7 @@ class BookFile {
   std::shared_ptr<api::Core> share_core() const { return core_; }
   Session& session() { return session_; }
   AccountCache& accounts() { return accounts_; }
+  const book::SlotTable& slots() const { return slots_; }
   // Opens it at the first call. Errors: those of PinnedSession::open().
   Result<sharding::PinnedSession*> pinned_session();
 
@@ -72,6 +74,7 @@ class BookFile {
   const std::shared_ptr<const Book> book_;
   Session session_;
   AccountCache accounts_{*core_};
+  const book::SlotTable slots_{core_->store};
   std::unique_ptr<sharding::PinnedSession> pinned_session_;
   uv_async_t* const wake_;
   std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes

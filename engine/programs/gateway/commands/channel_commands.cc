@@ -27,7 +27,7 @@ Result<void> run_publish(Call& call) {
   if (messages.size() == kMessagesOfStepMax)
     return base::bad_argument("PUBLISH: expected at most 16 messages in one request");
   messages.emplace_back(channel, call.words[2]);
-  const bool may_count = static_cast<bool>(check_right_over_key(call.user(), Right::read, channel));
+  const bool may_count = has_right_over_key(call.user(), Right::read, channel);
   const size_t count = may_count ? call.service.channels.count_subscribers(channel) : 0;
   return answered(call.reply.integer(static_cast<int64_t>(count)));
 }

@@ -31,7 +31,7 @@ void Channels::publish(std::string_view channel, std::string_view message) const
   Reply reply;
   for (const Client* const client : found->second) {
     // Its permissions may have changed since it subscribed.
-    if (!client->user || !check_right_over_key(*client->user, Right::read, channel)) continue;
+    if (!client->user || !has_right_over_key(*client->user, Right::read, channel)) continue;
     reply.clear();
     reply.set_protocol(client->protocol);
     client->deliver(reply.push(3).text("message").text(channel).text(message).bytes());

@@ -54,7 +54,7 @@ bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
 
 Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
   Call& call = sent.call;
-  if (!check_right_over_key(call.user(), Right::read, fence.lease))
+  if (!has_right_over_key(call.user(), Right::read, fence.lease))
     return call.user().lacks(Right::lease, fence.lease);
   // Else the lock might move to another group, and have another holder there, before the commit.
   if (call.slot && slot_of(fence.lease) != *call.slot)

@@ -16,21 +16,28 @@ void keep_free(Call& call, std::string_view key) {
   if (std::ranges::find(leases, lease) == leases.end()) leases.push_back(std::move(lease));
 }
 
+// The second form is for a lock whose whole name is a hash tag.
+[[gnu::noinline]] bool has_right_over_lock_of(const User& user, Right right, std::string_view key) {
+  const auto lock = find_lock_of(key);
+  return lock &&
+         (user.has_over_lease(right, *lock) || user.has_over_lease(right, "{" + *lock + "}"));
+}
+
 }  // namespace
 
+bool has_right_over_key(const User& user, Right right, std::string_view key) {
+  return user.has_over_lease(right, key) || has_right_over_lock_of(user, right, key);
+}
+
 Result<void> check_right_over_key(const User& user, Right right, std::string_view key) {
-  if (user.has_over_lease(right, key)) return {};
-  const auto lock = find_lock_of(key);
-  // The second form is for a lock whose whole name is a hash tag.
-  if (lock && (user.has_over_lease(right, *lock) || user.has_over_lease(right, "{" + *lock + "}")))
-    return {};
-  return user.lacks(right, key);
+  return has_right_over_key(user, right, key) ? Result<void>() : user.lacks(right, key);
 }
 
 Result<KeyView> read_key(Call& call, std::string_view key, Right right) {
-  if (auto allowed = check_right_over_key(call.user(), right, key); !allowed)
-    return allowed.error();
-  auto view = call.step->read(key);
+  // One result for all paths, so that it is never moved.
+  auto view = has_right_over_key(call.user(), right, key)
+                  ? call.step->read(key)
+                  : Result<KeyView>(call.user().lacks(right, key));
   if (!view) return view;
   if (!view->held) keep_free(call, key);
   if (view->shares != 0 || (!view->held && view->awaited)) {
@@ -43,7 +50,7 @@ Result<KeyView> read_key(Call& call, std::string_view key, Right right) {
 
 Result<KeyView> read_to_change(Call& call, std::string_view key) {
   auto view = read_key(call, key, Right::lease);
-  if (view && view->native) return held_natively(key);
+  if (view && view->native) view = held_natively(key);
   return view;
 }
 

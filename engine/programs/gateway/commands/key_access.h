@@ -10,7 +10,8 @@ namespace casbook::gateway {
 constexpr uint32_t kReadsKeys = kInStep | kScriptable | kQueueable;
 constexpr uint32_t kWritesKeys = kReadsKeys | kWrites;
 
-// The right over a lock includes the keys that its library derives from it. Errors: no_permission.
+// The right over a lock includes the keys that its library derives from it.
+bool has_right_over_key(const User& user, Right right, std::string_view key);
 Result<void> check_right_over_key(const User& user, Right right, std::string_view key);
 
 // Returns a key as Redis clients see it, if the user has `right` over it. What they cannot change

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <vector>
 
 #include <sodium.h>
@@ -69,6 +70,22 @@ std::string name_companion(std::string_view lease, char suffix) {
   return name;
 }
 
+// Every lock command asks this, so it looks at eight bytes at a time. The last word may overlap.
+bool has_control_byte(std::string_view text) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  const auto has_byte_below = [](uint64_t word, uint64_t bound) {
+    return ((word - bound * kOnes) & ~word & 0x80 * kOnes) != 0;
+  };
+  uint64_t word = 0;
+  if (text.size() < sizeof word)
+    return std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+  for (size_t at = 0; at < text.size(); at += sizeof word) {
+    std::memcpy(&word, text.data() + std::min(at, text.size() - sizeof word), sizeof word);
+    if (has_byte_below(word, 0x20) || has_byte_below(word ^ 0x7f * kOnes, 1)) return true;
+  }
+  return false;
+}
+
 void append_size(std::string& bytes, size_t size) {
   bytes += {static_cast<char>(size & 0xff), static_cast<char>(size >> 8)};
 }
@@ -114,9 +131,8 @@ bool is_release_signal(std::string_view key) {
 }
 
 bool is_own_lease_name(KeyName name) {
-  const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   return name.database == 0 && !name.key.empty() && name.key.size() <= kLeaseNameBytesMax &&
-         !name.key.starts_with(kDigestPrefix) && std::ranges::none_of(name.key, is_control);
+         !name.key.starts_with(kDigestPrefix) && !has_control_byte(name.key);
 }
 
 std::string lease_name_of(KeyName name) {
@@ -138,9 +154,9 @@ bool is_encoded(std::string_view stored) {
   return stored.size() >= kKeyHeadBytes && stored.starts_with(kEncodedMark);
 }
 
-bool fits_plainly(KeyName name, KeyType type, std::string_view value) {
-  return type == KeyType::string && name.key.size() + value.size() <= kLeaseTextBytesMax &&
-         !is_encoded(value) && is_own_lease_name(name);
+bool fits_plainly(std::string_view key, KeyType type, std::string_view value) {
+  return type == KeyType::string && key.size() + value.size() <= kLeaseTextBytesMax &&
+         !is_encoded(value);
 }
 
 std::string encode_key(KeyName name, KeyType type, std::string_view value) {

@@ -52,8 +52,8 @@ std::string name_count(std::string_view lease);
 bool is_part_or_count(std::string_view lease);
 
 bool is_encoded(std::string_view stored);
-// Returns whether the value can be stored as it is.
-bool fits_plainly(KeyName name, KeyType type, std::string_view value);
+// Returns whether the value can be stored as it is, in a lease that has the key's name.
+bool fits_plainly(std::string_view key, KeyType type, std::string_view value);
 std::string encode_key(KeyName name, KeyType type, std::string_view value);
 // Returns the bytes of an encoded key that go into the lease itself (part 0) or into a part.
 std::string_view cut_part(std::string_view encoded, std::string_view lease, size_t part);

@@ -25,22 +25,29 @@ milliseconds time_left(const LeaseView& view) {
 }
 
 Result<KeyView> KeyStep::read(std::string_view key) {
-  if (outcome_) outcome_ = check_key(key);
-  if (!outcome_) return outcome_.error();
-  if (skips_signals_) read_keys_.emplace_back(key);
-  std::string digest;
-  if (!is_own_lease_name({database_, key})) digest = lease_name_of({database_, key});
-  const std::string_view lease = digest.empty() ? key : digest;
-  auto stored = step_.read(lease);
-  if (!stored) return stored.error();
-  KeyView view{std::move(*stored)};
-  if (view.held && !view.native && is_encoded(view.value)) decode(lease, view);
-  if (!outcome_) return outcome_.error();
-  return view;
+  if (!outcome_ || skips_signals_ || !is_own_lease_name({database_, key})) [[unlikely]]
+    return read_any(key);
+  return read_lease(key);
 }
 
-void KeyStep::decode(std::string_view lease, KeyView& view) {
-  has_met_encoded_ = true;
+[[gnu::noinline]] Result<KeyView> KeyStep::read_any(std::string_view key) {
+  if (outcome_) outcome_ = check_key(key);
+  if (!outcome_) return outcome_.error();
+  is_plain_ = false;
+  if (skips_signals_) read_keys_.emplace_back(key);
+  return read_lease(lease_name_of({database_, key}));
+}
+
+Result<KeyView> KeyStep::read_lease(std::string_view lease) {
+  auto stored = step_.read(lease);
+  if (!stored) return stored.error();
+  if (stored->native || !is_encoded(stored->value)) [[likely]]
+    return KeyView{std::move(*stored)};
+  return decode(lease, KeyView{std::move(*stored)});
+}
+
+[[gnu::noinline]] Result<KeyView> KeyStep::decode(std::string_view lease, KeyView view) {
+  is_plain_ = false;
   const auto read_value = [this](const std::string& name) {
     const auto companion = step_.read(name);
     if (!companion && outcome_) outcome_ = companion.error();
@@ -50,6 +57,8 @@ void KeyStep::decode(std::string_view lease, KeyView& view) {
   view.value = decode_key(lease, std::move(view.value), false, read_value).value;
   if (has_count(view.type))
     view.count = parse_integer<int64_t>(read_value(name_count(lease))).value_or(1);
+  if (!outcome_) return outcome_.error();
+  return view;
 }
 
 void KeyStep::visit_companions(const std::string& lease,
@@ -65,18 +74,18 @@ void KeyStep::visit_companions(const std::string& lease,
 }
 
 bool KeyStep::grant(std::string_view key, KeyType type, std::string_view value, milliseconds ttl) {
-  if (outcome_) outcome_ = check_value(value);
+  if (outcome_ && value.size() > kValueBytesMax) outcome_ = check_value(value);
   if (!outcome_) return false;
   if (skips_signals_ && is_release_signal(key) &&
       std::ranges::count(read_keys_, find_lock_of(key).value_or("")) != 0)
     return false;
   const KeyName name{database_, key};
-  if (has_met_encoded_) release(key);
-  if (fits_plainly(name, type, value)) {
+  if (!is_plain_) release(key);
+  if ((is_plain_ || is_own_lease_name(name)) && fits_plainly(key, type, value)) {
     step_.grant(key, value, ttl);
     return true;
   }
-  has_met_encoded_ = true;
+  is_plain_ = false;
   const std::string lease = lease_name_of(name);
   const std::string encoded = encode_key(name, type, value);
   step_.grant(lease, cut_part(encoded, lease, 0), ttl);
@@ -88,7 +97,7 @@ bool KeyStep::grant(std::string_view key, KeyType type, std::string_view value, 
 }
 
 void KeyStep::set_deadline(std::string_view key, milliseconds ttl) {
-  if (is_plain(key)) return step_.set_deadline(key, ttl);
+  if (is_plain_) return step_.set_deadline(key, ttl);
   const std::string lease = lease_name_of({database_, key});
   visit_companions(lease, [&](const std::string& name) { step_.set_deadline(name, outlast(ttl)); });
   step_.set_deadline(lease, ttl);
@@ -102,7 +111,7 @@ void KeyStep::set_count(std::string_view key, int64_t count) {
 }
 
 void KeyStep::release(std::string_view key) {
-  if (is_plain(key)) return step_.release(key);
+  if (is_plain_) return step_.release(key);
   const std::string lease = lease_name_of({database_, key});
   visit_companions(lease, [this](const std::string& name) { step_.release(name); });
   step_.release(lease);

@@ -40,10 +40,9 @@ class KeyStep {
   const Result<void>& outcome() const { return outcome_; }
 
  private:
-  bool is_plain(std::string_view key) const {
-    return !has_met_encoded_ && is_own_lease_name({database_, key});
-  }
-  void decode(std::string_view lease, KeyView& view);
+  Result<KeyView> read_any(std::string_view key);
+  Result<KeyView> read_lease(std::string_view lease);
+  Result<KeyView> decode(std::string_view lease, KeyView view);
   // Calls `visit` with the name of each part and of the count, as far as they are held.
   void visit_companions(const std::string& lease,
                         const std::function<void(const std::string&)>& visit);
@@ -52,7 +51,8 @@ class KeyStep {
   const uint32_t database_;
   const bool skips_signals_;
   std::vector<std::string> read_keys_;  // kept only with skips_signals_
-  bool has_met_encoded_ = false;
+  // Each key that was read so far is one lease of its own name, with its value as it is.
+  bool is_plain_ = true;
   Result<void> outcome_;
 };
 

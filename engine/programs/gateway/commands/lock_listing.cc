@@ -60,7 +60,7 @@ Result<std::vector<ListedHolder>> list_holders(const Book& book, const LockFilte
       continue;
     auto holder = describe_holder(lease, companions, filter.database);
     if (holder && holder->key.starts_with(filter.prefix) && holder->key > filter.after &&
-        check_right_over_key(*filter.user, Right::read, holder->key))
+        has_right_over_key(*filter.user, Right::read, holder->key))
       holders.push_back(std::move(*holder));
   }
   std::ranges::sort(holders, [](const ListedHolder& a, const ListedHolder& b) {

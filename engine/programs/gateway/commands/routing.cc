@@ -49,7 +49,7 @@ Error send_to_group(Call& call, const book::SlotTable& table, uint32_t group, bo
 
 std::optional<book::SlotTable> slots_of(const Service& service) {
   if (!service.file()) return std::nullopt;
-  const book::SlotTable table(service.file()->core().store);
+  const book::SlotTable& table = service.file()->slots();
   return table.version() != 0 && table.head().is_member() ? std::optional(table) : std::nullopt;
 }
 

@@ -27,9 +27,10 @@ std::optional<Lease> find_share(const LockClaim& claim) {
 api::AcquireCall plan_share(const LockClaim& claim) {
   const KeyName name{claim.call.client.database, claim.key};
   const std::string lease = lease_name_of(name);
-  const std::string value = fits_plainly(name, KeyType::string, claim.owner)
-                                ? std::string(claim.owner)
-                                : encode_key(name, KeyType::string, claim.owner);
+  const std::string value =
+      is_own_lease_name(name) && fits_plainly(claim.key, KeyType::string, claim.owner)
+          ? std::string(claim.owner)
+          : encode_key(name, KeyType::string, claim.owner);
   return {.names = {lease},
           .options = {.ttl = claim.ttl.value_or(kNoEnd),
                       .owner_id = owner_id_of(claim),

@@ -160,7 +160,7 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
   auto done = work(call);
   call.step = nullptr;
   call.changes = nullptr;
-  if (!keys.outcome()) return keys.outcome();
+  if (!keys.outcome()) done = keys.outcome();
   return done;
 }
 
@@ -247,9 +247,9 @@ Commands step_commands() { return kStepCommands; }
 // A lock must be released even if the table has no room for the signal that its library leaves.
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
   auto done = try_step(call, work);
-  if (done || done.error().code != Code::book_full || call.client.skips_signals) return done;
-  call.client.skips_signals = true;
-  return try_step(call, work);
+  const bool is_full = !done && done.error().code == Code::book_full;
+  if (is_full && !std::exchange(call.client.skips_signals, true)) done = try_step(call, work);
+  return done;
 }
 
 Result<void> queue_command(Call& call, const Command& command) {

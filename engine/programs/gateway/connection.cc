@@ -285,10 +285,10 @@ void Connection::update_memory() {
 
 void Connection::count_memory() {
   const Transaction& transaction = client_.transaction;
-  const size_t bytes = (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() +
-                       transaction.queue_bytes +
-                       transaction.queue.capacity() * sizeof(transaction.queue[0]) +
-                       client_.channels.size() * kSubscriptionBytes;
+  const size_t bytes =
+      (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() + transaction.queue_bytes +
+      transaction.queue.capacity() * sizeof(decltype(transaction.queue)::value_type) +
+      client_.channels.size() * kSubscriptionBytes;
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }
 

@@ -41,7 +41,7 @@ Result<void> renumber_run(const book::RunReader& run, book::SpillRange range,
                           journal::Storage& to) {
   const book::RunHeader& header = run.header();
   std::multimap<uint64_t, SpillWords> sums;
-  const auto scanned = run.scan([&](const SpillEntry& entry) {
+  auto scanned = run.scan([&](const SpillEntry& entry) {
     if (entry.kind() != SpillEntry::kRefundSumsKind || !range.has(entry.position())) return;
     const SpillWords words = renumber_entry(entry, header.hash_seed);
     sums.emplace(SpillEntry(words.data()).hash(header.hash_seed), words);

@@ -157,7 +157,7 @@ void Connection::report_refused_handshake(const char* reason) {
                     {{"from", client_.there.text()}, {"reason", reason}, {"total", total}});
 }
 
-// A client that is over the quota stays connected, because it may go on to log in as another user.
+// A client that is over the quota stays connected, because it may still log in as another user.
 void Connection::log_in_implicitly() {
   auto user = find_implicit_user();
   client_.is_over_quota = user && lacks_connection(service_.clients, *user, client_);

@@ -218,7 +218,7 @@ bool Membership::keeps_majority(Asked& asked, const MembershipView& view) {
   return false;
 }
 
-// Payments go on meanwhile. The wait ends within an election timeout, because a silent node is no
+// Payments continue. The wait ends within an election timeout, because a silent node is no
 // longer there by then.
 bool Membership::awaits_heir(Asked& asked, const MembershipView& view) {
   CASBOOK_ASSERT(asked.request.kind == Kind::transfer && asked.turn_ns);

@@ -16,7 +16,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// Without its daemon, the book of a single host goes on accepting payments unless it was closed.
+// Without its daemon, the book of a single host keeps accepting payments unless it was closed.
 Result<void> expect_journal_complete(const ArenaSource& source, Position last) {
   const auto book = Book::attach(source.request.name, source.request.directory);
   if (!book) return book.error().code == Code::book_missing ? Result<void>() : book.error();

@@ -144,7 +144,7 @@ Result<void> run_select(Call& call) {
     return redis_error("ERR SELECT after WATCH is not supported: send UNWATCH first");
   if (parse_within("database", call.words[1], 0, kDatabaseCount - 1, call.client.database))
     return answered(call.reply.ok());
-  // Clients go on after the error, and would then release the locks of another database.
+  // Clients ignore the error, and would then release the locks of another database.
   call.client.is_dismissed = true;
   return redis_error("ERR DB index is out of range: casbook has the databases 0 to 15");
 }

@@ -62,7 +62,7 @@ class GrantMemory {
   Generation newer_, older_;
 };
 
-// What other clients are told when a step has committed.
+// The notifications that other clients get when a step has committed.
 struct StepNews {
   std::set<std::string> leases;                               // whose first waiter is called
   std::vector<std::pair<std::string, std::string>> messages;  // with their channels

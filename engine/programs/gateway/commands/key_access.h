@@ -1,6 +1,6 @@
 // What the commands on keys have in common. All of it runs within a step.
 //
-// A command checks all its keys before it writes one: a script may catch its error and go on.
+// A command checks all its keys before it writes one: a script may catch its error and continue.
 #pragma once
 
 #include "gateway/commands/commands.h"

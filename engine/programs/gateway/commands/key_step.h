@@ -1,6 +1,6 @@
 // A step on leases, as a step on the keys of one database (key_form.h).
 //
-// A key's token and deadline are those of its own lease. Its parts and its count are written in the
+// A key's token and deadline belong to its own lease. Its parts and its count are written in the
 // same commit, and last a little longer, so that they are there for as long as it is.
 #pragma once
 

@@ -31,7 +31,7 @@ struct ScannedPayments {
 // Both stop after a bounded number of records, and never within a linked list. The first also stops
 // where the ring lacks a record.
 Result<ScannedPayments> scan_ring(const PaymentScan& scan);
-// Errors: past_missing, and those of the disk.
+// Errors: past_missing, and disk errors.
 Result<ScannedPayments> scan_history(const PaymentScan& scan);
 
 }  // namespace casbook::gateway

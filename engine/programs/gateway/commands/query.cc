@@ -41,7 +41,7 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
         std::string(query.since_keyword) +
         ": expected a position of the group that owns the account, together with GROUP " +
         std::to_string(slots_of(call.service)->head().group));
-  // That position says nothing here; the leader has all that was answered.
+  // That position is of another group. The leader has every acknowledged commit.
   return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
 }
 

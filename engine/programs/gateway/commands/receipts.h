@@ -24,7 +24,7 @@ class ReceiptBalances {
 // Null unless the request has the option BALANCES.
 using WantedBalances = std::shared_ptr<const ReceiptBalances>;
 
-// `group` is that of its position in a sharded deployment, and otherwise 0.
+// `group` is the group of its position in a sharded deployment, and otherwise 0.
 void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group,
                    const WantedBalances& balances);
 

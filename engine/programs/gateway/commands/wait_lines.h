@@ -1,6 +1,6 @@
 // The requests of this gateway that wait for a lease, in the order of their arrival.
 //
-// A line decides only who tries next. Who holds a lease is decided by the book, so nothing is lost
+// A line decides only who tries next. The book decides the holder of a lease, so nothing is lost
 // with the gateway.
 #pragma once
 

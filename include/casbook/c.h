@@ -91,6 +91,7 @@ typedef struct {
   char id[48], related[48], reference[144];
   uint64_t incarnation;                  // 0: it was not durable yet
   char whole_id[136], whole_related[136];  // over 40 bytes, `id` and `related` have only a digest
+  char user[72];                           // the gateway's user who made it, or empty
 } casbook_payment_info;
 typedef struct {  // 0: no bound, the first page, 100 payments, 5000 ms
   uint32_t size, newest_first, limit, timeout_ms;

@@ -50,6 +50,8 @@ struct AcquireOptions {
   uint32_t permits = 1;
   // Says who holds it (host, process, job). Any bytes; a re-entry keeps the first.
   std::string value{};
+  // A number that is stored with the grant. The gateway counts the locks of a user by it.
+  uint32_t user_tag = 0;
 };
 
 struct Grant {

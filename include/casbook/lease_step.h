@@ -25,6 +25,7 @@ struct LeaseView {
   Lease lease;                           // {} after a grant in this step: it has no token yet
   // Differs after each commit to this name, and after some to others. An expiry is no commit.
   Position version;
+  uint32_t user_tag = 0;  // as AcquireOptions::user_tag
 };
 
 // Writes stay in the step, where later reads see them, and time stands still. The first error of
@@ -43,9 +44,15 @@ class LeaseStep {
   virtual void set_deadline(std::string_view name, std::chrono::milliseconds ttl) = 0;
   // Frees it, whatever its count. A free one is no error. lease_held: it is shared.
   virtual void release(std::string_view name) = 0;
+  // Sets the AcquireOptions::user_tag of the grants that follow.
+  void set_user_tag(uint32_t tag) { user_tag_ = tag; }
+  uint32_t user_tag() const { return user_tag_; }
 
  protected:
   ~LeaseStep() = default;
+
+ private:
+  uint32_t user_tag_ = 0;
 };
 
 }  // namespace casbook

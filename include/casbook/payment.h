@@ -24,6 +24,7 @@ struct Posting {
 constexpr uint32_t kPaymentPostingsMax = 8;
 constexpr uint32_t kPaymentGuardsMax = 4;
 constexpr uint32_t kReferenceBytesMax = 140;
+constexpr uint32_t kUserNameBytesMax = 64;
 constexpr uint32_t kLinkedPostingsMax = 64;  // of all payments of a list together
 
 // 2 to 8 postings that balance to zero in each ledger; several ledgers may be mixed. The id is the
@@ -47,7 +48,13 @@ class Payment {
   Payment& user_data(uint64_t low, uint64_t high = 0) { user_data_ = {low, high}; return *this; }
   // A remittance line: up to 140 bytes, none of them zero, kept byte for byte.
   Payment& reference(std::string_view text) {
-    reference_size_ = static_cast<uint32_t>(text.copy(reference_, sizeof reference_));
+    reference_size_ = static_cast<uint16_t>(text.copy(reference_, sizeof reference_));
+    return *this;
+  }
+  // Records who makes the payment, in up to 64 visible ASCII characters. It is not content, so a
+  // retry by another user gets the first answer. A book that release 0.2 may still read omits it.
+  Payment& user(std::string_view name) {
+    user_size_ = static_cast<uint16_t>(name.copy(user_, sizeof user_));
     return *this;
   }
   // The payment commits only if the lease still has this token at that very instant: a stale
@@ -66,11 +73,13 @@ class Payment {
   const std::array<Lease, kPaymentGuardsMax>& guards() const { return guards_; }
   uint32_t guard_count() const { return guard_count_; }
   std::string_view reference() const { return {reference_, reference_size_}; }
+  std::string_view user() const { return {user_, user_size_}; }
 
  private:
   // What every payment has comes first: a payment of two accounts is read from few cache lines.
   PaymentId id_;
-  uint32_t posting_count_ = 0, guard_count_ = 0, code_ = 0, reference_size_ = 0;
+  uint32_t posting_count_ = 0, guard_count_ = 0, code_ = 0;
+  uint16_t reference_size_ = 0, user_size_ = 0;
   std::array<uint64_t, 2> user_data_{};
   std::array<Posting, kPaymentPostingsMax> postings_{};
   std::array<Lease, kPaymentGuardsMax> guards_{};
@@ -78,6 +87,10 @@ class Payment {
   union {  // a payment without a reference does not fill it
     char no_reference_ = 0;
     char reference_[kReferenceBytesMax + 1];  // one too many is refused by pay()
+  };
+  union {
+    char no_user_ = 0;
+    char user_[kUserNameBytesMax + 1];
   };
   // NOLINTEND(readability-identifier-naming)
 };
@@ -118,8 +131,11 @@ struct PaymentInfo {
   // The incarnation that made the payment (Book::incarnations()), or 0 if the payment was not
   // durable yet. Store it with the other fields if you keep this answer for a later refund.
   uint64_t incarnation = 0;
+  std::array<char, kUserNameBytesMax + 1> user_bytes{};  // a zero ends them
 
   std::string_view reference() const { return reference_bytes.data(); }
+  // Returns the name from Payment::user(), which is empty if none was recorded.
+  std::string_view user() const { return user_bytes.data(); }
 };
 
 }  // namespace casbook

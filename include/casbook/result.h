@@ -60,6 +60,7 @@ namespace casbook {
                "the request cannot be accepted yet. Usually the daemon or another log "            \
                "subscriber is too far behind, which casbook status shows")                         \
   CASBOOK_CODE(book_full, 102, false, "the book has reached one of its limits")                    \
+  CASBOOK_CODE(quota_exceeded, 103, false, "the gateway's user has reached one of its quotas")     \
   CASBOOK_CODE(lease_held, 120, false, "the lease is held by another owner")                       \
   CASBOOK_CODE(lease_expired, 121, false, "the lease has expired")                                 \
   CASBOOK_CODE(wait_timeout, 122, false, "the wait timed out")                                     \

@@ -118,8 +118,8 @@ class CASBOOK_EXPORT Session {
   // 0.
   Result<Receipt> refund(const Refund& refund, const Payment& payment, Until until = {});
   // Makes all of a hold available again; no error where it was voided before, or has expired.
-  // Errors: hold_missing; hold_ended: it was captured.
-  Result<HoldInfo> void_hold(const PaymentId& hold, Until until = {});
+  // `user` is recorded as by Payment::user(). Errors: hold_missing; hold_ended: it was captured.
+  Result<HoldInfo> void_hold(const PaymentId& hold, Until until = {}, std::string_view user = {});
   // Ends all holds that are due, and returns how many. A payer who needs their money does it too.
   Result<uint64_t> expire_holds();
   // Frees the room of what was refunded of payments before that position. From then on their

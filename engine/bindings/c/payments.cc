@@ -106,6 +106,7 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
   put_id(ours.id, ours.whole_id, info.id.value);
   put_id(ours.related, ours.whole_related, info.related.value);
   put_text(ours.reference, info.reference());
+  put_text(ours.user, info.user());
   return ours;
 }
 

@@ -74,12 +74,14 @@ Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Un
   return refusal;
 }
 
-Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until) {
-  const auto work = [&](Impl::Place& at) { return at.payer.holds().void_hold(hold); };
+Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until, std::string_view user) {
+  const auto work = [&](Impl::Place& at) { return at.payer.holds().void_hold(hold, user); };
   const auto void_here = [&] {
     return impl_->at_level(until, &HoldInfo::ended, [&] { return impl_->commit(work); });
   };
-  return impl_->here_or_forwarded(until.timeout, void_here, [&] { return api::VoidCall{hold}; });
+  return impl_->here_or_forwarded(until.timeout, void_here, [&] {
+    return api::VoidCall{hold, std::string(user)};
+  });
 }
 
 Result<uint64_t> Session::expire_holds() {

@@ -7,6 +7,7 @@
 #include <casbook/payment.h>
 
 #include "book/layout.h"
+#include "book/user_names.h"
 
 namespace casbook::book {
 
@@ -40,10 +41,11 @@ inline bool is_frozen_for(const Payment& payment, uint32_t account, uint64_t tra
   });
 }
 
-// Returns what is wrong with id, guards or reference, or null.
+// Returns what is wrong with id, guards, user or reference, or null.
 inline const char* defect_beside_postings(const Payment& payment) {
   if (payment.id().value.kind() == ExternalId::Kind::none) return "the payment ID is missing";
   if (payment.guard_count() > kGuardsMax) return "guards: expected at most 4";
+  if (const char* defect = defect_of_user(payment.user())) return defect;
   const std::string_view reference = payment.reference();
   if (reference.size() > kReferenceBytesMax) return "reference: expected at most 140 bytes";
   return reference.find('\0') != reference.npos ? "reference: expected text without a zero byte"

@@ -249,6 +249,10 @@ uint32_t notes_of(const PaymentImage& payment, uint64_t* notes) {
     end = std::copy_n(extension->reference, count_reference_words(extension->shape.reference_bytes),
                       end);
   }
+  if (extension) {
+    notes[0] |= extension->shape.user_words << kNoteUserShift;
+    end = std::copy_n(extension->user, extension->shape.user_words, end);
+  }
   return static_cast<uint32_t>(end - notes);
 }
 

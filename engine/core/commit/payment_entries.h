@@ -118,5 +118,7 @@ uint32_t notes_of(const PaymentImage& payment, uint64_t* notes);
 
 // The first word of those notes.
 constexpr uint64_t kNoteHasReference = 1 << 23;
+constexpr uint32_t kNoteUserShift = 4;
+constexpr uint32_t count_noted_user_words(uint64_t head) { return head >> kNoteUserShift & 15; }
 
 }  // namespace casbook::commit

@@ -11,7 +11,8 @@ constexpr ExtensionShape kLargestShape{.postings = kPostingsMax,
                                        .sides = 1,
                                        .id_text_bytes = kPaymentIdBytesMax,
                                        .reference_bytes = kReferenceBytesMax,
-                                       .has_id_rest = true};
+                                       .has_id_rest = true,
+                                       .user_words = kUserWordsMax};
 constexpr uint32_t kExtensionSlotsMax = kLargestShape.slots();
 static_assert(kExtensionSlotsMax == 4 && kLargestShape.is_valid());
 static_assert(ExtensionShape::unpack(kLargestShape.pack()).words() == kLargestShape.words());
@@ -37,6 +38,7 @@ void visit_extension_words(Extension& extension, Each each) {
   for (auto& word : std::span(extension.id_text, shape.id_text_words())) each(word);
   for (auto& word : std::span(extension.reference, count_reference_words(shape.reference_bytes)))
     each(word);
+  for (auto& word : std::span(extension.user, shape.user_words)) each(word);
 }
 
 uint64_t link_of(uint64_t slot_status, uint64_t reference) { return slot_status ^ reference; }

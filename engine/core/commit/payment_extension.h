@@ -1,5 +1,6 @@
 // What a payment on the short path has beyond the 22 words of its record: postings after the first
-// debit and the first credit, the second entry of a long ID, the ID's text, and a reference.
+// debit and the first credit, the second entry of a long ID, the ID's text, a reference, and the
+// name of its user.
 //
 // The extension is stored in the one to four record slots before its record, in the same block:
 //
@@ -29,6 +30,11 @@ constexpr uint32_t count_id_words(uint32_t bytes) {
 constexpr uint32_t count_reference_words(size_t bytes) {
   return bytes == 0 ? 0 : static_cast<uint32_t>(bytes / 8 + 1);
 }
+// The same for the name of a user, which is filled up with zeros to whole pairs of words.
+constexpr uint32_t count_user_words(size_t bytes) {
+  return static_cast<uint32_t>((bytes + 15) / 16 * 2);
+}
+constexpr uint32_t kUserWordsMax = count_user_words(kUserNameBytesMax);
 constexpr uint32_t kIdTextWordsMax = count_id_words(kPaymentIdBytesMax);
 constexpr uint32_t kReferenceWordsMax = count_reference_words(kReferenceBytesMax);
 constexpr uint32_t kIdRestWords = 3;
@@ -47,23 +53,26 @@ struct ExtensionShape {
   uint32_t id_text_bytes = 0;    // 0 if the ID's entries have it as it was sent
   uint32_t reference_bytes = 0;  // 0 without a reference
   bool has_id_rest = false;
+  uint32_t user_words = 0;  // an even number
 
   static constexpr ExtensionShape unpack(uint32_t bits) {
     return {.postings = bits & 15,
             .sides = bits >> 4 & 255,
             .id_text_bytes = bits >> 12 & 255,
             .reference_bytes = bits >> 20 & 255,
-            .has_id_rest = (bits >> 28 & 1) != 0};
+            .has_id_rest = (bits >> 28 & 1) != 0,
+            .user_words = (bits >> 29) * 2};
   }
   constexpr uint32_t pack() const {
     return postings | sides << 4 | id_text_bytes << 12 | reference_bytes << 20 |
-           uint32_t{has_id_rest} << 28;
+           uint32_t{has_id_rest} << 28 | user_words / 2 << 29;
   }
   // The other methods require this.
   constexpr bool is_valid() const {
     return postings >= kPostingsMin && postings <= kPostingsMax && sides != 0 &&
            sides < (1u << postings) - 1 && id_text_bytes <= kPaymentIdBytesMax &&
-           reference_bytes <= kReferenceBytesMax;
+           reference_bytes <= kReferenceBytesMax && user_words <= kUserWordsMax &&
+           user_words % 2 == 0;
   }
   constexpr bool is_credit(uint32_t posting) const { return sides >> posting & 1; }
   constexpr uint32_t id_text_words() const {
@@ -71,7 +80,7 @@ struct ExtensionShape {
   }
   constexpr uint32_t words() const {
     return 2 + 4 * (postings - 2) + (has_id_rest ? kIdRestWords + kPaidEntryWords : 0) +
-           id_text_words() + count_reference_words(reference_bytes);
+           id_text_words() + count_reference_words(reference_bytes) + user_words;
   }
   constexpr uint32_t slots() const { return (words() + kPaymentWords - 1) / kPaymentWords; }
 };
@@ -83,8 +92,9 @@ struct PaymentExtension {
   PaidPosting further[kPostingsMax - 2];  // in the order in which they were sent
   uint64_t id_rest[kIdRestWords];         // words 2 to 4 of the ID
   uint64_t former_rest[kPaidEntryWords];  // what the ID's second entry held
-  uint64_t id_text[kIdTextWordsMax];      // both are filled up with zeros
+  uint64_t id_text[kIdTextWordsMax];      // all three are filled up with zeros
   uint64_t reference[kReferenceWordsMax];
+  uint64_t user[kUserWordsMax];
 };
 
 // A private copy of a whole payment. The extension is filled only if count_extension_slots() > 0.

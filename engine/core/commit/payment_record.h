@@ -7,8 +7,8 @@
 //
 // It means the same as a write set: entries_of() names the cells, what each word held and what it
 // gets. So a helper runs it, an observer looks through its locks, and the log shows it like any
-// other commit; only its owner takes a shorter way (payment_run.h). Further postings, a longer ID
-// and a reference are in the record's extension (payment_extension.h).
+// other commit; only its owner takes a shorter way (payment_run.h). Further postings, a longer ID,
+// a reference and a user are in the record's extension (payment_extension.h).
 //
 // Records lie in blocks that a session owns (../log/block_space.h), each at its line for ever:
 // whatever is written to a line later, its status tells by the use whose it is. A record is used

@@ -25,7 +25,7 @@ enum Word : uint32_t {
   kOwnerId = 2,      // chosen by the caller
   kShares = 2,       // in its place under kSharedBit: Shares
   kIncarnation = 3,  // of the arena or the file in which the holder is known
-  kCount = 4,        // re-entries, 1 for a first grant
+  kCount = 4,        // re-entries, 1 for a first grant | AcquireOptions::user_tag << 32
   kTtl = 5,          // ns that the holder had when it was last told: its again after a recovery
   kAcquireOperation = 6,
   kGraceEnd = 6,          // in its place under kRevokingBit: no deadline is later

@@ -80,7 +80,7 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
   const AcquireOptions& options = request.options;
   const bool is_same_kind = (slot.seat() == 0) == (options.permits == 1);
   if (is_same_kind && owners_.is_repeat(slot, options)) {
-    auto grant = grant_of(slot.lease(), slot.deadline(), slot[kCount], {slot.version()});
+    auto grant = grant_of(slot.lease(), slot.deadline(), slot.count(), {slot.version()});
     if (!grant) return kConflict;  // it has expired meanwhile: a new grant
     grant->replayed = true;
     return grant;
@@ -90,12 +90,12 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
     return refuse_held(request.key, slot, slot.deadline());
   if (!is_same_kind) return Code::lease_deadlock;
   const int64_t deadline = std::max(slot.deadline(), deadline_after(at.now_ns, options.ttl));
-  const uint64_t count = slot[kCount] + 1;
+  const uint64_t count = slot.count() + 1;
   if (count > kLeaseCountMax)
     return base::error_of(Code::book_full,
                           "the owner has re-entered this lease too many times: release it first");
   slot.put_deadline(deadline, at.now_ns);
-  slot.put(kCount, count);
+  slot.put_count(count, slot.user_tag());
   slot.put(kAcquireOperation, options.operation_id);
   return with_write_set([&](WriteSet& set) -> Result<Grant> {
     slot.add_to(set);
@@ -115,7 +115,7 @@ int64_t Leases::plan_grant(const Moment& at, Slot& slot, std::string_view name,
   slot.put_deadline(deadline, at.now_ns);
   slot.put(kOwnerId, options.owner_id);
   slot.put(kIncarnation, owners_.incarnation());
-  slot.put(kCount, 1);
+  slot.put_count(1, options.user_tag);
   slot.put(kAcquireOperation, options.operation_id);
   if (!options.value.empty()) slot.put_text(name, options.value);
   if (store_.has_later_room())
@@ -205,7 +205,7 @@ Result<Grant> Leases::renew(log::LogWriter& writer, const Lease& lease,
     if (!position) return position.error().code;
     base::fault_point(FaultPoint::lease_after_renew);
     if (deadline < slot.deadline()) lines_.call_first(table_.key_of(slot.name()).hash);
-    return grant_of(lease, deadline, slot[kCount], *position);
+    return grant_of(lease, deadline, slot.count(), *position);
   });
 }
 
@@ -226,14 +226,14 @@ Result<Released> Leases::release(log::LogWriter& writer, const Lease& lease, uin
     return Released{static_cast<uint32_t>(slot[kReleasedCount]), false, true, {slot.version()}};
   if (!held) return held.error().code;
   at.now_ns = clock_.read_for(slot.deadline(), date_ms);
-  const uint32_t count = static_cast<uint32_t>(slot[kCount]) - 1;
+  const uint32_t count = slot.count() - 1;
   if (operation_id != 0) {
     slot.put(kReleaseOperation, operation_id);
     slot.put(kReleasedToken, lease.token.value);
     slot.put(kReleasedCount, count);
   }
   const auto leave_once = [&] {
-    slot.put(kCount, count);
+    slot.put_count(count, slot.user_tag());
     WriteSet set;
     slot.add_to(set);
     return commit(at, set, Kind::lease_release);

@@ -36,7 +36,7 @@ LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> wa
   info.position = {slot.version()};
   info.owner_id = slot[kOwnerId];
   info.detached = slot[kHolder] == kDetached;
-  info.count = static_cast<uint32_t>(slot[kCount]);
+  info.count = slot.count();
   info.revoking = slot.is_revoking();
   info.remaining = time_until(deadline_here(slot, now), now);
   info.since_ms = static_cast<int64_t>(slot[kTraits] & kDateMask);

@@ -98,7 +98,7 @@ Result<Grant> Leases::downgrade(log::LogWriter& writer, const Lease& lease, uint
     Slot own;
     if (auto held = read_held(at, lease, own); !held) return held.error();
     if (own.deadline() <= at.now_ns) return Code::lease_expired;
-    if (own.seat() != 0 || own[kCount] != 1 || own.is_revoking())
+    if (own.seat() != 0 || own.count() != 1 || own.is_revoking())
       return Error{.code = Code::bad_argument,
                    .detail =
                        "a lease can be downgraded only if it is exclusive, not re-entered and not "

@@ -35,6 +35,8 @@ class Slot {
     return is_revoking() ? static_cast<int64_t>(words_[kGraceEnd]) : kNever;
   }
   Shares shares() const { return std::bit_cast<Shares>(is_shared() ? words_[kShares] : 0); }
+  uint32_t count() const { return static_cast<uint32_t>(words_[kCount]); }
+  uint32_t user_tag() const { return static_cast<uint32_t>(words_[kCount] >> 32); }
   uint32_t seat() const { return static_cast<uint32_t>(words_[kKey] >> 8); }
   std::string_view name() const {
     return {reinterpret_cast<const char*>(words_ + kText),
@@ -60,6 +62,7 @@ class Slot {
     rewrite(kDeadline, static_cast<uint64_t>(deadline_ns));
     put(kTtl, static_cast<uint64_t>(time_until(deadline_ns, now_ns).count()));
   }
+  void put_count(uint64_t count, uint64_t user_tag) { put(kCount, count | user_tag << 32); }
   void put_text(std::string_view name, std::string_view value);
   void put_shares(Shares shares);
 

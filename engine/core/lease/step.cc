@@ -71,13 +71,17 @@ Result<LeaseView> Step::read(std::string_view text) {
   }
   view.remaining = time_until(name->deadline_ns, at_.now_ns);
   view.value = is_new ? name->granted->value : name->slot.value();
+  view.user_tag = is_new ? name->granted->user_tag : name->slot.user_tag();
   if (!is_new) view.lease = name->slot.lease();
   return view;
 }
 
 void Step::grant(std::string_view text, std::string_view value, std::chrono::milliseconds ttl) {
-  AcquireOptions options{
-      .ttl = ttl, .detached = true, .operation_id = operation_id_, .value = std::string(value)};
+  AcquireOptions options{.ttl = ttl,
+                         .detached = true,
+                         .operation_id = operation_id_,
+                         .value = std::string(value),
+                         .user_tag = user_tag()};
   accept(check_request(leases_.store_, text, options));
   Name* const name = open_exclusive(text);
   if (!name) return;
@@ -209,7 +213,7 @@ Result<std::vector<Grant>> Step::acquire_all(std::span<const std::string_view> t
   if (!position) return position.error();
   std::vector<Grant> grants;
   for (const Name& name : names()) {
-    auto grant = is_repeat ? grant_of(name.slot.lease(), name.deadline_ns, name.slot[kCount],
+    auto grant = is_repeat ? grant_of(name.slot.lease(), name.deadline_ns, name.slot.count(),
                                       {name.slot.version()})
                            : grant_of({name.place, *position}, name.deadline_ns, 1, *position);
     if (!grant) return grant.error();

@@ -119,7 +119,7 @@ std::string look_at_words(const commit::Store& store, const Slot& slot) {
       holder.value != kDetached && slot[kIncarnation] == store.mapping().header().incarnation;
   if (is_attached && holder.index() >= store.mapping().geometry().attachments)
     return "held by attachment " + std::to_string(holder.index()) + ", which does not exist";
-  if (slot[kCount] == 0 || slot.name().empty()) return "held, without a count or a name";
+  if (slot.count() == 0 || slot.name().empty()) return "held, without a count or a name";
   if (slot.name().size() + slot.value_bytes() > kLeaseTextBytesMax)
     return "invalid value length of " + std::to_string(slot.value_bytes()) + " bytes";
   return slot.is_shared() ? "held both shared and exclusively" : "";

@@ -181,9 +181,9 @@ uint64_t log_end(const commit::Store& store) {
 }
 
 Result<Position> position_of(const commit::Store& store, uint64_t lsn) {
-  Record record;
-  const Fetch result = fetch(store, lsn, record);
-  if (result == Fetch::got) return record.position;
+  EncodedRecord record;
+  const Fetch result = fetch_encoded(store, lsn, record);
+  if (result == Fetch::got) return record.position();
   if (result == Fetch::damaged) return Code::damaged;
   const Position durable = durable_position(store);
   if (durable.lsn() == lsn) return durable;

@@ -47,12 +47,15 @@ class PaymentGuess {
     shape_.postings = notes_[0] >> 16 & 15;
     const size_t id_words = commit::count_id_words(id_bytes_);
     const size_t content_words = 2 + size_t{2} * shape_.postings;
+    shape_.user_words = commit::count_noted_user_words(notes_[0]);
+    const size_t fixed_words = 1 + id_words + content_words + shape_.user_words;
     if (id_bytes_ > kPaymentIdBytesMax || shape_.postings > kPostingsMax ||
-        notes_.size() < 1 + id_words + content_words)
+        shape_.user_words > commit::kUserWordsMax || notes_.size() < fixed_words)
       return false;
     id_ = notes_.subspan(1, id_words);
     content_ = notes_.subspan(1 + id_words, content_words);
-    reference_ = notes_.subspan(1 + id_words + content_words);
+    reference_ = notes_.subspan(1 + id_words + content_words, notes_.size() - fixed_words);
+    std::ranges::copy(notes_.last(shape_.user_words), extension_.user);
     return true;
   }
 
@@ -138,7 +141,7 @@ class PaymentGuess {
 
   bool needs_extension() const {
     return shape_.postings > 2 || shape_.has_id_rest || shape_.id_text_bytes != 0 ||
-           shape_.reference_bytes != 0;
+           shape_.reference_bytes != 0 || shape_.user_words != 0;
   }
 
   const commit::PaidCells& paid_;

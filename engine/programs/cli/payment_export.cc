@@ -25,7 +25,8 @@ PaymentExport::PaymentExport(Names names, Rows rows)
               {"postings"},
               {"user_data"},
               {"position"},
-              {"booked_at"}},
+              {"booked_at"},
+              {"user"}},
              false, true) {}
 
 Json PaymentExport::describe(const PaymentInfo& payment) const {
@@ -35,7 +36,8 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
               {"reference", payment.reference()},
               {"payment_kind", payment_kind_name(payment.kind)},
               {"position", position},
-              {"booked_at", format_time(payment.time_ms)}};
+              {"booked_at", format_time(payment.time_ms)},
+              {"user", payment.user()}};
   if (const auto time = format_order_time(payment.user_data))
     row["time"] = *time;
   else

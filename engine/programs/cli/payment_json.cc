@@ -38,6 +38,7 @@ void add_particulars(const PaymentInfo& payment, Json& object) {
   if (payment.related != PaymentId{}) object["related"] = payment.related.value.text();
   if (payment.linked) object["linked"] = true;
   if (!payment.reference().empty()) object["reference"] = payment.reference();
+  if (!payment.user().empty()) object["user"] = payment.user();
 }
 
 Json others_json(const PaymentInfo& payment, Account account, Names& names) {

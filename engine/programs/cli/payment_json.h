@@ -14,7 +14,7 @@ inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
   return {payment.postings.data(), payment.posting_count};
 }
 
-// Adds kind, related, linked and reference, each where the payment has one.
+// Adds kind, related, linked, reference and user, each where the payment has one.
 void add_particulars(const PaymentInfo& payment, Json& object);
 // Returns the ids of its other accounts.
 Json others_json(const PaymentInfo& payment, Account account, Names& names);

@@ -41,6 +41,7 @@ std::string record_text(const LogRecord& record, Names& names) {
       text += std::string("  ") + payment_kind_name(payment.kind) + " of " +
               payment.related.value.text();
     if (!payment.reference().empty()) text.append("  \"").append(payment.reference()) += '"';
+    if (!payment.user().empty()) text.append("  by ").append(payment.user());
   }
   for (const Lease& guard : record.guards) text += "  token " + std::to_string(guard.token.value);
   if (record.account != Account{}) text += "  " + names.of(record.account).id;

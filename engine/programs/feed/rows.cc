@@ -60,6 +60,8 @@ Json account_row(const AccountInfo& account) {
           {"position", cell_of(account.position)}};
 }
 
+Json cell_of_user(std::string_view user) { return user.empty() ? Json() : Json(as_utf8(user)); }
+
 Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
   const bool is_open = hold.state == HoldState::open;
   return {{"canonical_id", canonical_cell_of(hold.id)},
@@ -122,6 +124,7 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
        {"code", payment.code},
        {"user_data", cell_of(payment.user_data)},
        {"reference", payment.reference().empty() ? Json() : Json(as_utf8(payment.reference()))},
+       {"made_by", cell_of_user(payment.user())},
        {"postings", std::move(postings)}});
 }
 
@@ -130,7 +133,7 @@ void RowMaker::add_hold_step(const PaymentInfo& step, const log::Record& record)
   if (step.kind == PaymentKind::hold) {
     hold.amount = step.postings[0].amount, hold.code = step.code;
     hold.placed = step.position, hold.placed_ms = step.time_ms;
-    return add_hold(hold);
+    return add_hold(hold, step.user());
   }
   hold.ended = step.position, hold.ended_ms = step.time_ms;
   hold.state = step.kind == PaymentKind::hold_void ? HoldState::voided : HoldState::expired;
@@ -143,7 +146,9 @@ void RowMaker::add_hold_step(const PaymentInfo& step, const log::Record& record)
     hold.id = step.related, hold.state = HoldState::captured;
     hold.captured = static_cast<Amount>(-book::net_of(book::postings_of(step), hold.account.index));
   }
-  add(RowKind::hold_end, hold_state_row(hold, describe(hold.account.index)));
+  Json row = hold_state_row(hold, describe(hold.account.index));
+  row["ended_by"] = cell_of_user(step.user());
+  add(RowKind::hold_end, std::move(row));
 }
 
 void RowMaker::add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot) {
@@ -158,14 +163,15 @@ void RowMaker::add_account(const AccountBalance& balance, Position snapshot) {
   changed_.insert(balance.account.index);
 }
 
-void RowMaker::add_hold(const HoldInfo& hold) {
+void RowMaker::add_hold(const HoldInfo& hold, std::string_view user) {
   show(std::max(hold.placed, hold.ended));
   const AccountInfo account = describe(hold.account.index);
   Json row{{"position", cell_of(hold.placed)},
            {"id", cell_of(hold.id.value)},
            {"amount", cell_of(hold.amount, account)},
            {"code", hold.code},
-           {"placed_at", cli::format_time(hold.placed_ms)}};
+           {"placed_at", cli::format_time(hold.placed_ms)},
+           {"made_by", cell_of_user(user)}};
   row.update(hold_state_row(hold, account));
   add(RowKind::hold, std::move(row));
 }

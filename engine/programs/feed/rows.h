@@ -28,7 +28,8 @@ class RowMaker {
   void add_record(const log::Record& record);
   void add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot);
   void add_account(const AccountBalance& balance, Position snapshot);
-  void add_hold(const HoldInfo& hold);
+  // Only the record that placed a hold has its user.
+  void add_hold(const HoldInfo& hold, std::string_view user = {});
   Rows take();
 
  private:

@@ -41,7 +41,10 @@ constexpr std::array kMigrations{
     SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line
     FROM @.postings JOIN @.payments USING (position, item))",
     R"(
-  ALTER TABLE @.feed ADD COLUMN incarnation text)"};
+  ALTER TABLE @.feed ADD COLUMN incarnation text)",
+    R"(
+  ALTER TABLE @.payments ADD COLUMN made_by text;
+  ALTER TABLE @.holds ADD COLUMN made_by text, ADD COLUMN ended_by text)"};
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
@@ -70,10 +73,11 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
                                     R"(
   WITH heads AS (
     INSERT INTO @.payments (
-      position, item, id, canonical_id, kind, related, booked_at, code, user_data, reference)
+      position, item, id, canonical_id, kind, related, booked_at, code, user_data, reference,
+      made_by)
     SELECT * FROM json_to_recordset($1) AS sent (
       position bigint, item int, id text, canonical_id text, kind text, related text,
-      booked_at timestamptz, code bigint, user_data text, reference text))
+      booked_at timestamptz, code bigint, user_data text, reference text, made_by text))
   INSERT INTO @.postings (position, item, line, account, ledger, amount)
   SELECT position, item, line, account, ledger, amount
   FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),
@@ -81,20 +85,21 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
                                     R"(
   INSERT INTO @.holds AS kept (
     position, id, canonical_id, account, amount, code, placed_at, state, captured, ended_position,
-    ended_at)
+    ended_at, made_by)
   SELECT * FROM json_to_recordset($1) AS sent (
     position bigint, id text, canonical_id text, account text, amount numeric, code bigint,
     placed_at timestamptz, state text, captured numeric, ended_position bigint,
-    ended_at timestamptz)
+    ended_at timestamptz, made_by text)
   ON CONFLICT (position) DO UPDATE SET state = excluded.state, captured = excluded.captured,
     ended_position = excluded.ended_position, ended_at = excluded.ended_at
   WHERE kept.ended_position IS NULL)",
                                     // An id may name another hold after the window.
                                     R"(
   UPDATE @.holds AS kept SET state = sent.state, captured = sent.captured,
-    ended_position = sent.ended_position, ended_at = sent.ended_at
+    ended_position = sent.ended_position, ended_at = sent.ended_at, ended_by = sent.ended_by
   FROM json_to_recordset($1) AS sent (
-    canonical_id text, state text, captured numeric, ended_position bigint, ended_at timestamptz)
+    canonical_id text, state text, captured numeric, ended_position bigint, ended_at timestamptz,
+    ended_by text)
   WHERE kept.state = 'open' AND kept.position = (
     SELECT max(position) FROM @.holds
     WHERE canonical_id = sent.canonical_id AND position < sent.ended_position))",

@@ -76,7 +76,7 @@ Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_
   const book::PeerIdentity source{request.source, admission};
   const auto is_sound = [](const book::Credit& credit) {
     return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
-           credit.reference.find('\0') == std::string::npos;
+           credit.reference.find('\0') == std::string::npos && !book::defect_of_user(credit.user);
   };
   if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
     return base::bad_argument("malformed list of credits from another group");

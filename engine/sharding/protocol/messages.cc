@@ -44,16 +44,16 @@ namespace book {
 
 CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
 CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
-CASBOOK_FIELDS(Credit, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount, of.code,
-               of.user_data, of.reference)
+CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
+                     of.code, of.user_data, of.reference, of.user)
 CASBOOK_FIELDS(Decision, of.code, of.group)
 CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
-CASBOOK_FIELDS(MovedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
-               of.placed_ms, of.ended_ms, of.code, of.content)
+CASBOOK_GROWN_FIELDS(MovedHold, 10, of.id, of.account, of.state, of.amount, of.captured,
+                     of.remaining_ms, of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag)
 CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
-CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms)
+CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)
 CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
 CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
 

@@ -49,7 +49,7 @@ Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order) {
   hold.debit({payer ? payer->index : Account{}.index, payment.postings()[debit].account.ledger},
              payment.postings()[debit].amount);
   hold.code(payment.code()).user_data(payment.user_data()[0], payment.user_data()[1]);
-  hold.reference(payment.reference());
+  hold.reference(payment.reference()).user(payment.user());
   book::Guard guards[kGuardsMax];
   for (const Lease& lease : std::span(payment.guards()).first(payment.guard_count())) {
     guards[hold.guard_count()] = {session.leases().table().unit_of(lease), lease::kHolder,

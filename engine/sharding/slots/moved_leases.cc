@@ -54,8 +54,8 @@ std::vector<book::MovedLease> load_leases(PinnedSession& session, const book::Sl
     const auto left = view->remaining == kNoEndRemaining
                           ? kNoEnd
                           : std::chrono::ceil<std::chrono::milliseconds>(view->remaining);
-    leases.push_back(
-        {name, view->value, std::max<int64_t>(left.count(), 1), read_grace_ms(session, name)});
+    leases.push_back({name, view->value, std::max<int64_t>(left.count(), 1),
+                      read_grace_ms(session, name), view->user_tag});
   }
   return leases;
 }
@@ -69,6 +69,7 @@ Result<void> write_leases(PinnedSession& session, const book::Move& move,
             Code::lease_held,
             "the lock " + base::quoted(moved.name) +
                 " cannot move, because a process in the target group holds a lease of that name");
+      step.set_user_tag(moved.user_tag);
       step.grant(moved.name, moved.value, std::chrono::milliseconds(moved.remaining_ms));
       return {};
     };

@@ -119,7 +119,8 @@ MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
           .placed_ms = hold.placed_ms,
           .ended_ms = hold.ended_ms,
           .code = hold.code,
-          .content = cell.image.value[kHoldContent]};
+          .content = cell.image.value[kHoldContent],
+          .user_tag = cell.user_tag()};
 }
 
 bool SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const {

@@ -34,6 +34,7 @@ struct MovedHold {
   int64_t remaining_ms = 0, placed_ms = 0, ended_ms = 0;
   uint32_t code = 0;
   uint64_t content = 0;
+  uint32_t user_tag = 0;
 };
 
 struct MovedId {
@@ -45,6 +46,7 @@ struct MovedLease {
   std::string name, value;
   int64_t remaining_ms = 0;
   int64_t grace_ms = -1;  // what is left of a revocation's grace time; negative: it is not revoked
+  uint32_t user_tag = 0;
 };
 
 // To be written in this order.

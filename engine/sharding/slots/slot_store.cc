@@ -165,7 +165,7 @@ Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const Hold
   Payment payment({moved.id});
   payment.debit(account, moved.amount).code(moved.code);
   const std::chrono::milliseconds ttl(std::max<int64_t>(moved.remaining_ms, -1));
-  holds_.add_open(set_, cell, {payment, ttl, moved.content, moved.placed_ms});
+  holds_.add_open(set_, cell, {payment, ttl, moved.content, moved.placed_ms, 0, moved.user_tag});
   describe_payment(set_, payment, PaymentKind::hold);
   set_.note(static_cast<uint64_t>(std::max<int64_t>(ttl.count(), 1)));
   return Planned::last;

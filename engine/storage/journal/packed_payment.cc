@@ -17,6 +17,7 @@ constexpr uint8_t kHasRare = 4;
 constexpr uint8_t kIsCreditFirst = 8;
 constexpr uint8_t kHasExtension = 16;
 constexpr uint8_t kAllPaymentFlags = 31;
+constexpr uint8_t kSameUser = 255;
 
 using CommonNumbers = std::array<uint64_t, 14>;
 using EvictedNumbers = std::array<uint64_t, 4>;
@@ -102,6 +103,32 @@ bool take_text(std::span<const std::byte>& bytes, size_t size, std::span<uint64_
 
 }  // namespace
 
+// A user is the number of its bytes without the zeros at its end, and these bytes.
+std::byte* PaymentCoder::encode_user(std::span<const uint64_t> user, std::byte* to) {
+  if (user.empty()) return to;
+  if (std::equal(user.begin(), user.end(), user_)) {
+    *to = std::byte{kSameUser};
+    return to + 1;
+  }
+  std::ranges::copy(user, user_);
+  auto text = std::as_bytes(user);
+  while (!text.empty() && text.back() == std::byte{}) text = text.first(text.size() - 1);
+  *to = static_cast<std::byte>(text.size());
+  return put_text(user.data(), text.size(), to + 1);
+}
+
+bool PaymentCoder::decode_user(std::span<const std::byte>& bytes, std::span<uint64_t> user) {
+  if (user.empty()) return true;
+  if (bytes.empty()) return false;
+  const auto size = static_cast<uint8_t>(bytes[0]);
+  bytes = bytes.subspan(1);
+  if (size != kSameUser &&
+      (size > user.size_bytes() || !take_text(bytes, size, {user_, user.size()})))
+    return false;
+  std::copy_n(user_, user.size(), user.begin());
+  return true;
+}
+
 std::byte* PaymentCoder::encode_extension(const commit::PaymentImage& payment, Position position,
                                           std::byte* to) {
   const commit::PaymentExtension& extension = payment.extension;
@@ -121,7 +148,8 @@ std::byte* PaymentCoder::encode_extension(const commit::PaymentImage& payment, P
     to = put_numbers(rest, to);
   }
   to = put_text(extension.id_text, shape.id_text_bytes, to);
-  return put_text(extension.reference, shape.reference_bytes, to);
+  to = put_text(extension.reference, shape.reference_bytes, to);
+  return encode_user({extension.user, shape.user_words}, to);
 }
 
 bool PaymentCoder::decode_extension(std::span<const std::byte>& bytes, Position position,
@@ -150,7 +178,8 @@ bool PaymentCoder::decode_extension(std::span<const std::byte>& bytes, Position 
   }
   return take_text(bytes, shape.id_text_bytes, {extension.id_text, shape.id_text_words()}) &&
          take_text(bytes, shape.reference_bytes,
-                   {extension.reference, commit::count_reference_words(shape.reference_bytes)});
+                   {extension.reference, commit::count_reference_words(shape.reference_bytes)}) &&
+         decode_user(bytes, {extension.user, shape.user_words});
 }
 
 void PaymentCoder::remember(const commit::PaymentWords& words) {

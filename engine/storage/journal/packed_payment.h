@@ -15,7 +15,8 @@ namespace casbook::journal {
 
 // With 8 bytes to spare, because each number is stored as a whole word.
 constexpr size_t kPackedWordsBytesMax = 1 + 13 + 26 * 8 + 8;
-constexpr size_t kPackedExtensionBytesMax = 17 + 34 * 8 + kPaymentIdBytesMax + kReferenceBytesMax;
+constexpr size_t kPackedExtensionBytesMax =
+    17 + 34 * 8 + kPaymentIdBytesMax + kReferenceBytesMax + 1 + kUserNameBytesMax;
 constexpr size_t packed_bytes_max(const commit::PaymentWords& words) {
   return kPackedWordsBytesMax + (commit::is_extended(words) ? kPackedExtensionBytesMax : 0);
 }
@@ -34,11 +35,14 @@ class PaymentCoder {
                               std::byte* to);
   bool decode_extension(std::span<const std::byte>& bytes, Position position,
                         commit::PaymentImage& payment);
+  std::byte* encode_user(std::span<const uint64_t> user, std::byte* to);
+  bool decode_user(std::span<const std::byte>& bytes, std::span<uint64_t> user);
   void remember(const commit::PaymentWords& words);
 
   uint64_t answer_ = 0;
   uint64_t id_[2] = {};
   uint64_t id_rest_[commit::kIdRestWords] = {};  // of the last payment that had one
+  uint64_t user_[commit::kUserWordsMax] = {};    // likewise
 };
 
 }  // namespace casbook::journal

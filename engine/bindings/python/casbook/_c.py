@@ -80,7 +80,7 @@ class PaymentInfo(Sized):
     _fields_ = _fields((c_uint32, "size refusal kind code"), (c_uint64, "position posting_count"),
                        (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
                        (c_char * 48, "id related"), (c_char * 144, "reference"), (c_uint64, "incarnation"),
-                       (c_char * 136, "whole_id whole_related"))
+                       (c_char * 136, "whole_id whole_related"), (c_char * 72, "user"))
 
 
 class HoldInfo(Sized):

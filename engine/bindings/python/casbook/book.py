@@ -407,6 +407,7 @@ class Book:
                               _c.decoded(info.reference), info.code,
                               info.user_data[1] << 64 | info.user_data[0])
         decoded.incarnation = info.incarnation
+        decoded.user = _c.decoded(info.user)
         return decoded
 
 

@@ -84,16 +84,19 @@ class _PaymentFields(NamedTuple):
 
 
 class PaymentInfo(_PaymentFields):
-    """The result of a payment ID, as a named tuple with one more attribute, `incarnation`.
+    """The result of a payment ID, as a named tuple with the further attributes `incarnation` and `user`.
 
     `refusal` is the error code, or None if the payment was executed. The postings and the fields
     after them are empty once the payment's record has left the record ring.
 
     `incarnation` is the line of history that made the payment, or 0 if it was not durable yet.
     pickle keeps it. If you store the fields yourself, store it too, and assign it afterwards.
+
+    `user` is the gateway's user who made the payment, or an empty string.
     """
 
     incarnation: int = 0
+    user: str = ""
 
 
 class StatementPage(NamedTuple):

@@ -35,6 +35,7 @@ void CallWriter::put(const ExternalId& id) {
 void CallWriter::put(const Payment& payment) {
   (*this)(payment.id(), payment.code(), payment.user_data());
   put_text(payment.reference());
+  put_text(payment.user());
   first_of(payment.postings(), payment.posting_count());
   put(payment.posting_count() > kPaymentPostingsMax);
   first_of(payment.guards(), payment.guard_count());
@@ -88,6 +89,7 @@ void CallReader::get(PaymentList& payments) {
     (*this)(id, code, user_data);
     Payment& payment = payments.owned.emplace_back(id);
     payment.code(code).user_data(user_data[0], user_data[1]).reference(get_text());
+    payment.user(get_text());
     for (uint64_t left = get_number(kPaymentPostingsMax); left > 0; --left) {
       Posting posting;
       get(posting);

@@ -69,6 +69,7 @@ void fields(auto& io, MaybeConst<AccountOptions> auto& of) {
 }
 void fields(auto& io, MaybeConst<AcquireOptions> auto& of) {
   io(of.ttl, of.owner_id, of.detached, of.operation_id, of.wait, of.permits, of.value);
+  io(of.user_tag);
 }
 void fields(auto& io, MaybeConst<Grant> auto& of) {
   io(of.lease, of.remaining, of.count, of.replayed, of.position);
@@ -78,6 +79,7 @@ void fields(auto& io, MaybeConst<Released> auto& of) {
 }
 void fields(auto& io, MaybeConst<LeaseView> auto& of) {
   io(of.held, of.native, of.awaited, of.shares, of.value, of.remaining, of.lease, of.version);
+  io(of.user_tag);
 }
 
 class CallWriter {

@@ -37,7 +37,8 @@ struct CompoundCall {
 struct VoidCall {
   using Answer = HoldInfo;
   PaymentId hold;
-  CASBOOK_CALL_FIELDS(of.hold)
+  std::string user{};
+  CASBOOK_CALL_FIELDS(of.hold, of.user)
 };
 
 struct ExpireHoldsCall {
@@ -160,7 +161,8 @@ struct StepWrite {
   std::string name;
   std::string value{};
   std::chrono::milliseconds ttl{};
-  CASBOOK_CALL_FIELDS(of.kind, of.name, of.value, of.ttl)
+  uint32_t user_tag = 0;
+  CASBOOK_CALL_FIELDS(of.kind, of.name, of.value, of.ttl, of.user_tag)
 };
 
 // Commits the writes if the leases are still as they were read (remote_step.h).

@@ -52,6 +52,7 @@ void RemoteStep::record(const Core& core, const Work& work) {
   request_ = {.operation_id = base::random_word()};
   present_.clear();
   has_guessed_ = false;
+  set_user_tag(0);
   failure_ = {};
   if (accept(work(*this))) return;
   // An error may tell that a lease was seen free, so an expiry that the work wanted to commit
@@ -99,9 +100,10 @@ void RemoteStep::grant(std::string_view name, std::string_view value,
                   .awaited = opened->view.awaited,
                   .value = options.value,
                   .remaining = remaining_of_ttl(ttl),
-                  .version = opened->view.version};
+                  .version = opened->view.version,
+                  .user_tag = user_tag()};
   opened->remaining_max = kNoEndRemaining;
-  request_.writes.push_back({StepWrite::Kind::grant, opened->name, options.value, ttl});
+  request_.writes.push_back({StepWrite::Kind::grant, opened->name, options.value, ttl, user_tag()});
 }
 
 void RemoteStep::set_deadline(std::string_view name, std::chrono::milliseconds ttl) {

@@ -85,7 +85,7 @@ class CallExecution {
     return receipt ? Result(CompoundCall::Answer{*receipt}) : receipt.error();
   }
 
-  auto operator()(const VoidCall& call) { return session_.void_hold(call.hold); }
+  auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
   auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
   auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
   auto operator()(const CloseAccountCall& call) { return session_.close_account(call.account); }
@@ -221,6 +221,7 @@ class CallExecution {
   static void write(lease::Step& step, const LeaseStepCall& call) {
     step.name_operation(call.operation_id);
     for (const StepWrite& write : call.writes) {
+      step.set_user_tag(write.user_tag);
       if (write.kind == StepWrite::Kind::grant) step.grant(write.name, write.value, write.ttl);
       if (write.kind == StepWrite::Kind::set_deadline) step.set_deadline(write.name, write.ttl);
       if (write.kind == StepWrite::Kind::release) step.release(write.name);

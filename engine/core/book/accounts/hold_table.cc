@@ -185,7 +185,7 @@ HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
                 .state = static_cast<HoldState>(cell.state()),
                 .amount = cell.amount(),
                 .captured = number(kHoldCaptured),
-                .code = static_cast<uint32_t>(image.value[kHoldCode]),
+                .code = cell.code(),
                 .placed_ms = number(kHoldPlacedMs),
                 .ended_ms = number(kHoldEndedMs),
                 .placed = {image.word_version[kHoldAmount]},

@@ -24,7 +24,7 @@ enum HoldWord : uint32_t {
   kHoldDue = 3,     // age in ms; kNeverDue
   kHoldCaptured = 4,
   kHoldContent = 5,
-  kHoldCode = 6,
+  kHoldCode = 6,  // code | tag_of_user() << 32
   kHoldPlacedMs = 7,
   kHoldEndedMs = 8,
   kHoldKey = 9,  // 5 words: the id as it was sent, or its digest
@@ -89,6 +89,8 @@ struct HoldCell {
   // Of a hold that is a payment across groups; else 0.
   uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
   uint32_t account() const { return static_cast<uint32_t>(image.value[kHoldInfo] >> 32); }
+  uint32_t code() const { return static_cast<uint32_t>(image.value[kHoldCode]); }
+  uint32_t user_tag() const { return static_cast<uint32_t>(image.value[kHoldCode] >> 32); }
   Amount amount() const { return static_cast<Amount>(image.value[kHoldAmount]); }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
   uint32_t newer() const { return static_cast<uint32_t>(image.value[kHoldLinks]); }

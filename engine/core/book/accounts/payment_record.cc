@@ -29,6 +29,24 @@ void note_id_words(commit::WriteSet& set, const ExternalId& id) {
   id.long_text().copy(reinterpret_cast<char*>(words), sizeof words);
   set.note({words, count_id_words(id.size())});
 }
+constexpr uint32_t kUserAsBefore = 15;
+static_assert(commit::kUserWordsMax < kUserAsBefore);
+
+bool repeats_user(const Payment& payment, const Payment* previous) {
+  return previous && !payment.user().empty() && payment.user() == previous->user();
+}
+uint32_t count_own_user_words(const Payment& payment, const Payment* previous) {
+  return repeats_user(payment, previous) ? 0 : commit::count_user_words(payment.user().size());
+}
+// Fills the words up with zeros.
+void note_padded(commit::WriteSet& set, std::string_view text, uint32_t count) {
+  if (count == 0) return;
+  uint64_t words[kReferenceWordsMax] = {};
+  CASBOOK_ASSERT(count <= std::size(words) && text.size() <= count * sizeof(uint64_t));
+  text.copy(reinterpret_cast<char*>(words), sizeof words);
+  set.note({words, count});
+}
+
 bool is_related(PaymentKind kind) {
   return kind == PaymentKind::capture || kind == PaymentKind::refund;
 }
@@ -75,6 +93,7 @@ class PaymentReader {
     }
     if (is_related(info.kind)) info.related = take_id(take());
     if (head & kNoteHasReference) take_reference(info);
+    if (!take_user(commit::count_noted_user_words(head), info)) return false;
     if (info.kind == PaymentKind::hold) info.ttl = std::chrono::milliseconds(take());
     const bool is_whole = left_ == 0 ? at_ == record_.note_count : at_ < record_.note_count;
     return is_whole && add_available(info);
@@ -88,7 +107,7 @@ class PaymentReader {
     if (size > kIdBytesMax) return take_long_id(size);
     std::array<uint64_t, 5> words{};
     for (uint32_t i = 0; i < count_id_words(size); ++i) words[i] = take();
-    return {ExternalId::of_words(static_cast<ExternalId::Kind>(head & 0xff), size, words)};
+    return {ExternalId::of_words(static_cast<ExternalId::Kind>(head & 15), size, words)};
   }
 
   PaymentId take_long_id(uint8_t size) {
@@ -105,6 +124,16 @@ class PaymentReader {
       if (word >> 56 == 0) break;
     }
     std::memcpy(info.reference_bytes.data(), words, kReferenceBytesMax);
+  }
+
+  bool take_user(uint32_t words, PaymentInfo& info) {
+    if (words == 0) return true;
+    if (words != kUserAsBefore) {
+      if (words > commit::kUserWordsMax) return false;
+      for (uint32_t i = 0; i < commit::kUserWordsMax; ++i) user_[i] = i < words ? take() : 0;
+    }
+    std::memcpy(info.user_bytes.data(), user_, kUserNameBytesMax);
+    return true;
   }
 
   // In a list it is what the account had before, and the postings so far.
@@ -133,6 +162,7 @@ class PaymentReader {
   bool is_list_, is_refused_;
   uint64_t left_;
   uint32_t at_ = 0, so_far_ = 0;
+  uint64_t user_[commit::kUserWordsMax] = {};  // the last one that was read
   Move moves_[kLinkedPostingsMax];
 };
 
@@ -172,27 +202,30 @@ void PaymentContent::relate(PaymentKind kind, const PaymentId& related, int64_t 
 }
 
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
-                  uint8_t answer, PaymentKind kind, const PaymentId& related) {
+                  uint8_t answer, const NoteContext& context) {
   const ExternalId& id = payment.id().value;
   const std::string_view reference = payment.reference();
-  set.note(id_head(id) | uint64_t{payment.posting_count()} << 16 |
-           static_cast<uint64_t>(kind) << 20 | (reference.empty() ? 0 : kNoteHasReference) |
-           uint64_t{answer} << 24 | uint64_t{payment.code()} << 32);
+  const uint32_t user_words = count_own_user_words(payment, context.previous);
+  const uint64_t user_bits = repeats_user(payment, context.previous) ? kUserAsBefore : user_words;
+  set.note(id_head(id) | user_bits << commit::kNoteUserShift |
+           uint64_t{payment.posting_count()} << 16 | static_cast<uint64_t>(context.kind) << 20 |
+           (reference.empty() ? 0 : kNoteHasReference) | uint64_t{answer} << 24 |
+           uint64_t{payment.code()} << 32);
   note_id_words(set, id);
   set.note(content.words());
-  if (is_related(kind)) {
-    set.note(id_head(related.value));
-    note_id_words(set, related.value);
+  if (is_related(context.kind)) {
+    CASBOOK_ASSERT(context.related != nullptr);
+    set.note(id_head(context.related->value));
+    note_id_words(set, context.related->value);
   }
-  if (reference.empty()) return;
-  uint64_t words[kReferenceWordsMax] = {};
-  set.note({words, count_reference_words(
-                       reference.copy(reinterpret_cast<char*>(words), kReferenceBytesMax))});
+  note_padded(set, reference, count_reference_words(reference.size()));
+  note_padded(set, payment.user(), user_words);
 }
 
-uint32_t count_note_words(const Payment& payment) {
+uint32_t count_note_words(const Payment& payment, const Payment* previous) {
   return 3 + count_id_words(payment.id().value.size()) + 2 * payment.posting_count() +
-         count_reference_words(payment.reference().size());
+         count_reference_words(payment.reference().size()) +
+         count_own_user_words(payment, previous);
 }
 
 const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word) {

@@ -1,15 +1,17 @@
 // What a payment's record says beside its changes, and how it is read back.
 //
-// Notes: 0  id kind | id bytes << 8 | postings << 16 | PaymentKind << 20 | has a reference << 23 |
-//           answer << 24 | code << 32
+// Notes: 0  id kind | words of the user << 4 | id bytes << 8 | postings << 16 | PaymentKind << 20 |
+//           has a reference << 23 | answer << 24 | code << 32
 //        1  id words: 2, or 5 for an id of more than 16 bytes; for one of more than 40 its whole
 //        text
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
 //        .. of a capture and a refund the related id: kind | bytes << 8, and its words
 //        .. the reference, with 1 to 8 zeros that fill its last word
+//        .. the name of the user, filled up with zeros
 //        .. of a hold its TTL, in ms
 //
-// The notes of a list are the number of its payments, and then those of each.
+// The notes of a list are the number of its payments, and then those of each. If a payment has the
+// same user as the one before it, it has 15 for the number of those words, and omits them.
 #pragma once
 
 #include <optional>
@@ -44,11 +46,15 @@ class PaymentContent {
   uint64_t words_[2 + 2 * kPostingsMax];  // as in the notes: user data, then the postings
 };
 
+struct NoteContext {
+  PaymentKind kind = PaymentKind::payment;
+  const PaymentId* related = nullptr;  // required for a capture and a refund
+  const Payment* previous = nullptr;   // in a list
+};
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
-                  uint8_t answer, PaymentKind kind = PaymentKind::payment,
-                  const PaymentId& related = {});
+                  uint8_t answer, const NoteContext& context = {});
 // Returns how many words that takes for a plain payment.
-uint32_t count_note_words(const Payment& payment);
+uint32_t count_note_words(const Payment& payment, const Payment* previous);
 
 // Fills everything that the record knows. False: not the record of one payment or hold.
 bool read_payment_record(const Tables& tables, const log::Record& record, PaymentInfo& info);

@@ -95,8 +95,8 @@ bool begins_on_general_path(const Payment& payment) {
                                                           const Key& key) const {
   const Posting& one = payment.postings()[0];
   const Posting& other = payment.postings()[1];
-  return payment.posting_count() == 2 && payment.reference().empty() && one.amount > 0 &&
-         one.amount == other.amount &&
+  return payment.posting_count() == 2 && payment.reference().empty() && payment.user().empty() &&
+         one.amount > 0 && one.amount == other.amount &&
          static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
          one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
          one.account.index < account_count_ && other.account.index < account_count_ &&
@@ -251,6 +251,7 @@ template <bool kIsLong>
 [[gnu::noinline, gnu::flatten]] CommonPayer::Paid CommonPayer::try_pay_extended(
     const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
   if (!has_extensions_ || (payment.id().value.has_digest() && !takes_long_ids_) ||
+      (!payment.user().empty() && !takes_users_) ||
       !describe_extension(payment, key, account_count_, extension_) ||
       begins_on_general_path(payment))
     return leave_to_general_path();

@@ -1,6 +1,6 @@
 // The short path, which nearly all payments take. It requires different accounts of one ledger and
-// at most one lease. A payment with more than two postings, a reference or an ID of more than 16
-// bytes gets a record with an extension. One per session.
+// at most one lease. A payment with more than two postings, a reference, a user or an ID of more
+// than 16 bytes gets a record with an extension. One per session.
 //
 // It has an inlined copy of judge_move() (money_rules.h), and only ever answers that the payment
 // was made. Where anything says no, or is not known yet, it has written nothing, and Payer finds
@@ -40,6 +40,9 @@ class CommonPayer {
   // An ID of more than 40 bytes takes the general path until admit_long_ids() has succeeded.
   bool takes_long_ids() const { return takes_long_ids_; }
   void take_long_ids() { takes_long_ids_ = true; }
+  // The same holds for a payment with a user, and admit_users().
+  bool takes_users() const { return takes_users_; }
+  void take_users() { takes_users_ = true; }
 
  private:
   using TryPay = Paid (*)(CommonPayer&, const Payment&, const Guard*, const Key&, Receipt&);
@@ -82,6 +85,7 @@ class CommonPayer {
   const bool has_extensions_;
   const TryPay try_pay_;
   bool takes_long_ids_ = false;
+  bool takes_users_ = false;
   uint64_t last_home_ = 0;
   commit::PaymentRun run_{};  // the payment that is planned
   commit::PaymentExtension extension_{};

@@ -50,7 +50,7 @@ Result<void> check_size(std::span<const Payment> payments) {
     form.take(payment.id().value);
     postings += payment.posting_count();
     entries += 2 + (form.is_long() ? 2 : 1) * kIdEntryWords;
-    notes += count_note_words(payment);
+    notes += count_note_words(payment, &payment == payments.data() ? nullptr : &payment - 1);
     for (const Lease& lease : std::span(payment.guards()).first(payment.guard_count()))
       if (std::count(leases, leases + lease_count, lease.place) == 0)
         leases[lease_count++] = lease.place;

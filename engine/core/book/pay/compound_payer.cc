@@ -21,6 +21,12 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
   const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
   if (std::ranges::any_of(request.payments, has_long_id))
     if (auto admitted = admit_long_ids(writer_, tables_); !admitted) return admitted;
+  const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
+  if (std::ranges::any_of(request.payments, has_user)) {
+    const auto is_admitted = admit_users(writer_, tables_);
+    if (!is_admitted) return is_admitted.error();
+    if (!*is_admitted) return pay_without_users(request, guards, receipts);
+  }
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   // Progress: each further attempt follows another commit on a cell of this one.
@@ -30,6 +36,14 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
     if (!step) return step.error();
     if (*step == Step::answered) return {};
   }
+}
+
+Result<void> CompoundPayer::pay_without_users(Compound request, std::span<const Guard> guards,
+                                              std::span<Receipt> receipts) {
+  std::vector<Payment> payments(request.payments.begin(), request.payments.end());
+  for (Payment& payment : payments) payment.user({});
+  request.payments = payments;
+  return pay(request, guards, receipts);
 }
 
 // The ids are read last: where the same request commits meanwhile, what it has changed is then no
@@ -160,7 +174,8 @@ void CompoundPayer::add_notes(const Attempt& now) {
   for (size_t p = 0; p < now.payments.size(); ++p) {
     PaymentContent content;
     content.take(now.payments[p]);
-    note_payment(set_, now.payments[p], content, now.answer_of(p), request.kind, request.related);
+    note_payment(set_, now.payments[p], content, now.answer_of(p),
+                 {request.kind, &request.related, p == 0 ? nullptr : &now.payments[p - 1]});
   }
   if (request.kind == PaymentKind::hold) set_.note(static_cast<uint64_t>(request.ttl.count()));
 }
@@ -210,9 +225,9 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
   if (!cell) return cell.error();
   if (is_hold) {
     const Payee* const payee = now.request.payee;
-    holds_.add_open(
-        set_, *cell,
-        {payment, now.request.ttl, kept_contents_[0], now.date_ms, payee ? payee->group : 0});
+    holds_.add_open(set_, *cell,
+                    {payment, now.request.ttl, kept_contents_[0], now.date_ms,
+                     payee ? payee->group : 0, payee ? 0 : tag_of_user(payment.user())});
     if (auto added = holds_.add_id_text(set_, payment.id(), room); !added) return added;
     return payee ? add_order(holds_, set_, payment, payee->account) : Result<void>();
   }

@@ -49,6 +49,8 @@ class CompoundPayer {
     }
   };
 
+  Result<void> pay_without_users(Compound request, std::span<const Guard> guards,
+                                 std::span<Receipt> receipts);
   Result<Step> attempt(Attempt& now);
   void choose_contents(const Attempt& now);
   Result<Step> read_hold(Attempt& now);

@@ -10,18 +10,18 @@ namespace casbook::book {
 
 namespace {
 
-constexpr uint32_t kPartWords = 8, kPartsMax = 4;
+constexpr uint32_t kPartWords = 8, kPartsMax = 5;
 enum OrderWord : uint32_t { kOrderInfo = 0, kOrderPayee = 1, kOrderUserData = 6 };
-static_assert(kReferenceBytesMax <= 8 * kPartWords * (kPartsMax - 1));
+static_assert(kReferenceBytesMax + kUserNameBytesMax <= 8 * kPartWords * (kPartsMax - 1));
 
-uint32_t count_parts(size_t reference_bytes) {
-  return 1 + (reference_bytes + 8 * kPartWords - 1) / (8 * kPartWords);
+uint32_t count_parts(size_t text_bytes) {
+  return 1 + (text_bytes + 8 * kPartWords - 1) / (8 * kPartWords);
 }
 
 HoldKey key_of_order(const PaymentId& id, uint32_t part) {
   const HoldKey hold = HoldKey::of_hold(id);
   return {{base::hash_bytes(&hold, sizeof hold, 0),
-           base::hash_bytes(&hold, sizeof hold, 1) << 2 | part},
+           (base::hash_bytes(&hold, sizeof hold, 1) << 2) + part},
           kOrderState};
 }
 
@@ -42,6 +42,7 @@ Payment payment_of(const Credit& credit, Account from, Account to) {
   Payment payment({credit.id});
   payment.debit(from, credit.amount).credit(to, credit.amount).code(credit.code);
   payment.user_data(credit.user_data[0], credit.user_data[1]).reference(credit.reference);
+  payment.user(credit.user);
   return payment;
 }
 
@@ -50,13 +51,14 @@ Payment payment_of(const Credit& credit, Account from, Account to) {
 Result<void> add_order(Holds& holds, commit::WriteSet& set, const Payment& hold,
                        const AccountId& payee) {
   uint64_t words[kPartsMax * kPartWords] = {};
-  const size_t bytes =
-      hold.reference().copy(reinterpret_cast<char*>(words + kPartWords), kReferenceBytesMax);
-  words[kOrderInfo] =
-      static_cast<uint64_t>(payee.value.kind()) | payee.value.size() << 8 | bytes << 16;
+  char* const text = reinterpret_cast<char*>(words + kPartWords);
+  const size_t reference_bytes = hold.reference().copy(text, kReferenceBytesMax);
+  const size_t user_bytes = hold.user().copy(text + reference_bytes, kUserNameBytesMax);
+  words[kOrderInfo] = static_cast<uint64_t>(payee.value.kind()) | payee.value.size() << 8 |
+                      reference_bytes << 16 | user_bytes << 24;
   std::ranges::copy(payee.value.words(), words + kOrderPayee);
   std::ranges::copy(hold.user_data(), words + kOrderUserData);
-  for (uint32_t part = 0; part < count_parts(bytes); ++part) {
+  for (uint32_t part = 0; part < count_parts(reference_bytes + user_bytes); ++part) {
     const HoldKey key = key_of_order(hold.id(), part);
     const HoldCell home = holds.table().read(holds.table().probe(key, 0));
     const std::span content(words + part * kPartWords, kPartWords);
@@ -69,10 +71,14 @@ Result<void> add_order(Holds& holds, commit::WriteSet& set, const Payment& hold,
 std::optional<Crossings::Order> Crossings::read_order(const HoldCell& hold) const {
   Order order;
   uint64_t words[kPartsMax * kPartWords] = {};
-  const auto bytes = [&] {
+  const char* const text = reinterpret_cast<const char*>(words + kPartWords);
+  const auto reference_bytes = [&] {
     return std::min<size_t>(words[kOrderInfo] >> 16 & 0xff, kReferenceBytesMax);
   };
-  for (uint32_t part = 0; part < count_parts(bytes()); ++part) {
+  const auto user_bytes = [&] {
+    return std::min<size_t>(words[kOrderInfo] >> 24 & 0xff, kUserNameBytesMax);
+  };
+  for (uint32_t part = 0; part < count_parts(reference_bytes() + user_bytes()); ++part) {
     const HoldCell cell = holds_.table().find(key_of_order(hold.id(), part));
     if (cell.index == 0) return std::nullopt;
     std::copy_n(cell.image.value + 1, kPartWords, words + part * kPartWords);
@@ -92,9 +98,10 @@ std::optional<Crossings::Order> Crossings::read_order(const HoldCell& hold) cons
       .ledger = payer->ledger,
       .scale = payer->scale,
       .amount = hold.amount(),
-      .code = static_cast<uint32_t>(hold.image.value[kHoldCode]),
+      .code = hold.code(),
       .user_data = {words[kOrderUserData], words[kOrderUserData + 1]},
-      .reference = {reinterpret_cast<const char*>(words + kPartWords), bytes()}};
+      .reference = {text, reference_bytes()},
+      .user = {text + reference_bytes(), user_bytes()}};
   return order;
 }
 
@@ -145,7 +152,7 @@ Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decisio
   } else {
     if (!can_take(store_, tables_, {hold.account(), 0}, hold.amount()))
       return Code::amount_overflow;
-    holds_.add_return(set_, hold, HoldState::voided);
+    holds_.add_return(set_, hold, HoldState::voided, order->credit.user);
   }
   holds_.put(set_, hold, kHoldInfo, kSpentState);
   for (const HoldCell& part : order->cells) holds_.put(set_, part, kHoldInfo, kSpentState);
@@ -174,7 +181,10 @@ Result<void> Crossings::add_capture(const HoldCell& hold, const Credit& credit) 
   return {};
 }
 
-Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit) {
+Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit) {
+  const Result<bool> names_user = credit.user.empty() ? false : admit_users(writer_, tables_);
+  if (!names_user) return names_user.error();
+  if (!*names_user) credit.user.clear();
   const uint32_t source = identity.group;
   const SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.

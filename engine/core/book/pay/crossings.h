@@ -8,9 +8,10 @@
 // An attempt is a crossing with the one group that it is sent to. It is known by the position at
 // which that group was written into the hold. In the table of holds stand
 //
-//   the order, beside the hold     key {hash of the id, another << 2 | part}, 8 words in each part:
-//                                  payee's kind | bytes << 8 | reference bytes << 16; the payee;
-//                                  user data; from part 1 on the reference
+//   the order, beside the hold     key {hash of the id, (another << 2) + part}, 8 words in each:
+//                                  payee's kind | bytes << 8 | reference bytes << 16 | user bytes
+//                                  << 24; the payee; user data; from part 1 on the reference,
+//                                  followed by the user
 //   the decision, at the payee's   key {payer's group, attempt}: DecisionWord
 //
 // LINEARIZATION POINT: the claim of the decision.
@@ -37,6 +38,7 @@ struct Credit {
   uint32_t code = 0;
   std::array<uint64_t, 2> user_data{};
   std::string reference;
+  std::string user{};
 };
 
 struct Decision {
@@ -72,7 +74,7 @@ class Crossings {
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:
   // slot_moving, book_full; payment_too_old: the source has finished it.
-  Result<Decision> decide(const PeerIdentity& identity, const Credit& credit);
+  Result<Decision> decide(const PeerIdentity& identity, Credit credit);
   // Lets the decisions below that attempt be forgotten.
   Result<void> settle(const PeerIdentity& source, uint64_t below);
 

@@ -59,6 +59,9 @@ bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint
   shape.reference_bytes = static_cast<uint32_t>(reference.size());
   if (!reference.empty())
     copy_padded(reference, {extension.reference, commit::count_reference_words(reference.size())});
+  shape.user_words = commit::count_user_words(payment.user().size());
+  std::ranges::fill(extension.user, 0);
+  payment.user().copy(reinterpret_cast<char*>(extension.user), sizeof extension.user);
   return true;
 }
 

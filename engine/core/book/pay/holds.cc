@@ -81,7 +81,8 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
   put(set, cell, kHoldLinks, uint64_t{newest} << 32);
   put(set, cell, kHoldDue, due_after(hold.ttl));
   put(set, cell, kHoldContent, hold.content);
-  if (hold.payment.code() != 0) put(set, cell, kHoldCode, hold.payment.code());
+  const uint64_t code = hold.payment.code() | uint64_t{hold.user_tag} << 32;
+  if (code != 0) put(set, cell, kHoldCode, code);
   put(set, cell, kHoldPlacedMs, static_cast<uint64_t>(hold.date_ms));
   for (uint32_t i = 0; i < id.words().size(); ++i)
     if (id.words()[i] != 0) put(set, cell, kHoldKey + i, id.words()[i]);
@@ -115,7 +116,8 @@ void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_
 }
 
 // The account is taken at any version, and no limit binds: the money was its own all the time.
-void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) const {
+void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state,
+                       std::string_view user) const {
   const int64_t date_ms = base::wall_clock_ms();
   const bool is_void = state == HoldState::voided;
   set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
@@ -124,10 +126,11 @@ void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state) con
   add_end(set, hold, state, date_ms);
   Payment back(table_.id_of(hold));
   back.credit({hold.account(), 0}, hold.amount());
-  back.code(static_cast<uint32_t>(hold.image.value[kHoldCode]));
+  back.code(hold.code()).user(user);
   PaymentContent content;
   content.take(back);
-  note_payment(set, back, content, 0, is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry);
+  note_payment(set, back, content, 0,
+               {is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry});
 }
 
 Result<void> Holds::check_return(const HoldCell& hold) const {
@@ -139,13 +142,13 @@ Result<void> Holds::check_return(const HoldCell& hold) const {
   return fits;
 }
 
-Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
+Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_view user) {
   if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
   SlotCheck slots(writer_.store(), tables_);
   slots.begin();
   if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();
   WriteSet set;
-  add_return(set, hold, state);
+  add_return(set, hold, state, user);
   slots.add_in_any_book(set);
   base::fault_point(base::FaultPoint::payment_planned);
   const Outcome outcome = writer_.commit(set).outcome;
@@ -159,7 +162,11 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state) {
   return true;
 }
 
-Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
+Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user) {
+  if (const char* defect = defect_of_user(user)) return base::bad_argument(defect);
+  const Result<bool> names_user = user.empty() ? false : admit_users(writer_, tables_);
+  if (!names_user) return names_user.error();
+  if (!*names_user) user = {};
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
     const auto found = table_.recall(HoldKey::of_hold(id));
@@ -179,7 +186,8 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id) {
       if (id.value.has_digest()) info.id = id;
       return info;
     }
-    const auto ended = try_end(hold, is_due(hold) ? HoldState::expired : HoldState::voided);
+    const auto ended =
+        is_due(hold) ? try_end(hold, HoldState::expired) : try_end(hold, HoldState::voided, user);
     if (!ended) return ended.error();
     has_ended_it = *ended;
   }

@@ -17,6 +17,7 @@ struct NewHold {
   uint64_t content;
   int64_t date_ms;
   uint32_t payee_group = 0;  // of a payment across groups
+  uint32_t user_tag = 0;
 };
 
 // Payments to other groups leave an eighth of the table. Else two groups that are full of them had
@@ -46,13 +47,14 @@ class Holds {
   Result<void> add_id_text(commit::WriteSet& set, const PaymentId& id, Room room = Room::all);
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
   // Ends it, gives its money back, and describes the commit.
-  void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state) const;
+  void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state,
+                  std::string_view user = {}) const;
 
   // As Session::void_hold().
-  Result<HoldInfo> void_hold(const PaymentId& id);
+  Result<HoldInfo> void_hold(const PaymentId& id, std::string_view user = {});
   // Tries once to void or expire a hold that was read open; false: another commit came first.
   // Errors: those of failure_of(); those of judge_return(); slot_moved, slot_moving.
-  Result<bool> try_end(const HoldCell& hold, HoldState state);
+  Result<bool> try_end(const HoldCell& hold, HoldState state, std::string_view user = {});
   // Tries to expire the oldest hold of an account that is due; false: there is none.
   Result<bool> expire_first_due(uint32_t account);
   // A hold that fails judge_return() is skipped. Its error is returned after all others have ended.

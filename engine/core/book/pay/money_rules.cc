@@ -95,7 +95,7 @@ bool is_same_older_hold(const SlotHead& slots, const HoldCell& hold, const Payme
       slot_in_content(hold.image.value[kHoldContent]) != slot_in_content(placed_content);
   const Posting& debit = payment.postings()[0];
   return has_moved_here && is_older && hold.account() == debit.account.index &&
-         hold.amount() == debit.amount && hold.image.value[kHoldCode] == payment.code();
+         hold.amount() == debit.amount && hold.code() == payment.code();
 }
 
 HeldChange change_of_hold(const Payment& hold) {

@@ -105,6 +105,15 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
     }
     common_.take_long_ids();
   }
+  if (!payment.user().empty() && !common_.takes_users()) {
+    const auto is_admitted = admit_users(writer_, tables_);
+    if (!is_admitted) {
+      answer = is_admitted.error();
+      return;
+    }
+    if (!*is_admitted) return pay(Payment(payment).user({}), guards, key, answer);
+    common_.take_users();
+  }
   content_.take(payment);
   // Progress: each further attempt means that another commit changed a cell of this payment; from
   // the slow lane on, only its id's bucket or the flags of its accounts can still do that.

@@ -37,7 +37,7 @@ void describe_payment(commit::WriteSet& set, const Payment& payment, PaymentKind
   content.take(payment);
   set.describe(kind == PaymentKind::hold ? commit::Kind::hold : commit::Kind::payment,
                base::wall_clock_ms());
-  note_payment(set, payment, content, 0, kind, payment.id());
+  note_payment(set, payment, content, 0, {kind, &payment.id()});
 }
 
 }  // namespace casbook::book

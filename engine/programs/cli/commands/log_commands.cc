@@ -198,7 +198,8 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
                {"with"},
                {"kind", Align::left, ""},
                {"held_change", Align::right, ""},
-               {"reference", Align::left, ""}},
+               {"reference", Align::left, ""},
+               {"user", Align::left, ""}},
               common.json);
   Names names(*book);
   std::optional<PaymentExport> csv;

@@ -146,7 +146,7 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
   const bool is_filtered = filter.code || filter.id || filter.account || !filter.reference.empty();
   if (arguments.as_csv)
     csv.emplace(past->book(), is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
-  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}},
+  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}},
               common.json);
   const auto put = [&](const PaymentInfo& payment) {
     if (!filter.takes(payment)) return true;

@@ -29,8 +29,8 @@ struct Transfer {
   Amount amount = 0;
   bool is_elsewhere = false;  // another group owns one of its accounts
 
-  void add_to(std::vector<Payment>& payments) const {
-    payments.emplace_back(id).debit(debit, amount).credit(credit, amount);
+  void add_to(std::vector<Payment>& payments, const User& user) const {
+    payments.emplace_back(id).debit(debit, amount).credit(credit, amount).user(user.name);
   }
 };
 
@@ -214,7 +214,7 @@ Result<void> Batch::pay_all() {
     const size_t end = std::min(first + kSentTogether, count_);
     payments.clear();
     for (size_t i = first; i < end; ++i)
-      if (!transfers_[i].is_elsewhere) transfers_[i].add_to(payments);
+      if (!transfers_[i].is_elsewhere) transfers_[i].add_to(payments, call.user());
     call.file->session().pay_batch(payments, results);
     auto next_result = results.cbegin();
     for (size_t i = first; i < end; ++i) {
@@ -242,7 +242,7 @@ Result<void> Batch::forward_all() {
   for (size_t i = 0; i < count_; ++i) {
     names.emplace_back(words_of(i).debit);
     names.emplace_back(words_of(i).credit);
-    transfers_[i].add_to(payments);
+    transfers_[i].add_to(payments, call.user());
     if (payments.size() < api::kPayCallPaymentsMax && i + 1 < count_) continue;
     parts.push_back(forward_payments(call, api::PayCall{{payments}}, payments.size()));
     payments.clear();

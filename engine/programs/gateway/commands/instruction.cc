@@ -125,6 +125,14 @@ Result<void> take_reference(Instruction& into, Words values) {
   return {};
 }
 
+Result<void> take_user_data(Instruction& into, Words values) {
+  const auto low = parse_integer<uint64_t>(values[0]);
+  const auto high = parse_integer<uint64_t>(values[1]);
+  if (!low || !high) return bad_word("USERDATA", "two numbers below 2^64", values[low ? 1 : 0]);
+  into.payment.user_data(*low, *high);
+  return {};
+}
+
 Result<void> complete_payment(Instruction& sent) {
   CASBOOK_ASSERT(sent.call.file);
   for (const auto& leg : sent.legs)

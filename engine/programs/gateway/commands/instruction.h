@@ -21,7 +21,9 @@ struct Instruction {
     std::string_view counter{};  // in place of the token: the value that the key must still have
   };
 
-  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {}
+  Instruction(Call& of, const PaymentId& id) : call(of), payment(id) {
+    payment.user(call.user().name);
+  }
 
   Call& call;
   Payment payment;          // postings and guards come with complete_payment()
@@ -49,6 +51,7 @@ Result<void> take_guard(Instruction& into, Words values);
 Result<void> take_counter(Instruction& into, Words values);
 Result<void> take_code(Instruction& into, Words values);
 Result<void> take_reference(Instruction& into, Words values);
+Result<void> take_user_data(Instruction& into, Words values);
 
 // Checks the user's rights, and adds the postings and guards to the payment.
 // Precondition: the call has entered the book.

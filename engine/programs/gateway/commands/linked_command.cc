@@ -43,6 +43,7 @@ Result<void> parse_list(LinkedList& list) {
       {"counter", 2, take_for_member<take_counter>, true},
       {"code", 1, take_for_member<take_code>, true},
       {"reference", 1, take_for_member<take_reference>, true},
+      {"userdata", 2, take_for_member<take_user_data>, true},
       kBalancesOption<LinkedList>,
       kLevelOption<LinkedList>,
       kTimeoutOption<LinkedList>};

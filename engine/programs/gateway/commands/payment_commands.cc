@@ -39,6 +39,7 @@ constexpr auto pay_options_and(More... more) {
                     PayOption{"counter", 2, take_counter, true},
                     PayOption{"code", 1, take_code},
                     PayOption{"reference", 1, take_reference},
+                    PayOption{"userdata", 2, take_user_data},
                     kBalancesOption<Instruction>,
                     kLevelOption<Instruction>,
                     kTimeoutOption<Instruction>,
@@ -239,9 +240,10 @@ Result<Receipt> send_void(Session& session, const Instruction& sent) {
                                before->state == HoldState::open](const Result<HoldInfo>& hold) {
     return hold ? Result(Receipt{hold->ended, hold->ended_ms, !was_open}) : hold.error();
   };
-  if (!sent.call.is_forwarded) return receipt_of(session.void_hold(sent.payment.id()));
+  const std::string& user = sent.call.user().name;
+  if (!sent.call.is_forwarded) return receipt_of(session.void_hold(sent.payment.id(), {}, user));
   return forward_instruction(
-      sent, PaymentKind::hold_void, api::VoidCall{sent.payment.id()},
+      sent, PaymentKind::hold_void, api::VoidCall{sent.payment.id(), user},
       [receipt_of](const api::ForwardedCall& done) { return receipt_of(done.answer<HoldInfo>()); });
 }
 

@@ -5,7 +5,7 @@
 namespace casbook::gateway {
 
 void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
-  reply.map(payment.record_held ? 8 + more : 4);
+  reply.map(payment.record_held ? 10 + more : 4);
   reply.text("id").text(payment.id.value.text());
   reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
   reply.text("position").position(payment.position);
@@ -15,6 +15,13 @@ void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
   reply.text("related").text(payment.related == PaymentId{} ? "" : payment.related.value.text());
   reply.text("code").integer(payment.code);
   reply.text("reference").text(payment.reference());
+}
+
+void end_payment(Reply& reply, const PaymentInfo& payment) {
+  if (!payment.record_held) return;
+  reply.text("user_data").array(payment.user_data.size());
+  for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
+  reply.text("user").text(payment.user());
 }
 
 Result<void> write_whole_payment(Call& call, const PaymentInfo& payment, bool wants_refunded) {
@@ -30,12 +37,14 @@ Result<void> write_whole_payment(Call& call, const PaymentInfo& payment, bool wa
     call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
     call.reply.text(account->ledger);
   }
-  if (!wants_refunded) return {};
-  const auto refunded = call.file->book().refunded(payment);
-  if (!refunded) return refunded.error();
-  call.reply.text("refunded").array(scales.size());
-  for (size_t i = 0; i < scales.size(); ++i)
-    call.reply.text(format_amount((*refunded)[i], scales[i]));
+  if (wants_refunded) {
+    const auto refunded = call.file->book().refunded(payment);
+    if (!refunded) return refunded.error();
+    call.reply.text("refunded").array(scales.size());
+    for (size_t i = 0; i < scales.size(); ++i)
+      call.reply.text(format_amount((*refunded)[i], scales[i]));
+  }
+  end_payment(call.reply, payment);
   return {};
 }
 

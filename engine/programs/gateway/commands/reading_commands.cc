@@ -76,6 +76,7 @@ void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scal
     reply.text("change").text(format_amount(line.change, scale));
     reply.text("held_change").text(format_amount(line.held_change, scale));
     reply.text("available").text(format_amount(line.available_after, scale));
+    end_payment(reply, line.payment);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include <casbook/payment.h>
+
 #include "gateway/protocol/words.h"
 
 namespace casbook::gateway {
@@ -10,7 +12,6 @@ namespace {
 
 constexpr std::array<std::string_view, 7> kRightNames = {"read",     "lease",   "pay",    "manage",
                                                          "settings", "operate", "cluster"};
-constexpr size_t kUserNameBytesMax = 64;
 constexpr size_t kHashBytesMax = 127;
 constexpr uint32_t kQuotaMax = 100'000'000;
 

@@ -113,7 +113,8 @@ class Quotas(BookCase):
 
     def test_a_wrong_quota_is_named(self) -> None:
         users = self.folder / "users"
-        for words in ("rate=0", "rate=", "rate=1k", "connections=-1", "rate=1 rate=2", "ids=", "ids=a*", "ids=a ids=b"):
+        for words in ("rate=0", "rate=", "rate=1k", "connections=-1", "rate=1 rate=2", "ids=", "ids=a*", "ids=a ids=b",
+                      "locks=0", "holds=1 holds=1"):
             users.write_text(f"till nopass {words}")
             self.assertRegex(self.host.casbook(f"gateway b --listen 127.0.0.1:0 --socket none --users {users}", 2),
-                             "line 1: user till, word [23]: expected (at most one rate|a single ids)")
+                             "line 1: user till, word [23]: expected (each of rate|a single ids)")

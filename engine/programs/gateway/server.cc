@@ -322,7 +322,8 @@ void GatewayServer::handle_signal(int number) {
 bool GatewayServer::has_finished() const {
   return stop_ms_ && connections_.empty() && service_.password_jobs.is_idle() &&
          service_.ring_jobs.is_idle() && service_.journal_jobs.is_idle() &&
-         service_.subscription_jobs.is_idle() && service_.leader_probe.is_idle();
+         service_.subscription_jobs.is_idle() && service_.holding_jobs.is_idle() &&
+         service_.leader_probe.is_idle();
 }
 
 }  // namespace

@@ -77,6 +77,7 @@ struct Client {
   std::shared_ptr<ForwardedStep> step{};
   uint32_t finished_steps = 0;
   bool skips_signals = false;  // see run_step()
+  uint32_t claimed_room = 0;   // see claim_room()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::optional<Position> followed_to{};

@@ -102,6 +102,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.step.reset();
   client.finished_steps = 0;
   client.skips_signals = false;
+  client.claimed_room = 0;
   client.share_call.reset();
   client.wait.reset();
   client.followed_to.reset();

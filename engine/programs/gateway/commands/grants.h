@@ -86,6 +86,7 @@ class StepChanges {
   void finish(Position position, Reply& reply, GrantMemory& memory) const;
 
   StepNews news;
+  int32_t added_keys = 0;  // see KeyStep::count_added_keys()
 
  private:
   struct Change {

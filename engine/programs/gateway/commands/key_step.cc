@@ -73,6 +73,23 @@ void KeyStep::visit_companions(const std::string& lease,
   if (has_count(head.type)) visit_if_held(name_count(lease));
 }
 
+bool KeyStep::has_tag(std::string_view lease) {
+  const auto view = step_.read(lease);
+  return view && view->held && view->user_tag == user_tag_;
+}
+
+void KeyStep::grant_own_lease(std::string_view lease, std::string_view value, milliseconds ttl) {
+  if (user_tag_ != 0 && !has_tag(lease)) ++added_keys_;
+  step_.set_user_tag(user_tag_);
+  step_.grant(lease, value, ttl);
+  step_.set_user_tag(0);
+}
+
+void KeyStep::release_own_lease(std::string_view lease) {
+  if (user_tag_ != 0 && has_tag(lease)) --added_keys_;
+  step_.release(lease);
+}
+
 bool KeyStep::grant(std::string_view key, KeyType type, std::string_view value, milliseconds ttl) {
   if (outcome_ && value.size() > kValueBytesMax) outcome_ = check_value(value);
   if (!outcome_) return false;
@@ -82,13 +99,13 @@ bool KeyStep::grant(std::string_view key, KeyType type, std::string_view value, 
   const KeyName name{database_, key};
   if (!is_plain_) release(key);
   if ((is_plain_ || is_own_lease_name(name)) && fits_plainly(key, type, value)) {
-    step_.grant(key, value, ttl);
+    grant_own_lease(key, value, ttl);
     return true;
   }
   is_plain_ = false;
   const std::string lease = lease_name_of(name);
   const std::string encoded = encode_key(name, type, value);
-  step_.grant(lease, cut_part(encoded, lease, 0), ttl);
+  grant_own_lease(lease, cut_part(encoded, lease, 0), ttl);
   for (size_t part = 1; part <= read_key_head(lease, encoded).parts; ++part)
     step_.grant(name_part(lease, part), cut_part(encoded, lease, part), outlast(ttl));
   // The count of a holder that has expired may still be there.
@@ -111,10 +128,10 @@ void KeyStep::set_count(std::string_view key, int64_t count) {
 }
 
 void KeyStep::release(std::string_view key) {
-  if (is_plain_) return step_.release(key);
+  if (is_plain_) return release_own_lease(key);
   const std::string lease = lease_name_of({database_, key});
   visit_companions(lease, [this](const std::string& name) { step_.release(name); });
-  step_.release(lease);
+  release_own_lease(lease);
 }
 
 }  // namespace casbook::gateway

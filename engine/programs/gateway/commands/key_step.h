@@ -23,9 +23,10 @@ std::chrono::milliseconds time_left(const LeaseView& view);
 // As with LeaseStep, the first error fails the step. Precondition of the writes: the key was read.
 class KeyStep {
  public:
-  // With `skips_signals`, the signal of a lock that the step has read is not written.
-  KeyStep(LeaseStep& step, uint32_t database, bool skips_signals)
-      : step_(step), database_(database), skips_signals_(skips_signals) {}
+  // With `skips_signals`, the signal of a lock that the step has read is not written. The keys
+  // that it grants get `user_tag`, and their parts and counts do not.
+  KeyStep(LeaseStep& step, uint32_t database, bool skips_signals, uint32_t user_tag = 0)
+      : step_(step), database_(database), skips_signals_(skips_signals), user_tag_(user_tag) {}
 
   Result<KeyView> read(std::string_view key);
   // The key gets a new token and the count 1. Returns false if nothing was written.
@@ -38,11 +39,17 @@ class KeyStep {
 
   // Returns the first error that the step on leases does not know of.
   const Result<void>& outcome() const { return outcome_; }
+  // Returns by how much the number of keys with the tag has grown.
+  int32_t count_added_keys() const { return added_keys_; }
 
  private:
   Result<KeyView> read_any(std::string_view key);
   Result<KeyView> read_lease(std::string_view lease);
   Result<KeyView> decode(std::string_view lease, KeyView view);
+  void grant_own_lease(std::string_view lease, std::string_view value,
+                       std::chrono::milliseconds ttl);
+  void release_own_lease(std::string_view lease);
+  bool has_tag(std::string_view lease);
   // Calls `visit` with the name of each part and of the count, as far as they are held.
   void visit_companions(const std::string& lease,
                         const std::function<void(const std::string&)>& visit);
@@ -50,6 +57,8 @@ class KeyStep {
   LeaseStep& step_;
   const uint32_t database_;
   const bool skips_signals_;
+  const uint32_t user_tag_;
+  int32_t added_keys_ = 0;
   std::vector<std::string> read_keys_;  // kept only with skips_signals_
   // Each key that was read so far is one lease of its own name, with its value as it is.
   bool is_plain_ = true;

@@ -5,6 +5,7 @@
 #include "book/postings.h"
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
+#include "gateway/commands/holdings.h"
 #include "gateway/commands/instruction.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
@@ -56,6 +57,16 @@ bool was_answered_before_joining(const Instruction& sent, PaymentKind kind) {
   }
   const auto first = book.lookup(sent.payment.id());
   return first && first->position.value != 0 && first->position.value <= joined;
+}
+
+// A retry needs no room, and gets its first answer.
+Result<void> check_hold_quota(const Instruction& sent) {
+  Call& call = sent.call;
+  if (call.user().quotas.holds == 0) return {};
+  const auto claimed = claim_room(call, Holding::holds, 1);
+  const Book& book = call.file->book();
+  if (claimed || book.lookup(sent.payment.id()) || book.hold(sent.payment.id())) return {};
+  return confirm_over_quota(call, Holding::holds, claimed.error());
 }
 
 Result<void> resolve(Instruction& sent, PaymentKind kind) {
@@ -145,6 +156,8 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   if (auto parsed = parse_options(call.words.subspan(first_option), options, sent); !parsed)
     return parsed;
   if (auto resolved = resolve(sent, kind); !resolved) return resolved;
+  if (kind == PaymentKind::hold)
+    if (auto allowed = check_hold_quota(sent); !allowed) return allowed;
   auto outcome = call.slot ? send_in_cluster(sent, kind, send)
                            : answer_payment(call, send(call.file->session(), sent), sent.balances);
   if (!outcome) return RefusalWording(sent, kind).reword(outcome.error());

@@ -1,4 +1,4 @@
-// Enforces the quotas of users on this gateway. Nothing is shared with other gateways or stored.
+// The quotas on requests and connections, which each gateway enforces by itself.
 #pragma once
 
 #include <map>
@@ -23,6 +23,15 @@ class RateLimiter {
   };
 
   std::map<std::string, Schedule> schedules_;  // by name, so that a reload grants no new burst
+};
+
+enum class Holding { locks, holds };
+
+// What this gateway knows of one user's locks or open holds (holdings.h).
+struct HoldingEstimate {
+  uint64_t held = 0;     // the last count, plus all claims since it was ordered
+  uint64_t claimed = 0;  // all claims so far
+  uint64_t valid_until_ms = 0;
 };
 
 // Returns whether `user` has all the connections that it may have, not counting `newcomer`.

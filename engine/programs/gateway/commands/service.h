@@ -38,10 +38,12 @@ struct Service {
   Users users{};
   VerifiedPasswords passwords{};
   RateLimiter rates{};
+  std::map<std::pair<std::string, Holding>, HoldingEstimate> holdings{};  // by the user's name
   uint64_t next_handshake_event_ms = 0;
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
   JobQueue subscription_jobs{loop};  // those that read the disk
+  JobQueue holding_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};

@@ -4,6 +4,7 @@
 #include "base/random_word.h"
 #include "gateway/commands/commands.h"
 #include "gateway/commands/forwarding.h"
+#include "gateway/commands/holdings.h"
 #include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
@@ -37,7 +38,8 @@ api::AcquireCall plan_share(const LockClaim& claim) {
                       .detached = true,
                       .operation_id = base::random_word(),
                       .permits = claim.permits,
-                      .value = std::string(cut_part(value, lease, 0))}};
+                      .value = std::string(cut_part(value, lease, 0)),
+                      .user_tag = lock_tag_of(claim.call.user())}};
 }
 
 Result<void> write_share(Reply& reply, const Result<Grant>& grant) {
@@ -85,6 +87,9 @@ Result<void> try_share(const LockClaim& claim, bool is_first) {
     const auto own = enter_for_share(claim);
     if (!own) return own.error();
     if (!is_first && !*own) return answered(call.reply.nil());
+    if (!*own && call.user().quotas.locks != 0)
+      if (auto claimed = claim_room(call, Holding::locks, 1); !claimed)
+        return confirm_over_quota(call, Holding::locks, claimed.error());
     const api::AcquireCall request = plan_share(claim);
     if (!call.is_forwarded)
       return write_share(call.reply,

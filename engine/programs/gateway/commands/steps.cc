@@ -1,6 +1,7 @@
 #include "gateway/commands/steps.h"
 
 #include "gateway/commands/forwarding.h"
+#include "gateway/commands/holdings.h"
 #include "gateway/commands/key_access.h"
 #include "gateway/commands/routing.h"
 
@@ -154,19 +155,23 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
                       std::optional<StepChanges>& changes) {
   call.reply.clear();
   call.free_leases.clear();
-  KeyStep keys(step, call.client.database, call.client.skips_signals);
+  KeyStep keys(step, call.client.database, call.client.skips_signals, lock_tag_of(call.user()));
   call.step = &keys;
   call.changes = &changes.emplace(call.client);
   auto done = work(call);
   call.step = nullptr;
   call.changes = nullptr;
   if (!keys.outcome()) done = keys.outcome();
+  const int32_t added = changes->added_keys = keys.count_added_keys();
+  if (done && added > 0) done = claim_room(call, Holding::locks, static_cast<uint32_t>(added));
   return done;
 }
 
 void finish_step(Call& call, const StepChanges& changes, Position position) {
   Service& service = call.service;
   changes.finish(position, call.reply, service.grants);
+  if (changes.added_keys < 0)
+    return_room(call, Holding::locks, static_cast<uint32_t>(-changes.added_keys));
   for (const std::string& lease : changes.news.leases) service.lines.call_first(lease);
   for (const auto& [channel, message] : changes.news.messages)
     service.channels.publish(channel, message);
@@ -244,11 +249,16 @@ constexpr Command kStepCommands[] = {
 
 Commands step_commands() { return kStepCommands; }
 
-// A lock must be released even if the table has no room for the signal that its library leaves.
+// A lock must be released even if the table or the quota has no room for the signal that its
+// library leaves.
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
   auto done = try_step(call, work);
-  const bool is_full = !done && done.error().code == Code::book_full;
-  if (is_full && !std::exchange(call.client.skips_signals, true)) done = try_step(call, work);
+  if (done) return done;
+  if (done.error().code == Code::quota_exceeded)
+    done = confirm_over_quota(call, Holding::locks, done.error());
+  const Code code = done.error().code;
+  const bool is_full = code == Code::book_full || code == Code::quota_exceeded;
+  if (is_full && !std::exchange(call.client.skips_signals, true)) return run_step(call, work);
   return done;
 }
 

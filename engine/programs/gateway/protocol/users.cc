@@ -53,7 +53,8 @@ std::optional<Permission> parse_permission(std::string_view word) {
 const char* set_quota(std::string_view word, uint32_t& quota) {
   take_until(word, "=");
   if (quota == 0 && parse_within("quota", word, 1, kQuotaMax, quota)) return nullptr;
-  return "at most one rate=N and one connections=N, with N from 1 to 100000000";
+  return "each of rate=N, connections=N, locks=N and holds=N at most once, with N from 1 to "
+         "100000000";
 }
 
 // Returns whether `text` has the form of a long ID's digest, which is another spelling of that ID.
@@ -78,6 +79,10 @@ const char* add_user_word(std::string_view word, User& user) {
     return set_quota(word, user.quotas.requests_per_second);
   } else if (word.starts_with("connections=")) {
     return set_quota(word, user.quotas.connections);
+  } else if (word.starts_with("locks=")) {
+    return set_quota(word, user.quotas.locks);
+  } else if (word.starts_with("holds=")) {
+    return set_quota(word, user.quotas.holds);
   } else if (word.starts_with("ids=")) {
     take_until(word, "=");
     if (word.empty() || word.ends_with('*') || !user.quotas.id_prefix.empty())
@@ -86,7 +91,8 @@ const char* add_user_word(std::string_view word, User& user) {
   } else if (auto permission = parse_permission(word)) {
     user.permissions.push_back(std::move(*permission));
   } else {
-    return "password=HASH, certificate, nopass, rate=N, connections=N, ids=PREFIX, "
+    return "password=HASH, certificate, nopass, rate=N, connections=N, locks=N, holds=N, "
+           "ids=PREFIX, "
            "read[:LEDGER[:PREFIX]], pay[:LEDGER[:PREFIX]], "
            "manage[:LEDGER[:PREFIX]], lease[:PREFIX], settings[:PREFIX], operate or cluster. A "
            "prefix cannot be empty or end with the wildcard *";

@@ -1,6 +1,6 @@
 // Who may do what. A user is a name and one text, whose words docs/gateway.md explains:
 //
-//   password=HASH certificate nopass rate=N connections=N ids=PREFIX
+//   password=HASH certificate nopass rate=N connections=N locks=N holds=N ids=PREFIX
 //   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
 //   manage[:LEDGER[:PREFIX]] settings[:PREFIX]
 #pragma once
@@ -39,6 +39,8 @@ struct Credentials {
 struct Quotas {
   uint32_t requests_per_second = 0;
   uint32_t connections = 0;
+  uint32_t locks = 0;
+  uint32_t holds = 0;
   std::string id_prefix{};
 };
 

@@ -29,12 +29,13 @@ def is_as_stored(trial: Any) -> bool:
 EXEMPTIONS = [
     Exemption("balances history settings", "apply", "apply only sends payments"),
     Exemption("balances holds history settings", "batch", "a batch only sends plain payments"),
-    Exemption("settings", "gateway", "the gateway has no command that reads a setting"),
+    Exemption("settings", "gateway", "the default user may not read settings"),
+    Exemption("long-keys", "command apply package batch", "only the gateway has long keys"),
     Exemption("json-feed postgres-feed", "apply package batch gateway", "only the command runs a feed"),
     Exemption("incarnation", "apply package batch gateway", "only the command shows the incarnation"),
     Exemption("holds", "", "release 0.1 had no holds", lambda trial: is_as_stored(trial) and trial.deployment.release == "0.1"),
     Exemption("leases", "apply batch", "the stored book has no guarded payment to retry", is_as_stored),
-    Exemption("long-ids", "", "the format of an earlier release has none",
+    Exemption("long-ids users", "", "the format of an earlier release has none",
               lambda trial: isinstance(trial.deployment, Stored)
               and all(entry.state != "long-ids" for entry in trial.model.log)),
     Exemption("refusals", "", "the request that was refused is not stored with the book",

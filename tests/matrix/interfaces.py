@@ -130,6 +130,9 @@ class Command(Interface):
                          for each in reply.get("postings", ()))
         return Record(reply["outcome"], int(reply["position"]), postings or None)
 
+    def user(self, id: str, payer: str) -> str | None:
+        return self.ask(payer, "payment show", id)[0].get("user")
+
     def refunded(self, id: str, payer: str) -> int:
         return minor_units(self.ask(payer, "payment show", id)[0]["postings"][0].get("refunded", "0"))
 
@@ -259,6 +262,10 @@ class Package(Interface):
         with self.book_of(payer) as book:
             info = book.find_payment(id, timeout=PATIENCE)
         return Record(info.refusal or EXECUTED, info.position, tuple(signed(*each) for each in info.postings) or None)
+
+    def user(self, id: str, payer: str) -> str:
+        with self.book_of(payer) as book:
+            return book.find_payment(id, timeout=PATIENCE).user
 
     def page_through(self, host: Server, account: str) -> list[str]:
         """Returns the IDs of the account's payments after the last gap, oldest first."""

@@ -118,6 +118,7 @@ class Model:
         self.ids: dict[str, Entry] = {}
         self.holds: dict[str, Hold] = {}
         self.leases: dict[str, Token] = {}
+        self.long_key_count: str | None = None
         self.settings: dict[str, str] = {}
         self.marks: dict[int, int] = {}  # the length of the log at each mark()
         self.history_start = 0  # the book must still have the records of the log from this index on

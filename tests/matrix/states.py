@@ -33,6 +33,10 @@ class State:
         self.trial.open_account(account, min_available)
         return account
 
+    def has_current_format(self) -> bool:
+        hosts = self.trial.deployment.leaders().values()
+        return all(host.ask(f"status {host.book}")[0]["format"] >= 9 for host in hosts)
+
     def new_id(self, name: str) -> str:
         return f"{name}-r{self.trial.round}"
 
@@ -91,8 +95,7 @@ class LongIds(State):
     name = "long-ids"
 
     def grow(self) -> None:
-        hosts = self.trial.deployment.leaders().values()
-        if any(host.ask(f"status {host.book}")[0]["format"] < 9 for host in hosts):
+        if not self.has_current_format():
             return
         customer, shop = self.account("customer"), self.account("shop")
         placed = [id for id, hold in self.trial.model.holds.items() if hold.account == customer and hold.state == "open"]
@@ -109,6 +112,44 @@ class LongIds(State):
     def _long_id(self, name: str, size: int) -> str:
         """Two such IDs differ only in their last bytes."""
         return self.new_id(name).rjust(size, "x")
+
+
+class Users(State):
+    """A payment through the gateway keeps the name of its user."""
+
+    name = "users"
+
+    def grow(self) -> None:
+        if self.has_current_format():
+            request = Request("payment", self.new_id("remote"), transfer(self.account("bank"), self.account("shop"), 7))
+            self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
+
+    def check(self) -> None:
+        entries = [entry for entry in self.entries("payment") if self.trial.model.has_record(entry) and not entry.has_moved]
+        for entry in entries[:1] + entries[1:][-1:]:
+            for interface in self.trial.interfaces_with("user"):
+                self.trial.expect(interface, f"the user of {entry.request.id}",
+                                  lambda: interface.user(entry.request.id, entry.postings[0].account), "default")
+
+
+class LongKeys(State):
+    """A hash with the longest name and field, and a count. It is stored in several leases."""
+
+    name = "long-keys"
+    KEY = "{long-keys}".ljust(256, "k")
+    FIELD = "f" * 256
+    REPLACE = "redis.call('del', KEYS[1]) return redis.call('hincrby', KEYS[1], ARGV[1], ARGV[2])"
+
+    def grow(self) -> None:
+        gateway, count = self.trial.interfaces["gateway"], self.trial.round + 1
+        self.trial.expect(gateway, "the new count",
+                          lambda: gateway.ask(self.KEY, "EVAL", self.REPLACE, 1, self.KEY, self.FIELD, count), count)
+        self.trial.model.long_key_count = str(count)
+
+    def check(self) -> None:
+        gateway = self.trial.interfaces["gateway"]
+        self.trial.expect(gateway, "the count of the long key", lambda: gateway.ask(self.KEY, "HGET", self.KEY, self.FIELD),
+                          self.trial.model.long_key_count)
 
 
 class Refusals(State):

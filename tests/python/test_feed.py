@@ -1,4 +1,5 @@
 """casbook feed, with real servers."""
+import contextlib
 import json
 import math
 import os
@@ -8,6 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from harness.wire import Wire
 from manual import is_shown_by, read_blocks
 from scene import Host, Process, Scene, main, need, open_accounts, payment, run, until
 from stores import Postgres, Redis
@@ -53,6 +55,16 @@ class ToPostgres(Scene):
         printed = run("bash", "-ec", commands, env={**host.env, "DATABASE": self.postgres.url}).stdout
         self.assertTrue(is_shown_by(printed, shown), printed)
 
+    def test_the_users_of_the_gateway_are_in_their_columns(self) -> None:
+        host = unserved_host(self)
+        with contextlib.closing(Wire(host.start_gateway("--listen", "127.0.0.1:0").address)) as wire:
+            for request in ("PAY remote EUR DEBIT bank 1 CREDIT bob 1", "HOLD h EUR DEBIT bank 1 TTL forever", "VOID h"):
+                self.assertIsInstance(wire("CASBOOK." + request), list)
+        host.run("pay till --id local --debit bank --credit bob --amount 1")
+        host.run(self.feed + " --once")
+        self.assertEqual(self.sql("SELECT id, made_by FROM payments WHERE made_by IS NOT NULL"), ["remote default"])
+        self.assertEqual(self.sql("SELECT id, made_by, ended_by FROM holds"), ["h default default"])
+
     def test_each_kind_of_record_is_in_its_table(self) -> None:
         host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"
         book = Book.attach("till", host.shm)
@@ -69,7 +81,8 @@ class ToPostgres(Scene):
         book.pay_linked([Payment(id).debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
         self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
         book.freeze("bob", credits=False)
-        self.sql("DROP VIEW statements; ALTER TABLE feed DROP incarnation; UPDATE feed SET version = 1")
+        self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation; ALTER TABLE payments DROP made_by;
+                    ALTER TABLE holds DROP made_by, DROP ended_by; UPDATE feed SET version = 1""")
         host.run(self.feed + " --once")
         self.assertEqual(self.sql("SELECT id, kind, amount FROM statements WHERE account = 'bob' ORDER BY position, item"),
                          ["sale capture 3.00", "back refund -1.00", "l1 payment -0.01", "l2 payment -0.01"])

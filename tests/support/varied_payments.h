@@ -36,6 +36,7 @@ class VariedPayments {
             .debit(others[2], amount)
             .credit(others[3], 1);
       if (n % 6 == 1) payment.reference(std::string(1 + random() % kReferenceBytesMax, 'r'));
+      if (n % 10 > 5) payment.user(std::string(1 + n / 10 % kUserNameBytesMax, 'u'));
       if (n % 5 == 0) payment.code(static_cast<uint32_t>(random()));
       if (n % 7 == 0) payment.user_data(random(), n);
       if (n % 11 == 0) payment.guard(grant.lease);

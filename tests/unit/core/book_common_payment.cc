@@ -112,6 +112,7 @@ Answers answers_to_traffic(bool has_short_way) {
       payment.credit(accounts[random.below(5)], 2)
           .debit(accounts[random.below(5)], 2 + random.one_in(20));
     if (random.one_in(4)) payment.reference(std::string(random.below(kReferenceBytesMax + 2), 'r'));
+    if (random.one_in(4)) payment.user(std::string(random.below(kUserNameBytesMax + 2), 'u'));
     payment.code(random.below32(3)).user_data(i, ~i);
     if (random.one_in(3)) payment.guard(random.one_in(4) ? stale : held);
     const Result<Receipt> answer = small.session.pay(payment);

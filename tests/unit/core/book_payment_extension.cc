@@ -117,6 +117,12 @@ TEST_F(Extension, AndLongIdsAreNotUsedInFormat8) {
               testing::EndsWith("need a book of format 9: run casbook upgrade)"));
   EXPECT_EQ(code_of(other.pay_linked({&payment, 1})), Code::format_older);
   EXPECT_EQ(available(shop_), 2);
+  const Payment named = Payment(fresh_id()).debit(world, 1).credit(shop_, 1).user("till");
+  const Payment held = Payment(fresh_id()).debit(world, 1).user("till");
+  must(other.pay(named));
+  must(other.hold(held, kHoldForever));
+  must(other.void_hold(held.id(), {}, "till"));
+  for (const HistoryLine& line : must(former.history(world))) EXPECT_EQ(line.payment.user(), "");
 }
 
 }  // namespace

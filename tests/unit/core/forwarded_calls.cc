@@ -73,7 +73,7 @@ TEST(CallBytes, OfALaterReleaseAreRefusedAsNewer) {
 TEST(CallBytes, OfAPaymentNeverChange) {
   Payment payment(payment_id("ab"));
   payment.debit({1, 2}, 300).credit({3, 2}, 300).code(4).user_data(5, 6).reference("r");
-  payment.guard({7, {8}});
+  payment.guard({7, {8}}).user("u");
   Bytes frame;
   base::append_call_frame(
       frame, {.number = 1, .position = 2, .caller = 3, .elapsed_ms = 4, .cost = 5, .flags = 2},
@@ -82,13 +82,14 @@ TEST(CallBytes, OfAPaymentNeverChange) {
             "0100000000000000"  // number
             "0200000000000000"  // position
             "03000000"          // caller
-            "1c000000"          // bytes of the body
+            "1e000000"          // bytes of the body
             "04000000"          // elapsed time
             "05000102"          // cost, kind and flags
             "0001"              // PayCall, with one payment
             "03026162"          // a text as the ID
             "040506"            // code and user data
             "0172"              // reference
+            "0175"              // user
             "02010200d804"      // two postings: the debit
             "030201d80400"      // the credit, and none too many
             "01070800"          // one guard, and none too many

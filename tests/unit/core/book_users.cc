@@ -1,0 +1,62 @@
+// Payment::user(): recorded with a payment, and not part of its content.
+#include <gmock/gmock.h>
+
+#include "support/ledger_day.h"
+
+namespace casbook::book_users_test {
+namespace {
+
+using namespace test_support;
+
+class PayingUsers : public testing::Test, protected SmallBook {
+ protected:
+  PayingUsers() : SmallBook(ledger_options()) {}
+  void TearDown() override { EXPECT_THAT(book.check().problems, testing::IsEmpty()); }
+
+  Payment by(std::string_view user) {
+    return Payment(fresh_id()).debit(world, 1).credit(shop_, 1).user(user);
+  }
+
+  const Account shop_ = open("shop");
+};
+
+TEST_F(PayingUsers, OfEveryLengthAreReadBackBesideAReference) {
+  for (size_t bytes = 0; bytes <= kUserNameBytesMax; ++bytes) {
+    const std::string user(bytes, 'u'), reference(bytes % 3 * 8, 'r');
+    Payment payment = by(user).reference(reference);
+    must(session.pay(payment));
+    EXPECT_TRUE(must(session.pay(payment.user("another"))).replayed);
+    const PaymentInfo info = must(book.lookup(payment.id()));
+    EXPECT_EQ(info.user(), user);
+    EXPECT_EQ(info.reference(), reference);
+  }
+}
+
+TEST_F(PayingUsers, MayDifferWithinAList) {
+  const std::vector<Payment> list{by("ann"), by("ann"), by(""), by("ann"), by("bob"), by("bob")};
+  must(session.pay_linked(list));
+  for (const Payment& payment : list)
+    EXPECT_EQ(must(book.lookup(payment.id())).user(), payment.user());
+}
+
+TEST_F(PayingUsers, ChangeNeitherTheCodeNorTheTtlOfAHold) {
+  const Payment hold = Payment(fresh_id()).debit(world, 1).code(UINT32_MAX).user("ann");
+  must(session.hold(hold, std::chrono::hours(1)));
+  EXPECT_EQ(must(book.lookup(hold.id())).ttl, std::chrono::hours(1));
+  EXPECT_EQ(must(session.void_hold(hold.id(), {}, "bob")).code, UINT32_MAX);
+  EXPECT_EQ(must(book.history(world)).back().payment.user(), "bob");
+}
+
+TEST_F(PayingUsers, WithABadNamePayNothing) {
+  for (const std::string& name :
+       {std::string(65, 'u'), std::string("a b"), std::string("a\0", 2), std::string("\xc3\xa9")}) {
+    const Payment payment = by(name);
+    EXPECT_THAT(session.pay(payment).error().detail, testing::StartsWith("user: expected"));
+    EXPECT_EQ(code_of(session.pay_linked({&payment, 1})), Code::bad_argument);
+    EXPECT_EQ(code_of(session.void_hold(payment.id(), {}, name)), Code::bad_argument);
+  }
+  EXPECT_EQ(available(shop_), 0);
+}
+
+}  // namespace
+}  // namespace casbook::book_users_test

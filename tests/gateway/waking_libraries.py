@@ -87,6 +87,14 @@ def check_hash_lock(case, connect, name):
     case.assertEqual(second.take(), ["taken", 0])
 
 
+def check_renewal_of_many(case, redis):
+    names = [f"{n}{LONGEST[3:]}" if n > 60 else f"job-{n}" for n in range(100)]
+    for number, name in enumerate(names):
+        HashLock(redis, name, "other:1" if number % 10 == 0 else OWNER).take()
+    case.assertEqual(redis("EVAL", RENEW_HASHES, len(names), *names, OWNER), 90)
+    case.assertEqual([redis("PTTL", name) > 900000 for name in names], [number % 10 != 0 for number in range(100)])
+
+
 def check_signal_lock(case, connect, name):
     holder, waiter = connect(), connect()
     case.assertEqual(holder("SET", f"lock:{name}", "a", "NX"), "OK")
@@ -127,13 +135,20 @@ class Imitated(BookCase):
             self.assert_refused(self.redis(*guarded, 1), "lease_superseded")
             self.assertEqual(fields(self.redis(*guarded, 2))["replayed"], 0)
 
-    def test_the_documented_numbers_of_locks_are_renewed_at_once(self):
+    def test_a_watchdog_renews_a_hundred_locks_at_once(self):
         self.redis("SELECT 1")
-        for names in [f"{n:50}" for n in range(8)], [f"{n}{LONGEST[1:]}" for n in range(4)]:
-            for name in names:
-                HashLock(self.redis, name).take()
-            self.assertEqual(self.redis("EVAL", RENEW_HASHES, len(names), *names, OWNER), len(names))
-            self.assertGreater(self.redis("PTTL", names[-1]), 900000)
+        check_renewal_of_many(self, self.redis)
+
+    def test_no_other_script_is_split(self):
+        names = [f"job-{n}" for n in range(20)]
+        for name in names:
+            HashLock(self.redis, name).take()
+        for body in ("redis.call('pexpire', k, 9000000)", "redis.call('hexists', k, 'f') redis.call('del', k)",
+                     "redis.call('hexists', k, 'f') redis.call('pexpire', k, 0)",
+                     "redis.call('hexists', k, 'f') redis.call('pexpire', KEYS[1], 9000000)"):
+            script = f"for _, k in ipairs(KEYS) do {body} end"
+            self.assert_refused(self.redis("EVAL", script, len(names), *names), "at most 16 names")
+            self.assertTrue(all(0 < self.redis("PTTL", name) <= 900000 for name in names))
 
     def test_a_registry_publishes_the_key_that_it_releases(self):
         for protocol in 2, 3:
@@ -203,3 +218,6 @@ class OnFollowers(ForwardingCase):
         gateways = [host.gateway for host in self.followers()]
         check_hash_lock(self, gateways[0].connect, LONGEST)
         check_signal_lock(self, lambda: gateways.pop().connect(), "job")
+
+    def test_a_watchdog_renews_a_hundred_locks_at_once(self):
+        check_renewal_of_many(self, self.followers()[0].gateway.connect())

@@ -40,6 +40,7 @@ struct Transaction {
 };
 
 struct ForwardedStep;
+class SplitScript;
 
 struct ForwardedPayments {
   api::CallPtr call;
@@ -76,6 +77,7 @@ struct Client {
   api::CallPtr awaited{};
   std::shared_ptr<ForwardedStep> step{};
   uint32_t finished_steps = 0;
+  std::shared_ptr<SplitScript> split_script{};
   bool skips_signals = false;  // see run_step()
   uint32_t claimed_room = 0;   // see claim_room()
   api::CallPtr share_call{};

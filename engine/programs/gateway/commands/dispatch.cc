@@ -101,6 +101,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.job.reset();
   client.step.reset();
   client.finished_steps = 0;
+  client.split_script.reset();
   client.skips_signals = false;
   client.claimed_room = 0;
   client.share_call.reset();

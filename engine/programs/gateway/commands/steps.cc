@@ -4,6 +4,7 @@
 #include "gateway/commands/holdings.h"
 #include "gateway/commands/key_access.h"
 #include "gateway/commands/routing.h"
+#include "gateway/commands/split_script.h"
 
 namespace casbook::gateway {
 
@@ -115,10 +116,15 @@ Result<void> evaluate(Call& call, std::string_view sha) {
   size_t key_count = 0;
   if (auto parsed = parse_within("numkeys", call.words[2], 0, rest.size(), key_count); !parsed)
     return parsed;
-  return call.service.scripts.run(sha, {rest.first(key_count), rest.subspan(key_count), call.reply,
-                                        [&call](Words words, Reply& reply) {
-                                          return run_inner(call, kScriptable, words, reply);
-                                        }});
+  const auto script = [&](const SplitScript::RunCommand& run_command) {
+    return call.service.scripts.run(
+        sha, {rest.first(key_count), rest.subspan(key_count), call.reply, run_command});
+  };
+  const auto run_command = [&call](Words words, Reply& reply) {
+    return run_inner(call, kScriptable, words, reply);
+  };
+  SplitScript* const split = call.client.split_script.get();
+  return split ? split->run(script, run_command) : script(run_command);
 }
 
 Result<void> run_eval(Call& call) {
@@ -234,6 +240,21 @@ Result<void> try_step(Call& call, const std::function<Result<void>(Call&)>& work
                                   : keep_free_after_failure(call, position.error());
 }
 
+// Follows a step of a script that is split, or one that was too large. The other connections have
+// their turn before the next step.
+Result<void> continue_split_script(Call& call, const Result<void>& step) {
+  std::shared_ptr<SplitScript>& split = call.client.split_script;
+  if (!split) {
+    if (!is_keyword(call.words[0], "eval") && !is_keyword(call.words[0], "evalsha")) return step;
+    split = std::make_shared<SplitScript>();
+  } else if (step ? split->finish_step() : !split->shrink_steps()) {
+    return step;
+  }
+  call.client.retry_ms = call.service.loop.now_ms();
+  return call.postpone(
+      base::error_of(Code::wait_timeout, "the script has not renewed all its locks in time"));
+}
+
 constexpr Command kStepCommands[] = {
     {"evalsha", -3, run_evalsha, kInStep | kQueueable | kCountsKeys | kWrites},
     {"eval", -3, run_eval, kInStep | kQueueable | kCountsKeys | kWrites},
@@ -253,6 +274,8 @@ Commands step_commands() { return kStepCommands; }
 // library leaves.
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
   auto done = try_step(call, work);
+  if (done ? call.client.split_script != nullptr : is_step_too_large(done.error()))
+    return continue_split_script(call, done);
   if (done) return done;
   if (done.error().code == Code::quota_exceeded)
     done = confirm_over_quota(call, Holding::locks, done.error());

@@ -136,19 +136,20 @@ class LongKeys(State):
     """A hash with the longest name and field, and a count. It is stored in several leases."""
 
     name = "long-keys"
-    KEY = "{long-keys}".ljust(256, "k")
+    TAG = "{long-keys}"
+    KEY = TAG.ljust(256, "k")
     FIELD = "f" * 256
     REPLACE = "redis.call('del', KEYS[1]) return redis.call('hincrby', KEYS[1], ARGV[1], ARGV[2])"
 
     def grow(self) -> None:
         gateway, count = self.trial.interfaces["gateway"], self.trial.round + 1
         self.trial.expect(gateway, "the new count",
-                          lambda: gateway.ask(self.KEY, "EVAL", self.REPLACE, 1, self.KEY, self.FIELD, count), count)
+                          lambda: gateway.ask(self.TAG, "EVAL", self.REPLACE, 1, self.KEY, self.FIELD, count), count)
         self.trial.model.long_key_count = str(count)
 
     def check(self) -> None:
         gateway = self.trial.interfaces["gateway"]
-        self.trial.expect(gateway, "the count of the long key", lambda: gateway.ask(self.KEY, "HGET", self.KEY, self.FIELD),
+        self.trial.expect(gateway, "the count of the long key", lambda: gateway.ask(self.TAG, "HGET", self.KEY, self.FIELD),
                           self.trial.model.long_key_count)
 
 

@@ -9,12 +9,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from harness.wire import Wire
 from manual import is_shown_by, read_blocks
 from scene import Host, Process, Scene, main, need, open_accounts, payment, run, until
 from stores import Postgres, Redis
 
 from casbook import Book, Level, Payment, Refused, retrying
+from harness.wire import Wire
 
 # Accounts whose balance is not the sum of their postings, or whose holds are not what is held.
 UNEXPLAINED = """SELECT account FROM balances b WHERE

@@ -60,7 +60,6 @@ namespace casbook {
                "the request cannot be accepted yet. Usually the daemon or another log "            \
                "subscriber is too far behind, which casbook status shows")                         \
   CASBOOK_CODE(book_full, 102, false, "the book has reached one of its limits")                    \
-  CASBOOK_CODE(quota_exceeded, 103, false, "the gateway's user has reached one of its quotas")     \
   CASBOOK_CODE(lease_held, 120, false, "the lease is held by another owner")                       \
   CASBOOK_CODE(lease_expired, 121, false, "the lease has expired")                                 \
   CASBOOK_CODE(wait_timeout, 122, false, "the wait timed out")                                     \
@@ -74,6 +73,7 @@ namespace casbook {
                "the account cannot be closed until its available and held amounts are zero")       \
   CASBOOK_CODE(setting_missing, 137, false, "the setting does not exist")                          \
   CASBOOK_CODE(settings_changed, 138, false, "the settings have changed since they were read")     \
+  CASBOOK_CODE(quota_exceeded, 139, false, "the gateway's user has reached one of its quotas")     \
   CASBOOK_CODE(payment_missing, 140, false, "the book has no payment with this ID in its window")  \
   CASBOOK_CODE(overrun, 150, false, "a required record is no longer in the record ring")           \
   CASBOOK_CODE(undone, 151, true,                                                                  \

@@ -62,13 +62,32 @@ ExternalId number_of(std::string_view digits) {
 
 // Stores by 16 bytes, as the caller is about to copy it: a load cannot be forwarded from two
 // smaller stores, which cost a payment 7 ns.
-ExternalId binary_id(ExternalId::Kind kind, uint64_t high, uint64_t low) {
+[[gnu::always_inline]] inline ExternalId short_id(ExternalId::Kind kind, uint64_t size,
+                                                  const Words& words) {
   using TwoWords [[gnu::vector_size(16)]] = uint64_t;
   const struct {
     TwoWords long_text[kPaymentIdBytesMax / sizeof(TwoWords)];
     TwoWords rest[3];
-  } parts{{}, {{low, high}, {0, 0}, {0, static_cast<uint64_t>(kind) | kBinaryBytes << 8}}};
+  } parts{{}, {{words[0], words[1]}, {words[2], words[3]}, {words[4], static_cast<uint64_t>(kind) | size << 8}}};
   return std::bit_cast<ExternalId>(parts);
+}
+
+ExternalId binary_id(ExternalId::Kind kind, uint64_t high, uint64_t low) {
+  return short_id(kind, kBinaryBytes, {low, high});
+}
+
+// Returns up to eight bytes from `at` on, filled up with zeros. It stores nothing, for the same
+// reason.
+[[gnu::always_inline]] inline uint64_t load_text_word(std::string_view text, size_t at) {
+  uint64_t word = 0;
+  if (at >= text.size()) return 0;
+  if (text.size() < sizeof word) {
+    for (size_t i = text.size(); i-- > 0;) word = word << 8 | static_cast<unsigned char>(text[i]);
+    return word;
+  }
+  const size_t from = std::min(at, text.size() - sizeof word);
+  std::memcpy(&word, text.data() + from, sizeof word);
+  return word >> 8 * (at - from);
 }
 
 // Returns whether any of the eight bytes is below 0x20, or is 0x7f.
@@ -154,11 +173,9 @@ ExternalId ExternalId::classify(std::string_view text) {
   if (is_number(text)) return number_of(text);
   if (const auto uuid = base::read_uuid(text)) return of_uuid(uuid->high, uuid->low);
   if (text.size() > kIdBytesMax || !is_plain_text(text)) return {};
-  ExternalId id;
-  std::memcpy(id.words_.data(), text.data(), text.size());
-  id.kind_ = Kind::text;
-  id.size_ = static_cast<uint8_t>(text.size());
-  return id;
+  return short_id(Kind::text, text.size(),
+                  {load_text_word(text, 0), load_text_word(text, 8), load_text_word(text, 16),
+                   load_text_word(text, 24), load_text_word(text, 32)});
 }
 
 ExternalId ExternalId::of_long_text(std::string_view text) {
@@ -183,7 +200,10 @@ Result<ExternalId> ExternalId::parse_at_most(std::string_view text, uint32_t byt
   const bool is_long = bare.size() > kIdBytesMax && bare.size() <= bytes_max;
   ExternalId id = is_long ? of_long_text(bare) : classify(bare);
   if (id.kind_ != Kind::none) {
-    id.blanks_before_ = trimmed.before, id.blanks_after_ = trimmed.after;
+    if (trimmed.text.size() != text.size()) {
+      id.blanks_before_ = trimmed.before;
+      id.blanks_after_ = trimmed.after;
+    }
     return id;
   }
   const bool is_blank = trimmed.text.empty() && !text.empty();

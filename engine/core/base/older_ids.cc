@@ -46,10 +46,7 @@ char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 0x20
 
 }  // namespace
 
-Trimmed trim_blanks(std::string_view text) {
-  const auto is_visible_ascii = [](char c) { return c > ' ' && c < '\x7f'; };
-  if (!text.empty() && is_visible_ascii(text.front()) && is_visible_ascii(text.back())) [[likely]]
-    return {text};
+Trimmed trim_blanks_slow(std::string_view text) {
   std::string_view inner = text;
   for (std::string_view blank; !(blank = blank_at_begin(inner)).empty();)
     inner.remove_prefix(blank.size());

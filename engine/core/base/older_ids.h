@@ -17,7 +17,13 @@ struct Trimmed {
   std::string_view text;
   uint8_t before = 0, after = 0;
 };
-Trimmed trim_blanks(std::string_view text);
+Trimmed trim_blanks_slow(std::string_view text);
+inline Trimmed trim_blanks(std::string_view text) {
+  const auto is_visible_ascii = [](char c) { return c > ' ' && c < '\x7f'; };
+  if (!text.empty() && is_visible_ascii(text.front()) && is_visible_ascii(text.back())) [[likely]]
+    return {text};
+  return trim_blanks_slow(text);
+}
 
 // The same bytes of the same kind: what made two ids equal in release 0.1.
 inline bool is_same_text(const ExternalId& a, const ExternalId& b) {

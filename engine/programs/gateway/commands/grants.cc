@@ -58,8 +58,12 @@ void GrantMemory::remember(uint64_t name, const Grant& grant) {
 
 // A client that deletes its successor's lock has not released its own grant.
 void GrantMemory::forget(uint64_t name, Position token) {
-  const Grant* const own = find(name);
-  if (own && own->token.position == token && newer_.erase(name) == 0) older_.erase(name);
+  for (Generation* generation : {&newer_, &older_}) {
+    const auto own = generation->find(name);
+    if (own == generation->end()) continue;
+    if (own->second.token.position == token) generation->erase(own);
+    return;
+  }
 }
 
 StepChanges::Change& StepChanges::change_of(std::string_view key) {

@@ -40,7 +40,7 @@ install(TARGETS casbook_gateway casbook_groups DESTINATION ${CMAKE_INSTALL_LIBEX
 if(TARGET casbook_demo)  # `casbook demo` starts it
   install(TARGETS casbook_demo DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 endif()
-install(TARGETS casbook_feed DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
+install(TARGETS casbook_feed casbook_tls DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)

@@ -7,6 +7,6 @@ casbook_list_files(sources ${programs} cc feed)
 add_executable(casbook_feed)
 casbook_add_sources(casbook_feed ${programs} 32 ${sources})
 target_link_libraries(casbook_feed
-  PRIVATE casbook_storage casbook_program_support PkgConfig::stores prometheus-cpp::pull)
+  PRIVATE casbook_storage casbook_program_support casbook_tls_client PkgConfig::stores prometheus-cpp::pull)
 set_target_properties(casbook_feed PROPERTIES
   OUTPUT_NAME casbook-feed RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

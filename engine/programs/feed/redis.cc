@@ -2,7 +2,6 @@
 // compares positions inside the server: any number of feeds may write, in any order.
 #include <algorithm>
 #include <charconv>
-#include <cstdlib>
 #include <utility>
 
 #include "base/error.h"
@@ -43,68 +42,15 @@ constexpr const char* kCommitScript = R"(
                'seen_at', redis.call('TIME')[1])
   end)";
 
-struct RedisAddress {
-  RedisEndpoint endpoint;
-  std::string user, password;
-  uint16_t database = 0;
-};
-
 template <class Number>
-bool parse_whole(std::string_view text, Number& number, int base = 10) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
+bool parse_whole(std::string_view text, Number& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size();
-}
-
-std::string decode_percents(std::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    uint8_t byte = 0;
-    const bool is_coded =
-        text[i] == '%' && i + 2 < text.size() && parse_whole(text.substr(i + 1, 2), byte, 16);
-    plain += is_coded ? static_cast<char>(byte) : text[i];
-    if (is_coded) i += 2;
-  }
-  return plain;
-}
-
-std::optional<RedisAddress> parse_redis_url(std::string_view url) {
-  RedisAddress address;
-  RedisEndpoint& endpoint = address.endpoint;
-  endpoint.has_tls = url.starts_with("rediss://");
-  url.remove_prefix(url.find("//") + 2);
-  if (const size_t at = url.rfind('@'); at != url.npos) {
-    const size_t colon = std::min(url.find(':'), at);
-    address.user = decode_percents(url.substr(0, colon));
-    if (colon < at) address.password = decode_percents(url.substr(colon + 1, at - colon - 1));
-    url.remove_prefix(at + 1);
-  }
-  if (url.ends_with('/')) url.remove_suffix(1);
-  const auto take_number = [&](char mark, uint16_t& number) {
-    const size_t at = url.rfind(mark);
-    if (at == url.npos || url.ends_with(']')) return true;
-    return parse_whole(std::exchange(url, url.substr(0, at)).substr(at + 1), number);
-  };
-  if (!take_number('/', address.database) || !take_number(':', endpoint.port)) return {};
-  endpoint.host = url.starts_with('[') && url.ends_with(']') ? url.substr(1, url.size() - 2) : url;
-  if (endpoint.host.empty() || endpoint.host.find_first_of("/?[] ") != url.npos) return {};
-  return address;
-}
-
-// Returns whether this is one of the replies to AUTH that have a fixed text.
-bool is_known_auth_error(std::string_view reply) {
-  constexpr std::string_view kStarts[] = {"WRONGPASS",
-                                          "NOAUTH",
-                                          "NOPERM",
-                                          "DENIED",
-                                          "LOADING",
-                                          "ERR max number of clients",
-                                          "ERR wrong number of arguments"};
-  return std::ranges::any_of(kStarts, [reply](auto start) { return reply.starts_with(start); });
 }
 
 class Redis final : public Target {
  public:
-  Redis(RedisAddress address, std::string prefix, const Settings& settings)
+  Redis(cli::RedisAddress address, std::string prefix, const Settings& settings)
       : address_(std::move(address)),
         prefix_(std::move(prefix)),
         connection_(address_.endpoint, settings) {}
@@ -138,7 +84,7 @@ class Redis final : public Target {
                                                                    : "";
   }
 
-  const RedisAddress address_;
+  const cli::RedisAddress address_;
   const std::string prefix_;
   std::string book_id_, life_;
   Position after_;
@@ -186,9 +132,7 @@ Result<void> Redis::run(const Words& words) {
   reply_ = std::move(*reply);
   if (reply_->type != REDIS_REPLY_ERROR) return {};
   std::string why = reply_->str;
-  // A server that does not know AUTH, or a proxy, may quote the command's arguments in its error.
-  if (words.front() == "AUTH" && !is_known_auth_error(why))
-    why = "the server refused AUTH. Its reply is not shown, because it may quote the password";
+  if (words.front() == "AUTH") why = cli::describe_auth_error(why);
   const bool is_denied =
       why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") || why.starts_with("NOPERM");
   return base::error_of(is_denied ? Code::no_permission : Code::io_error, "Redis: " + why);
@@ -198,11 +142,9 @@ Result<void> Redis::run(const Words& words) {
 
 Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix,
                                            const Settings& settings) {
-  auto address = parse_redis_url(url);
+  auto address = cli::parse_redis_url(url, 6379);
   if (!address)
     return base::bad_argument("--to: expected redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]");
-  if (const char* password = std::getenv("REDISCLI_AUTH"); password && address->password.empty())
-    address->password = password;
   if (address->endpoint.has_tls)
     if (auto checked = check_tls_files(settings.tls); !checked) return checked.error();
   return {std::make_unique<Redis>(*address, prefix, settings)};

@@ -4,18 +4,15 @@
 #include <cstring>
 
 #include <openssl/err.h>
-#include <openssl/x509v3.h>
 
 #include "base/assert.h"
 #include "base/duration.h"
 #include "base/error.h"
-#include "base/quote.h"
+#include "tls/tls_client.h"
 
 namespace casbook::feed {
 
 namespace {
-
-using TlsContext = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
 
 Error redis_failure(const std::string& why) {
   return base::error_of(Code::io_error, "Redis: " + why);
@@ -23,49 +20,6 @@ Error redis_failure(const std::string& why) {
 
 timeval to_timeval(std::chrono::milliseconds time) {
   return {.tv_sec = time.count() / 1000, .tv_usec = time.count() % 1000 * 1000};
-}
-
-// Returns the first reason in OpenSSL's error queue, or "", and empties the queue.
-std::string take_tls_reason() {
-  const unsigned long error = ERR_get_error();
-  ERR_clear_error();
-  if (ERR_SYSTEM_ERROR(error)) return std::strerror(ERR_GET_REASON(error));
-  const char* const reason = error == 0 ? nullptr : ERR_reason_error_string(error);
-  return reason ? reason : "";
-}
-
-Error refuse_tls_file(const char* variable, const char* content, const std::string& path) {
-  return base::bad_argument(std::string(variable) + ": expected a PEM file with " + content +
-                            ", got " + base::quoted(path) + ": " + take_tls_reason());
-}
-
-Result<TlsContext> make_tls_context(const TlsFiles& files) {
-  TlsContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
-  if (!context) return Code::no_memory;
-  SSL_CTX* const tls = context.get();
-  SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, nullptr);
-  // Without this, OpenSSL would ask at the terminal for the passphrase of an encrypted key.
-  SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return -1; });
-  if (files.authority.empty())
-    SSL_CTX_set_default_verify_paths(tls);
-  else if (SSL_CTX_load_verify_file(tls, files.authority.c_str()) != 1)
-    return refuse_tls_file(kAuthorityVariable, "certificates", files.authority);
-  if (files.certificate.empty()) return context;
-  if (SSL_CTX_use_certificate_chain_file(tls, files.certificate.c_str()) != 1)
-    return refuse_tls_file(kCertificateVariable, "a certificate", files.certificate);
-  if (SSL_CTX_use_PrivateKey_file(tls, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(tls) != 1)
-    return refuse_tls_file(kKeyVariable, "the certificate's unencrypted key", files.key);
-  return context;
-}
-
-// Requires a certificate for `host`. Only a name is also sent as SNI (RFC 6066, section 3).
-bool require_tls_host(SSL* session, std::string host) {
-  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host.c_str()) == 1) return true;
-  return SSL_set1_host(session, host.c_str()) == 1 &&
-         SSL_ctrl(session, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, host.data()) ==
-             1;
 }
 
 // Repeats a call on a BIO that a signal has interrupted. A socket with a timeout is interrupted
@@ -82,8 +36,8 @@ bool call_uninterrupted(const Call& call) {
 
 }  // namespace
 
-Result<void> check_tls_files(const TlsFiles& files) {
-  const auto context = make_tls_context(files);
+Result<void> check_tls_files(const tls::TlsFiles& files) {
+  const auto context = tls::make_tls_context(files);
   return context ? Result<void>() : context.error();
 }
 
@@ -107,7 +61,7 @@ Result<RedisReply> RedisConnection::call(const std::vector<std::string>& words) 
 }
 
 Result<void> RedisConnection::start_tls() {
-  const auto context = make_tls_context(settings_.tls);
+  const auto context = tls::make_tls_context(settings_.tls);
   // The files were usable when the feed started, so they may be in the middle of a renewal.
   if (!context) return redis_failure(context.error().detail);
   BIO* const filter = BIO_new_ssl(context->get(), 1);
@@ -117,12 +71,11 @@ Result<void> RedisConnection::start_tls() {
   BIO_get_ssl(filter, &session);
   // Closing must not wait for a server that hangs.
   SSL_set_quiet_shutdown(session, 1);
-  if (!require_tls_host(session, endpoint_.host)) return redis_failure("TLS: invalid host name");
+  if (!tls::require_tls_host(session, endpoint_.host))
+    return redis_failure("TLS: invalid host name");
   if (call_uninterrupted([filter] { return BIO_do_handshake(filter) == 1; })) return {};
-  const long verdict = SSL_get_verify_result(session);
-  if (verdict == X509_V_OK) return describe_failure();
-  return redis_failure(std::string("TLS: the server's certificate is refused: ") +
-                       X509_verify_cert_error_string(verdict));
+  const std::string refusal = tls::describe_refused_certificate(session);
+  return refusal.empty() ? describe_failure() : redis_failure("TLS: " + refusal);
 }
 
 Result<void> RedisConnection::send(const std::vector<std::string>& words) {
@@ -164,7 +117,7 @@ Result<RedisReply> RedisConnection::receive() {
 
 Error RedisConnection::describe_failure() const {
   const int number = errno;
-  if (const std::string reason = take_tls_reason(); !reason.empty())
+  if (const std::string reason = tls::take_tls_reason(); !reason.empty())
     return redis_failure("TLS: " + reason);
   if (number == EAGAIN)
     return redis_failure("no answer within " + base::format_duration(settings_.timeout));

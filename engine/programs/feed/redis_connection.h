@@ -12,23 +12,18 @@
 #include <openssl/ssl.h>
 
 #include "feed/settings.h"
+#include "shared/redis_url.h"
 
 namespace casbook::feed {
-
-struct RedisEndpoint {
-  std::string host;
-  uint16_t port = 6379;
-  bool has_tls = false;
-};
 
 using RedisReply = std::unique_ptr<redisReply, decltype(&freeReplyObject)>;
 
 // Errors: bad_argument, with the variable whose file cannot be used.
-Result<void> check_tls_files(const TlsFiles& files);
+Result<void> check_tls_files(const tls::TlsFiles& files);
 
 class RedisConnection {
  public:
-  RedisConnection(RedisEndpoint endpoint, Settings settings)
+  RedisConnection(cli::RedisEndpoint endpoint, Settings settings)
       : endpoint_(std::move(endpoint)), settings_(std::move(settings)) {}
 
   // Replaces the connection. With TLS, it rereads the files, and verifies that the server's
@@ -44,7 +39,7 @@ class RedisConnection {
   Result<RedisReply> receive();
   Error describe_failure() const;
 
-  const RedisEndpoint endpoint_;
+  const cli::RedisEndpoint endpoint_;
   const Settings settings_;
   std::unique_ptr<redisContext, decltype(&redisFree)> context_{nullptr,
                                                                redisFree};  // owns the socket

@@ -47,12 +47,9 @@ Result<Settings> read_settings() {
     if (!address || address->is_v6 || address->port == 0)
       return refuse_variable(kMetricsVariable, "an IPv4 address and port, such as 127.0.0.1:9465");
   }
-  settings.tls = {.authority = read_variable(kAuthorityVariable),
-                  .certificate = read_variable(kCertificateVariable),
-                  .key = read_variable(kKeyVariable)};
-  if (settings.tls.certificate.empty() != settings.tls.key.empty())
-    return base::bad_argument(std::string(kCertificateVariable) + " and " + kKeyVariable +
-                              ": expected both or neither");
+  const auto files = tls::read_tls_files("CASBOOK_FEED_TLS_");
+  if (!files) return files.error();
+  settings.tls = *files;
   return settings;
 }
 

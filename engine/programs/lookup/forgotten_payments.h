@@ -1,0 +1,42 @@
+// Payments that are so old that the book would execute their IDs again. Only the history has them.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <casbook/book.h>
+
+namespace casbook::api {
+struct Core;
+}
+
+namespace casbook::lookup {
+
+// Reads the journal and its archive, so it blocks. One thread.
+class ForgottenPayments {
+ public:
+  explicit ForgottenPayments(std::shared_ptr<api::Core> core);
+  ~ForgottenPayments();
+
+  // Returns whether any ID has left the window.
+  bool has_forgotten() const;
+  // Errors: those of reading the journal.
+  Result<void> open();
+  // Returns whether the archive lacks records that may hold such payments.
+  // Precondition, as for search(): open() has succeeded.
+  bool has_gap() const;
+
+  // Returns whether the book might execute this ID although it has done so before.
+  bool may_be_forgotten(const PaymentId& id) const;
+  // Adds an ID to the next search.
+  void add(const PaymentId& id);
+  // Visits the executed payments of the records that have an added ID, until `visit` returns false.
+  // Errors: damaged, those of the disk.
+  Result<void> search(const std::function<bool(const PaymentInfo&)>& visit);
+
+ private:
+  struct Impl;
+  const std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace casbook::lookup

@@ -1,0 +1,30 @@
+#include "lookup/gap_text.h"
+
+#include "shared/time_text.h"
+
+namespace casbook::lookup {
+
+std::string describe_gaps(past::Past& past) {
+  std::string text;
+  for (const past::Gap& gap : past.list_gaps()) {
+    text += text.empty() ? "this host is missing the records " : ", and ";
+    text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
+    if (gap.before_ms) text += " from " + cli::format_time(gap.before_ms);
+    if (gap.behind_ms) text += " until " + cli::format_time(gap.behind_ms + 1);
+  }
+  if (text.empty()) return text;
+  if (past.book().activity().cluster.clustered)
+    return text +
+           ". Run the command on another host, or copy the files of that host's archive "
+           "(journal.archive) to this one";
+  return text +
+         ". To keep all future records, set journal.archive = true or use casbook serve --archive";
+}
+
+Error explain_past(past::Past& past, Error error) {
+  if (error.code != Code::past_missing) return error;
+  if (std::string gaps = describe_gaps(past); !gaps.empty()) error.detail = std::move(gaps);
+  return error;
+}
+
+}  // namespace casbook::lookup

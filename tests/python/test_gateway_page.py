@@ -14,7 +14,7 @@ WITHOUT_OPTIONS = ["TOKEN", "GROUP", "UNLOCK", "CANCEL"]
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
-            "limit": "0", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):

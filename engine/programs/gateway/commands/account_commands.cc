@@ -3,6 +3,7 @@
 #include "api/session_commit.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "gateway/commands/account_reply.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/query.h"
@@ -11,8 +12,6 @@
 namespace casbook::gateway {
 
 namespace {
-
-constexpr std::array<std::string_view, 4> kFrozenNames = {"no", "debits", "credits", "both"};
 
 // A request as it was sent. The limits are parsed once the ledger's scale is known.
 struct AccountRequest {
@@ -192,19 +191,9 @@ Result<void> run_account(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kReadOptions);
   if (!account) return account.error();
-  const auto text_of = [&](const std::optional<Amount>& limit) {
-    return limit ? format_amount(*limit, account->scale) : "none";
-  };
-  Reply& reply = call.reply.map(9);
-  reply.text("id").text(account->id.value.text());
-  reply.text("ledger").text(account->ledger);
-  reply.text("scale").integer(account->scale);
-  reply.text("min").text(text_of(account->limits.min_available));
-  reply.text("max").text(text_of(account->limits.max_available));
-  reply.text("frozen").text(kFrozenNames[static_cast<size_t>(account->frozen)]);
-  reply.text("closed").integer(account->closed);
-  reply.text("code").integer(account->code);
-  reply.text("opened_ms").integer(account->opened_ms);
+  const auto balance = call.file->book().balance(account->account);
+  if (!balance) return balance.error();
+  write_account(call, *account, *balance);
   return {};
 }
 

@@ -1,37 +1,83 @@
-// CASBOOK.LEDGERS and .SETTINGS. They name no account, so each group of a sharded deployment
+// CASBOOK.BOOK, .LEDGERS and .SETTINGS. They name no account, so each group of a sharded deployment
 // answers from its own book.
 #include "gateway/commands/query.h"
+#include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-Result<void> begin_reading_book(Call& call, Right right) {
-  Query query{call};
-  const auto level_and_timeout = std::span<const Option<Query>>(kReadOptions).first(2);
-  if (auto parsed = parse_options(call.words.subspan(1), level_and_timeout, query); !parsed)
-    return parsed;
-  if (!call.user().has(right)) return call.user().lacks(right);
-  return call.enter_to_read({});
+Result<void> begin_reading_book(Query& query, Right right, std::span<const Option<Query>> options) {
+  return begin_reading_here(query, 1, options, expect_right(query.call.user(), right));
 }
 
-Result<void> run_ledgers(Call& call) {
-  if (auto begun = begin_reading_book(call, Right::read); !begun) return begun;
+// Writes the ledgers in which the user has one of the rights over some account.
+void write_ledgers(Call& call, std::initializer_list<Right> rights) {
   std::vector<LedgerInfo> ledgers = call.file->book().ledgers();
   std::erase_if(ledgers, [&](const LedgerInfo& ledger) {
-    return !call.user().has_within_ledger(Right::read, ledger.name);
+    return std::ranges::none_of(
+        rights, [&](Right right) { return call.user().has_within_ledger(right, ledger.name); });
   });
   call.reply.map(static_cast<uint32_t>(ledgers.size()));
   for (const LedgerInfo& ledger : ledgers) call.reply.text(ledger.name).integer(ledger.scale);
+}
+
+Result<void> run_ledgers(Call& call) {
+  Query query{call};
+  if (auto begun = begin_reading_book(query, Right::read, level_options_and()); !begun)
+    return begun;
+  write_ledgers(call, {Right::read});
+  return {};
+}
+
+Result<void> run_book(Call& call) {
+  Query query{call};
+  if (auto begun = begin_reading_here(query, 1, level_options_and(), {}); !begun) return begun;
+  Reply& reply = call.reply.map(5);
+  reply.text("level").text(level_name(call.file->best_level()));
+  reply.text("sharded").integer(slots_of(call.service).has_value());
+  reply.text("reads_all").integer(call.user().has_everywhere(Right::read));
+  reply.text("max_request").integer(static_cast<int64_t>(call.service.config.request.bytes));
+  reply.text("ledgers");
+  write_ledgers(call, {Right::read, Right::pay, Right::manage});
+  return {};
+}
+
+void write_setting_details(Reply& reply, std::span<const Setting> settings) {
+  reply.array(settings.size());
+  for (const Setting& setting : settings) {
+    reply.map(5).text("key").text(setting.key).text("value");
+    if (setting.value)
+      reply.text(*setting.value);
+    else
+      reply.nil();
+    reply.text("position").position(setting.position);
+    reply.text("time_ms").integer(setting.time_ms);
+    reply.text("uid").integer(setting.uid);
+  }
+}
+
+Result<void> take_details(Query& into, Words) {
+  into.wants_details = true;
   return {};
 }
 
 Result<void> run_settings(Call& call) {
-  if (auto begun = begin_reading_book(call, Right::settings); !begun) return begun;
+  static constexpr auto kOptions = level_options_and(Option<Query>{"details", 0, take_details});
+  Query query{call};
+  if (auto begun = begin_reading_book(query, Right::settings, kOptions); !begun) return begun;
   auto settings = call.file->book().settings();
   if (!settings) return settings.error();
   std::vector<Setting>& shown = settings->in_force;
-  std::erase_if(shown, [&](const Setting& one) { return !call.user().may_read_setting(one.key); });
+  const auto is_hidden = [&](const Setting& one) { return !call.user().may_read_setting(one.key); };
+  std::erase_if(shown, is_hidden);
+  if (query.wants_details) {
+    std::erase_if(settings->history, is_hidden);
+    call.reply.map(3).text("position").position(settings->position);
+    write_setting_details(call.reply.text("settings"), shown);
+    write_setting_details(call.reply.text("history"), settings->history);
+    return {};
+  }
   call.reply.map(static_cast<uint32_t>(shown.size()));
   for (const Setting& setting : shown)
     call.reply.text(setting.key).text(setting.value.value_or(""));
@@ -39,6 +85,7 @@ Result<void> run_settings(Call& call) {
 }
 
 constexpr Command kBookReadingCommands[] = {
+    {"casbook.book", -1, run_book},
     {"casbook.ledgers", -1, run_ledgers},
     {"casbook.settings", -1, run_settings},
 };

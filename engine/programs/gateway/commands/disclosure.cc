@@ -7,9 +7,14 @@ namespace casbook::gateway {
 
 bool may_read_payment(const Call& call, const PaymentInfo& payment) {
   CASBOOK_ASSERT(call.file);
-  return call.user().has_everywhere(Right::read) ||
+  return may_read_payment(call.file->core(), call.user(), payment);
+}
+
+bool may_read_payment(const api::Core& core, const User& user, const PaymentInfo& payment) {
+  return user.has_everywhere(Right::read) ||
          std::ranges::any_of(book::postings_of(payment), [&](const Posting& posting) {
-           return static_cast<bool>(check_account(call, posting.account, Right::read));
+           const auto info = core.accounts.info(posting.account);
+           return info && user.has_over_account(Right::read, info->ledger, info->id);
          });
 }
 

@@ -11,6 +11,8 @@ namespace casbook::gateway {
 bool may_read_payment(const Call& call, const PaymentInfo& payment);
 // Returns whether the user may read the payment, or may debit an account that it credited.
 bool may_ask_for_refund(const Call& call, const PaymentInfo& original);
+// Applies the first of these rules without a call, as a job must.
+bool may_read_payment(const api::Core& core, const User& user, const PaymentInfo& payment);
 
 // Removes details that quote the book's amounts or describe another payment, unless the user may
 // read everything.

@@ -9,6 +9,13 @@ namespace {
 
 constexpr uint32_t kPageLinesMax = 1000;
 
+Result<void> take_time(std::string_view field, std::string_view word,
+                       std::optional<int64_t>& into) {
+  auto parsed = parse_within(field, word, 0, INT64_MAX, into.emplace());
+  if (*into == 0) into.reset();  // as in C and Python
+  return parsed;
+}
+
 }  // namespace
 
 Result<void> take_after(Query& into, Words values) {
@@ -28,11 +35,23 @@ Result<void> take_cursor(Query& into, Words values) {
   return parse_position(into.since_keyword, values[0], into.since);
 }
 
+Result<void> take_from(Query& into, Words values) {
+  return take_time("FROM", values[0], into.from_ms);
+}
+
+Result<void> take_to(Query& into, Words values) { return take_time("TO", values[0], into.to_ms); }
+
+Result<void> take_text_cursor(Query& into, Words values) {
+  into.text_cursor = values[0];
+  return {};
+}
+
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
   Call& call = query.call;
   if (auto parsed = parse_options(call.words.subspan(2), options, query); !parsed) return parsed;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
-  if (auto routed = route_by(call, query.account); !routed) return routed;
+  if (!query.is_here)
+    if (auto routed = route_by(call, query.account); !routed) return routed;
   if (auto own = check_route(call); !own) return own;
   if (!call.slot || query.group == slots_of(call.service)->head().group)
     return call.enter_to_read(query.after);
@@ -51,6 +70,27 @@ Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Q
   if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
   if (auto begun = begin_reading(query, options); !begun) return begun.error();
   return find_account(call, id, Right::read);
+}
+
+Result<void> begin_reading_here(Query& query, size_t first_option,
+                                std::span<const Option<Query>> options,
+                                const Result<void>& allowed) {
+  Call& call = query.call;
+  CASBOOK_ASSERT(first_option <= call.words.size());
+  if (auto parsed = parse_options(call.words.subspan(first_option), options, query); !parsed)
+    return parsed;
+  return allowed ? call.enter_to_read({}) : allowed;
+}
+
+Result<void> expect_right(const User& user, Right right) {
+  return user.has(right) ? Result<void>() : user.lacks(right);
+}
+
+Result<void> expect_unrestricted_read(const User& user) {
+  if (user.has_everywhere(Right::read)) return {};
+  return base::error_of(
+      Code::no_permission,
+      "user " + user.name + " does not have the permission read without a ledger or a prefix");
 }
 
 }  // namespace casbook::gateway

@@ -19,12 +19,20 @@ struct Query {
   bool is_newest_first = false;
   bool wants_refunded = false;
   const char* since_keyword = "SINCE";
+  bool is_here = false;  // asks the receiving group, instead of routing by an account
+  bool is_recent = false;
+  bool wants_details = false;
+  std::optional<PaymentId> payment{};
+  std::optional<std::string_view> text_cursor{};
 };
 
 Result<void> take_after(Query& into, Words values);
 Result<void> take_group(Query& into, Words values);
 Result<void> take_count(Query& into, Words values);
 Result<void> take_cursor(Query& into, Words values);
+Result<void> take_text_cursor(Query& into, Words values);
+Result<void> take_from(Query& into, Words values);
+Result<void> take_to(Query& into, Words values);
 
 template <class... More>
 constexpr auto read_options_and(More... more) {
@@ -32,13 +40,29 @@ constexpr auto read_options_and(More... more) {
                     Option<Query>{"group", 1, take_group}, Option<Query>{"after", 1, take_after},
                     more...};
 }
+template <class... More>
+constexpr auto level_options_and(More... more) {
+  return std::array{kTimeoutOption<Query>, kLevelOption<Query>, more...};
+}
 constexpr auto kReadOptions = read_options_and();
 constexpr Option<Query> kCountOption{"count", 1, take_count};
 constexpr Option<Query> kCursorOption{"cursor", 1, take_cursor};
+constexpr Option<Query> kTextCursorOption{"cursor", 1, take_text_cursor};
+constexpr Option<Query> kFromOption{"from", 1, take_from};
+constexpr Option<Query> kToOption{"to", 1, take_to};
 
 // Parses the options of "COMMAND name options", and enters the book that has `query.account`.
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options);
 // Does the same where the name is an account's, and returns the account if the user may read it.
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options);
+// Parses the options from the word `first_option` on, and enters the receiving group's book.
+// `allowed` says whether the user has the right to the command.
+Result<void> begin_reading_here(Query& query, size_t first_option,
+                                std::span<const Option<Query>> options,
+                                const Result<void>& allowed);
+// Returns no_permission unless the user has the right over something.
+Result<void> expect_right(const User& user, Right right);
+// Returns no_permission unless the user has `read` without a ledger or a prefix.
+Result<void> expect_unrestricted_read(const User& user);
 
 }  // namespace casbook::gateway

@@ -17,19 +17,6 @@ Result<void> take_since(Query& into, Words values) {
   return parse_position("SINCE", values[0], into.since);
 }
 
-Result<void> take_time(std::string_view field, std::string_view word,
-                       std::optional<int64_t>& into) {
-  auto parsed = parse_within(field, word, 0, INT64_MAX, into.emplace());
-  if (*into == 0) into.reset();  // as in C and Python
-  return parsed;
-}
-
-Result<void> take_from(Query& into, Words values) {
-  return take_time("FROM", values[0], into.from_ms);
-}
-
-Result<void> take_to(Query& into, Words values) { return take_time("TO", values[0], into.to_ms); }
-
 Result<void> take_newest(Query& into, Words) {
   into.is_newest_first = true;
   return {};
@@ -44,8 +31,7 @@ constexpr auto kHistoryOptions =
     read_options_and(Option<Query>{"since", 1, take_since}, kCountOption);
 constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
 constexpr auto kStatementOptions = read_options_and(
-    kCountOption, Option<Query>{"from", 1, take_from}, Option<Query>{"to", 1, take_to},
-    kCursorOption, Option<Query>{"newest", 0, take_newest});
+    kCountOption, kFromOption, kToOption, kCursorOption, Option<Query>{"newest", 0, take_newest});
 constexpr auto kPaymentOptions = read_options_and(kAccountOption<Query>, kPositionOption<Query>,
                                                   Option<Query>{"refunded", 0, take_refunded});
 

@@ -1,0 +1,15 @@
+// An account as the reading commands show it.
+#pragma once
+
+#include <array>
+
+#include "gateway/commands/call.h"
+
+namespace casbook::gateway {
+
+constexpr std::array<std::string_view, 4> kFrozenNames = {"no", "debits", "credits", "both"};
+
+// Precondition: the user may read the account.
+void write_account(Call& call, const AccountInfo& account, const Balance& balance);
+
+}  // namespace casbook::gateway

@@ -1,0 +1,79 @@
+// Sends requests to the gateways of a book until each has a definite reply. One thread.
+//
+//  1. A request is sent again, unchanged, after a broken connection, a timeout, a redirect, or an
+//     error that says so. It goes to the next gateway unless it was redirected.
+//  2. Once a change may have taken effect, only the book's judgement of it is definite. Any other
+//     end is outcome_unknown.
+//  3. If a request of a pipeline is sent again, so are the later ones that were refused, because
+//     their refusal may have been its consequence.
+#pragma once
+
+#include <map>
+
+#include "cli/remote/gateway_connection.h"
+
+namespace casbook::cli {
+
+struct GatewayRequest {
+  std::vector<std::string> words;
+  // In a sharded deployment, one of these says where it goes.
+  std::optional<uint32_t> slot{};
+  size_t group = 0;
+  bool is_change = false;
+  bool is_search = false;  // may take minutes
+};
+
+class GatewayClient {
+ public:
+  // It gives up when no request has got a definite reply for the time `timeout`. If `is_paying`,
+  // that is outcome_unknown as soon as any gateway has been reached. Otherwise it is io_error.
+  GatewayClient(GatewayUrl url, std::chrono::milliseconds timeout, bool is_paying);
+
+  Result<RespValue> call(const GatewayRequest& request);
+  std::vector<Result<RespValue>> call_all(std::span<const GatewayRequest> requests);
+
+  // Asks which group serves which slots.
+  Result<void> load_groups();
+  size_t group_count() const { return groups_.size(); }
+  // Returns the first failure that was not a gateway's reply to the request itself.
+  const Result<void>& failure() const { return failure_; }
+
+ private:
+  struct Group {
+    std::vector<GatewayAddress> addresses;
+    size_t current = 0;
+  };
+  struct Pending {
+    const GatewayRequest* request;
+    std::optional<Result<RespValue>> answer{};
+    std::optional<GatewayAddress> redirect{};
+    bool is_asking = false;
+    bool is_in_doubt = false;
+    size_t logins_refused = 0;
+    std::string last_problem{};
+  };
+
+  Group& group_of(const GatewayRequest& request);
+  GatewayAddress choose_address(const Pending& pending);
+  void send_round(std::span<Pending> all);
+  void send_pipeline(const GatewayAddress& address, std::span<Pending* const> pipeline);
+  Result<GatewayConnection*> connect(const GatewayAddress& address);
+  Result<void> log_in(GatewayConnection& connection);
+  void take_reply(Pending& pending, const GatewayAddress& from, RespValue reply, bool& must_repeat);
+  void take_redirect(Pending& pending, const GatewayAddress& from, std::string_view line);
+  void note_problem(Pending& pending, const GatewayAddress& address, const std::string& problem);
+  void fail(Pending& pending, const Error& error);
+  void give_up(Pending& pending);
+
+  const GatewayUrl url_;
+  const std::chrono::milliseconds timeout_;
+  const std::chrono::milliseconds attempt_timeout_;
+  const bool is_paying_;
+  std::vector<Group> groups_;
+  std::vector<uint8_t> groups_of_slots_;  // empty unless the deployment is sharded
+  std::map<std::string, std::unique_ptr<GatewayConnection>> connections_;
+  bool has_reached_gateway_ = false;
+  Result<void> failure_;
+};
+
+}  // namespace casbook::cli

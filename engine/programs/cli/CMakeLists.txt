@@ -14,7 +14,7 @@ set(probed_sources asked_to_write.cc levels.cc
   apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc apply/paid_before.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
-  commands/renumber_command.cc commands/serve_command.cc)
+  commands/renumber_command.cc commands/serve_command.cc remote/account_directory.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
 if(CASBOOK_TESTS)
@@ -30,10 +30,11 @@ if(CASBOOK_TESTS)
 endif()
 
 function(add_command target library)
+  string(REPLACE daemon lookup lookup ${library})
   add_executable(${target})
   casbook_add_sources(${target} ${programs} 64 ${command_sources})
   target_link_libraries(${target}
-    PRIVATE casbook_gateway_core ${library} ${command_libraries} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
+    PRIVATE casbook_gateway_core ${library} ${lookup} ${command_libraries} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()
 
 add_command(casbook_cli casbook_daemon)

@@ -25,10 +25,8 @@ std::optional<Position> parse_position(const std::string& text) {
   return position;
 }
 
-void warn_of_tail(const past::Past& past, uint64_t last_lsn) {
-  if (past.has_undurable_tail() && last_lsn >= past.end().lsn())
-    print_error("warning: the records after position " + std::to_string(past.end().value) +
-                " are omitted because they are not durable yet");
+Position find_omitted_tail(const past::Past& past, uint64_t last_lsn) {
+  return past.has_undurable_tail() && last_lsn >= past.end().lsn() ? past.end() : Position{};
 }
 
 Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
@@ -54,14 +52,26 @@ void add_period(CLI::App& command, AskedPeriod& period) {
   add("--to", to, "Last day to include, or first time to exclude");
 }
 
-Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
+Result<void> check_period(const AskedPeriod& asked) {
   if (asked.from_ms && asked.to_ms && *asked.to_ms <= *asked.from_ms)
     return base::bad_argument("--to: expected a later time than --from");
+  return {};
+}
+
+void warn_of_omissions(const std::string& gaps, Position durable_end) {
+  if (!gaps.empty()) print_error("warning: the output begins after a gap in the history: " + gaps);
+  if (durable_end != Position{})
+    print_error("warning: the records after position " + std::to_string(durable_end.value) +
+                " are omitted because they are not durable yet");
+}
+
+Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
+  if (auto checked = check_period(asked); !checked) return checked.error();
   auto period = past.find_period(asked.from_ms, asked.to_ms);
-  if (!period) return explain_past(past, period.error());
-  if (!asked.from_ms && period->after != 0)
-    print_error("warning: the output begins after a gap in the history: " + describe_gaps(past));
-  warn_of_tail(past, period->until);
+  if (!period) return lookup::explain_past(past, period.error());
+  const bool is_behind_gap = !asked.from_ms && period->after != 0;
+  warn_of_omissions(is_behind_gap ? lookup::describe_gaps(past) : "",
+                    find_omitted_tail(past, period->until));
   return period;
 }
 
@@ -91,34 +101,11 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const Common& c
   if (!past && !at.before_ms) return base::error_of(Code::overrun, past.error().message());
   if (!past) return past.error();
   const auto lsn = find_lsn(*past, at);
-  if (lsn && at.before_ms) warn_of_tail(*past, *lsn);
+  if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
   auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
   if (balances) return balances;
-  Error error = explain_past(*past, balances.error());
+  Error error = lookup::explain_past(*past, balances.error());
   if (error.code == Code::past_missing && !at.before_ms) error.code = Code::overrun;
-  return error;
-}
-
-std::string describe_gaps(past::Past& past) {
-  std::string text;
-  for (const past::Gap& gap : past.list_gaps()) {
-    text += text.empty() ? "this host is missing the records " : ", and ";
-    text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
-    if (gap.before_ms) text += " from " + format_time(gap.before_ms);
-    if (gap.behind_ms) text += " until " + format_time(gap.behind_ms + 1);
-  }
-  if (text.empty()) return text;
-  if (past.book().activity().cluster.clustered)
-    return text +
-           ". Run the command on another host, or copy the files of that host's archive "
-           "(journal.archive) to this one";
-  return text +
-         ". To keep all future records, set journal.archive = true or use casbook serve --archive";
-}
-
-Error explain_past(past::Past& past, Error error) {
-  if (error.code != Code::past_missing) return error;
-  if (std::string gaps = describe_gaps(past); !gaps.empty()) error.detail = std::move(gaps);
   return error;
 }
 

@@ -1,8 +1,8 @@
-// The past as commands ask for it: times and periods as options, and gaps in words.
+// The past as commands ask for it: times and periods as options.
 #pragma once
 
 #include "cli/arguments.h"
-#include "history/past.h"
+#include "lookup/gap_text.h"
 
 namespace casbook::cli {
 
@@ -11,6 +11,10 @@ struct AskedPeriod {
 };
 // Adds --from and --to.
 void add_period(CLI::App& command, AskedPeriod& period);
+// Errors: bad_argument if the period ends before it begins.
+Result<void> check_period(const AskedPeriod& asked);
+// Warns of gaps before the output, and of records after `durable_end`. Each may be empty.
+void warn_of_omissions(const std::string& gaps, Position durable_end);
 // Says on stderr where it begins behind a gap because no --from was given.
 Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked);
 
@@ -25,10 +29,5 @@ CLI::Option* add_moment(CLI::App& command, AskedMoment& moment);
 // Returns what those of the accounts held that were open then.
 Result<BookSnapshot> read_past_balances(const std::string& book, const Common& common,
                                         std::span<const Account> accounts, const AskedMoment& at);
-
-// Names what this host lacks, and what to do; empty: nothing.
-std::string describe_gaps(past::Past& past);
-// Adds that to past_missing.
-Error explain_past(past::Past& past, Error error);
 
 }  // namespace casbook::cli

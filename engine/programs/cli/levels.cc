@@ -8,14 +8,10 @@
 
 namespace casbook::cli {
 
-namespace {
-
 std::string name_of_level(Level level) {
   if (level == Level::memory) return "memory";
   return level == Level::quorum ? "quorum" : "durable";
 }
-
-}  // namespace
 
 Until LevelOptions::to_send_in(const Book& book) const {
   if (is_given() || !BookAccess::core_of(book)->forwards()) return required();

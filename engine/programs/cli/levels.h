@@ -28,6 +28,8 @@ struct LevelOptions {
   Until to_send_in(const Book& book) const;
 };
 
+std::string name_of_level(Level level);
+
 // Adds --durable, --quorum and --memory.
 void add_level_flags(CLI::App& command, LevelOptions& options);
 

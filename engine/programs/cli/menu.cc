@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "cli/answers.h"
 #include "cli/command_tree.h"
+#include "cli/gateway_urls.h"
 #include "cli/mistyped.h"
 #include "daemon/serving/resize.h"
 #include "shared/output.h"
@@ -19,6 +21,12 @@ constexpr const char* kRootFooter =
     "  2  An argument or an input file is invalid.\n"
     "  3  The environment failed, as with a missing book or a full disk.\n"
     "  4  The outcome is unknown. Retry with the same payment ID.\n"
+    "\n"
+    "Gateways:\n"
+    "  The commands that pay and read take a gateway's URL in place of BOOK:\n"
+    "  redis://[USER@]HOST[:PORT][,HOST[:PORT]]..., the same with rediss:// for TLS,\n"
+    "  or unix://[USER@]/PATH. The password is read from REDISCLI_AUTH. For TLS, the\n"
+    "  variables CASBOOK_TLS_CA, CASBOOK_TLS_CERT and CASBOOK_TLS_KEY name PEM files.\n"
     "\n"
     "Environment:\n"
     "  CASBOOK_DIR  The directory that contains the books, instead of /dev/shm.\n"
@@ -52,6 +60,10 @@ const CLI::App* innermost(const CLI::App* app) {
   return app;
 }
 
+ExitCode exit_code_of_usage(const CLI::App& command) {
+  return full_name(command) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
+}
+
 // Tells of a book in the former format, unless the command is about to replace or remove its file.
 void tell_of_former_format(const CLI::App& command, const Common& common) {
   const CLI::Option* const option = command.get_option_no_throw("BOOK");
@@ -59,6 +71,7 @@ void tell_of_former_format(const CLI::App& command, const Common& common) {
   if (!option || option->empty() || name == "upgrade" || name == "resize" || name == "destroy")
     return;
   const std::string& book = option->results().front();
+  if (is_url(book)) return;
   const auto format = daemon::format_of(common.directory, book);
   if (!format || format->old_format == format->format) return;
   print_error("book " + book + " is in format " + std::to_string(format->old_format) +
@@ -136,16 +149,21 @@ ExitCode Menu::explain(const CLI::ParseError& error) {
   for (const CLI::App* level = app; level; level = level->get_parent())
     if (const auto unknown = level->remaining(); !unknown.empty() && unknown.front() != "--")
       message = explain_unknown_word(*level, unknown.front());
-  print_error(message);
+  print_error(hide_credentials(message));
   print_error("see " + full_name(*app) + " --help");
-  return full_name(*app) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
+  return exit_code_of_usage(*app);
 }
 
 ExitCode Menu::run(int argc, const char* const* argv) {
+  describe_gateway_urls(app_);
   try {
     app_.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return explain(error);
+  }
+  if (const auto usable = check_gateway_url(*innermost(&app_)); !usable) {
+    refuse(common_, usable.error());
+    return exit_code_of_usage(*innermost(&app_));
   }
   tell_of_former_format(*innermost(&app_), common_);
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));

@@ -17,7 +17,10 @@ class Names {
  public:
   using FindAccount = std::function<Result<AccountInfo>(Account)>;
 
-  explicit Names(FindAccount find_account) : find_account_(std::move(find_account)) {}
+  using IsHidden = std::function<bool(Account)>;
+
+  explicit Names(FindAccount find_account, IsHidden is_hidden = {})
+      : find_account_(std::move(find_account)), is_hidden_(std::move(is_hidden)) {}
   explicit Names(const Book& book)
       : find_account_([&book](Account account) { return book.account_info(account); }) {}
 
@@ -29,9 +32,12 @@ class Names {
   // refusal that named an account which was missing.
   const Known& of(Account account);
   std::string amount(Account account, Amount amount);
+  // Returns whether a gateway has withheld the account's balance.
+  bool hides_balance(Account account) const { return is_hidden_ && is_hidden_(account); }
 
  private:
   FindAccount find_account_;
+  IsHidden is_hidden_;
   std::unordered_map<uint32_t, Known> known_;
 };
 

@@ -22,7 +22,8 @@ Json postings_json(std::span<const Posting> postings, const Amount* available, N
   Json list = Json::array();
   for (size_t i = 0; i < postings.size(); ++i) {
     list.push_back(posting_json(postings[i], names.of(postings[i].account)));
-    if (available) list.back()["available"] = names.amount(postings[i].account, available[i]);
+    if (available && !names.hides_balance(postings[i].account))
+      list.back()["available"] = names.amount(postings[i].account, available[i]);
   }
   return list;
 }

@@ -3,8 +3,10 @@
 #include <casbook/remote_account.h>
 
 #include "api/payment_uses.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/ordinal.h"
+#include "cli/lease_name.h"
 #include "cli/order.h"
 
 namespace casbook::cli {
@@ -36,21 +38,26 @@ std::string find_difference(const Payment& sent, const PaymentInfo& first) {
          (now->empty() ? "none" : *now);
 }
 
-Error Sender::explain(Error error, const Payment& payment) {
+Error ConflictExplainer::explain(Error error, const Payment& payment, const FindFirst& find_first) {
   if (error.code != Code::payment_conflict) return error;
   if (error.detail.empty() ? searches_left_ == 0 : !error.detail.ends_with("user data"))
     return error;
   searches_left_ -= error.detail.empty();
-  const auto first = finder_.find_in_window(payment.id());
+  const auto first = find_first(payment.id());
   if (first && first->payment.record_held) {
     if (const std::string field = find_difference(payment, first->payment); !field.empty())
       error.detail = "differs in: " + field;
-  } else if (error.detail.empty()) {
+  } else if (error.detail.empty() && (first || first.error().code != Code::no_permission)) {
     error.detail =
         "the accounts, amount, code, time or reference differ from the first payment, whose record "
         "is no longer kept";
   }
   return error;
+}
+
+Error Sender::explain(Error error, const Payment& payment) {
+  return conflicts_.explain(std::move(error), payment,
+                            [this](const PaymentId& id) { return finder_.find_in_window(id); });
 }
 
 Result<Receipt> Sender::refund(const Request& request) {
@@ -95,6 +102,22 @@ Result<Receipt> Sender::dispatch(const Request& request) {
   return void_hold(request.payment.id());
 }
 
+Payment with_postings(const Payment& sent, std::span<const Posting> postings) {
+  CASBOOK_ASSERT(sent.posting_count() <= postings.size());
+  Payment payment(sent.id());
+  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
+  payment.reference(sent.reference());
+  for (uint32_t i = 0; i < sent.posting_count(); ++i) payment.add(postings[i]);
+  for (uint32_t i = 0; i < sent.guard_count(); ++i) payment.guard(sent.guards()[i]);
+  return payment;
+}
+
+Request with_guard(const Book& book, Request request) {
+  if (!request.lease.empty())
+    request.payment.guard(lease_by_name(book, request.lease, request.token));
+  return request;
+}
+
 Request with_remote_accounts(const Book& book, Request request) {
   const Payment& sent = request.payment;
   if (request.absent.empty() || sent.posting_count() > kPaymentPostingsMax) return request;
@@ -103,12 +126,7 @@ Request with_remote_accounts(const Book& book, Request request) {
   auto postings = sent.postings();
   for (const AbsentAccount& account : request.absent)
     postings[account.posting].account = remote_account(account.id);
-  Payment payment(sent.id());
-  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
-  payment.reference(sent.reference());
-  for (uint32_t i = 0; i < sent.posting_count(); ++i) payment.add(postings[i]);
-  for (uint32_t i = 0; i < sent.guard_count(); ++i) payment.guard(sent.guards()[i]);
-  request.payment = payment;
+  request.payment = with_postings(sent, postings);
   return request;
 }
 

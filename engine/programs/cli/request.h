@@ -5,7 +5,7 @@
 
 #include "api/ring_history.h"
 #include "base/error.h"
-#include "cli/payment_finder.h"
+#include "lookup/payment_finder.h"
 
 namespace casbook::cli {
 
@@ -24,11 +24,19 @@ struct Request {
   std::optional<Amount> amount{};   // of a refund without postings
   std::vector<AbsentAccount> absent{};
   Position related_at{};  // chooses among several payments with the ID `related`
+  std::string lease{};    // that guards the payment with `token`, if it is not empty
+  Position token{};
+  std::string amount_ledger{};  // of `amount`, if the user has named it
 
   // Adds a posting. `found` is the result of looking up `id`.
   void post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger, Side side,
             Amount units);
 };
+
+// Returns the payment with each of its postings replaced by that of `postings`.
+Payment with_postings(const Payment& sent, std::span<const Posting> postings);
+// Adds the lease that the request names to the guards of its payment.
+Request with_guard(const Book& book, Request request);
 
 // In a sharded deployment, replaces the handles of absent accounts by remote_account(). The book
 // can then recognise the retry of a payment whose payer has moved.
@@ -37,7 +45,7 @@ Request with_remote_accounts(const Book& book, Request request);
 // Calls `attempt` with the refund. If the book alone cannot tell which payment is meant, calls it
 // again with the original from the journal.
 template <class Attempt>
-auto with_original(PaymentFinder& finder, const Book& book, Refund refund, Attempt attempt)
+auto with_original(lookup::PaymentFinder& finder, const Book& book, Refund refund, Attempt attempt)
     -> decltype(attempt(refund)) {
   auto answer = attempt(refund);
   if (answer || !api::needs_history(book, refund.of, answer.error())) return answer;
@@ -49,9 +57,20 @@ auto with_original(PaymentFinder& finder, const Book& book, Refund refund, Attem
   return attempt(refund);
 }
 
+// Says in which field a payment differs from the first use of its ID, if the book has not.
+class ConflictExplainer {
+ public:
+  using FindFirst = std::function<Result<lookup::FoundPayment>(const PaymentId&)>;
+
+  Error explain(Error error, const Payment& payment, const FindFirst& find_first);
+
+ private:
+  uint32_t searches_left_ = 10;  // in the journal, where each reads a segment
+};
+
 class Sender {
  public:
-  Sender(const Book& book, Session& session, PaymentFinder& finder, Until until = {})
+  Sender(const Book& book, Session& session, lookup::PaymentFinder& finder, Until until = {})
       : book_(book), session_(session), finder_(finder), until_(until) {}
 
   // A refund gets its original from the journal where the ring has lost it. A conflict in the
@@ -69,9 +88,9 @@ class Sender {
 
   const Book& book_;
   Session& session_;
-  PaymentFinder& finder_;
+  lookup::PaymentFinder& finder_;
   Until until_;
-  uint32_t searches_left_ = 10;  // in the journal, to explain conflicts: each reads a segment
+  ConflictExplainer conflicts_;
 };
 
 // Names the first field in which a payment differs from the first use of its id; empty: none.

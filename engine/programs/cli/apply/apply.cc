@@ -255,7 +255,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
   auto opening = options_by_ledger(plan, arguments.limits);
   if (!opening) return refuse(common, opening.error());
   if (!arguments.plan.opens_accounts) opening->clear();
-  PaymentFinder finder(*book, arguments.book, common.directory);
+  lookup::PaymentFinder finder(*book, arguments.book, common.directory);
   const auto would = forecast(plan, *book, finder, *opening, rejects);
   if (!would) return refuse(common, would.error());
   const ApplySummary& summary = would->summary;

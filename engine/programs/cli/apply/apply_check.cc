@@ -207,7 +207,7 @@ class Forecaster {
 
 }  // namespace
 
-Result<Forecast> forecast(const Plan& plan, const Book& book, PaymentFinder& finder,
+Result<Forecast> forecast(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
                           std::span<const AccountOptions> opening, RejectsFile& rejects) {
   DryBook dry(plan, book, finder, opening);
   return Forecaster(plan, book, dry).run(rejects);

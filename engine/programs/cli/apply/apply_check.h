@@ -14,7 +14,7 @@ struct Forecast {
 };
 
 // `opening`: the options of new accounts by ledger; empty: none are opened.
-Result<Forecast> forecast(const Plan& plan, const Book& book, PaymentFinder& finder,
+Result<Forecast> forecast(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
                           std::span<const AccountOptions> opening, RejectsFile& rejects);
 
 }  // namespace casbook::cli

@@ -257,7 +257,7 @@ class Worker {
   const std::optional<Level> chosen_level_;
   const Book& book_;
   Session session_;
-  PaymentFinder finder_;
+  lookup::PaymentFinder finder_;
   Sender sender_;
   std::vector<PreparedStep> prepared_;
   bool is_forwarding_ = false;

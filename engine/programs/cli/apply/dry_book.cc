@@ -29,7 +29,7 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
 
 }  // namespace
 
-DryBook::DryBook(const Plan& plan, const Book& book, PaymentFinder& finder,
+DryBook::DryBook(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
                  std::span<const AccountOptions> opening)
     : plan_(plan),
       book_(book),

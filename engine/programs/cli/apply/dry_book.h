@@ -15,7 +15,7 @@ namespace casbook::cli {
 
 class DryBook {
  public:
-  DryBook(const Plan& plan, const Book& book, PaymentFinder& finder,
+  DryBook(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
           std::span<const AccountOptions> opening);
 
   // Also those that would be opened.
@@ -52,7 +52,7 @@ class DryBook {
 
   const Plan& plan_;
   const Book& book_;
-  PaymentFinder& finder_;
+  lookup::PaymentFinder& finder_;
   const std::span<const AccountOptions> opening_;
   const std::shared_ptr<const api::Core> core_;
   const book::HoldTable hold_table_;

@@ -1,9 +1,9 @@
 // account open, show, set, freeze, unfreeze, close.
 #include "cli/answers.h"
 #include "cli/arguments.h"
-#include "cli/asked_to_write.h"
 #include "cli/balance_json.h"
 #include "cli/limits_text.h"
+#include "cli/remote/open_book.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -77,10 +77,11 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
                         "MORE_ACCOUNTS: an ID in square brackets must be the first account. Open "
                         "each such account with its own command");
   ids.insert(ids.begin(), arguments.account);
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  auto ledger = writer->book.find_ledger(arguments.ledger);
-  if (!ledger) return refuse(common, asked_to_write(writer->book, ledger.error()));
+  const auto opened = open_book(arguments.book, common, Access::write);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
+  auto ledger = book.find_ledger(arguments.ledger);
+  if (!ledger) return refuse(common, book.explain_unwritable(ledger.error()));
   auto limits = parse_limits(arguments.limits, ledger->scale);
   if (!limits) return refuse(common, limits.error());
   if (arguments.code > UINT32_MAX)
@@ -89,10 +90,11 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
       .ledger = arguments.ledger, .limits = *limits, .code = static_cast<uint32_t>(arguments.code)};
   // Those that exist come first, so that a conflict with one of them changes nothing.
   const auto first_new = std::stable_partition(ids.begin(), ids.end(), [&](const std::string& id) {
-    return static_cast<bool>(writer->book.find_account(account_id(id)));
+    return static_cast<bool>(book.find_account(account_id(id)));
   });
+  if (auto answered = book.check_answered(); !answered) return refuse(common, answered.error());
   for (const std::string& id : ids) {
-    auto account = writer->session.open_account(account_id(id), options);
+    auto account = book.open_account(account_id(id), options);
     if (!account && ids.size() > 1)
       print_error(&id <= std::to_address(first_new)
                       ? "no account was opened"
@@ -124,17 +126,16 @@ Json describe(const AccountInfo& info, const Balance& balance) {
   return object;
 }
 
-ExitCode show_account(const AccountArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
-  if (!book) return refuse(common, book.error());
-  auto account = book->find_account(account_id(arguments.account));
+ExitCode print_account(BookClient& book, const AccountArguments& arguments, const Common& common) {
+  const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  auto info = book->account_info(*account);
-  if (!info) return refuse(common, info.error());
-  auto balance = book->balance(*account);
-  if (!balance) return refuse(common, balance.error());
-  print_object(describe(*info, *balance), common.json);
+  print_object(describe(account->info, account->balance), common.json);
   return ExitCode::done;
+}
+
+ExitCode show_account(const AccountArguments& arguments, const Common& common) {
+  const auto book = open_book(arguments.book, common, Access::read);
+  return book ? print_account(**book, arguments, common) : refuse(common, book.error());
 }
 
 struct ChangeArguments : AccountArguments {
@@ -148,16 +149,16 @@ struct ChangeArguments : AccountArguments {
 
 ExitCode change_account(const AccountArguments& arguments, const Common& common,
                         const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  const auto account = writer->book.find_account(account_id(arguments.account));
-  if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
-  const auto info = writer->book.account_info(*account);
-  const auto change = info ? plan(*info) : info.error();
+  const auto opened = open_book(arguments.book, common, Access::write);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
+  const auto account = book.read_account(account_id(arguments.account));
+  if (!account) return refuse(common, book.explain_unwritable(account.error()));
+  const auto change = plan(account->info);
   if (!change) return refuse(common, change.error());
-  if (auto changed = writer->session.change_account(*account, *change); !changed)
+  if (auto changed = book.change_account(account->info, *change); !changed)
     return refuse_about(common, changed.error(), "account", arguments.account);
-  return show_account(arguments, common);
+  return print_account(book, arguments, common);
 }
 
 ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
@@ -192,12 +193,13 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
 }
 
 ExitCode close_account(const AccountArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  auto account = writer->book.find_account(account_id(arguments.account));
-  if (!account) return refuse(common, asked_to_write(writer->book, account.error()));
-  if (auto closed = writer->session.close_account(*account); !closed)
-    return refuse_about(common, closed.error(), "account", arguments.account);
+  const auto opened = open_book(arguments.book, common, Access::write);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
+  const auto closed = book.close_account(account_id(arguments.account));
+  if (!closed && closed.error().code == Code::account_missing)
+    return refuse(common, book.explain_unwritable(closed.error()));
+  if (!closed) return refuse_about(common, closed.error(), "account", arguments.account);
   print_object({{"closed", arguments.account}}, common.json);
   return ExitCode::done;
 }

@@ -4,6 +4,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/balance_json.h"
+#include "cli/remote/open_book.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -24,8 +25,6 @@ constexpr CommandText kListAccountsText{
     "  casbook account list demo --ledger CZK --prefix shop- --sum\n"
     "  casbook account list demo --at 2026-12-31 --csv"};
 
-constexpr uint32_t kSnapshotTriesMax = 10;  // a ring that turns over meanwhile overruns a snapshot
-
 struct AccountListArguments {
   std::string book, ledger, prefix;
   std::optional<uint64_t> code;
@@ -37,22 +36,6 @@ struct AccountListArguments {
            info.id.value.text().starts_with(prefix);
   }
 };
-
-Result<BookSnapshot> take_snapshot(const Book& book, const AccountListArguments& arguments,
-                                   const Common& common) {
-  if (arguments.at.position.value != 0)
-    if (auto then = book.snapshot(arguments.at.position);
-        then || then.error().code != Code::overrun)
-      return then;
-  auto now = book.snapshot();
-  for (uint32_t i = 1; i < kSnapshotTriesMax && !now; ++i) now = book.snapshot();
-  if (!now || arguments.at.is_now()) return now;
-  std::vector<Account> accounts;
-  for (const AccountBalance& line : now->accounts)
-    if (const auto info = book.account_info(line.account); !info || arguments.takes(*info))
-      accounts.push_back(line.account);
-  return read_past_balances(arguments.book, common, accounts, arguments.at);
-}
 
 void add_state(const AccountInfo& info, Json& object) {
   object["code"] = info.code;
@@ -73,47 +56,50 @@ std::vector<Column> account_columns(const AccountListArguments& arguments) {
   return columns;
 }
 
+Json listed_account_json(const AccountReading& account, bool is_now, bool as_json) {
+  const AccountInfo& info = account.info;
+  Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, account.balance);
+  const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
+  if (is_now && (is_marked || !as_json)) add_state(info, object);
+  if (is_now && account.has_moved) object["state"] = "moved";
+  return object;
+}
+
 ExitCode list_accounts(const AccountListArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
   if (!arguments.ledger.empty())
-    if (const auto ledger = book->find_ledger(arguments.ledger); !ledger)
+    if (const auto ledger = (*book)->find_ledger(arguments.ledger); !ledger)
       return refuse(common, ledger.error());
-  const auto taken = take_snapshot(*book, arguments, common);
-  if (!taken) return refuse(common, taken.error());
   struct Totals {
     Sum available = 0, held = 0;
     uint64_t accounts = 0;
     uint32_t scale = 0;
+    Position position;
   };
   std::map<std::string, Totals> ledgers;
-  Table table(account_columns(arguments), common.json, arguments.as_csv);
-  for (const AccountBalance& line : taken->accounts) {
-    const auto info = book->account_info(line.account);
-    if (!info) return refuse(common, info.error());
-    if (!arguments.takes(*info)) continue;
-    if (arguments.as_sums) {
-      Totals& sum = ledgers[info->ledger];
-      sum = {sum.available + line.available, sum.held + line.held, sum.accounts + 1, info->scale};
-      continue;
-    }
-    Json object = balance_json({info->id.value.text(), info->ledger, info->scale},
-                               {line.available, line.held, taken->position});
-    const bool is_marked = info->closed || info->frozen != Frozen::no || info->code != 0;
-    if (arguments.at.is_now() && (is_marked || !common.json)) add_state(*info, object);
-    // What a slot has left behind is empty, and no balance.
-    if (const auto now = book->balance(line.account);
-        arguments.at.is_now() && !now && now.error().code == Code::slot_moved)
-      object["state"] = "moved";
-    if (!table.add(object)) break;
-  }
+  std::optional<Table> table;
+  const auto begin = [&] {
+    table.emplace(account_columns(arguments), common.json, arguments.as_csv);
+  };
+  const auto add = [&](const AccountReading& account) {
+    if (!arguments.as_sums)
+      return table->add(listed_account_json(account, arguments.at.is_now(), common.json));
+    Totals& sum = ledgers[account.info.ledger];
+    sum = {sum.available + account.balance.available, sum.held + account.balance.held,
+           sum.accounts + 1, account.info.scale, account.balance.position};
+    return true;
+  };
+  const auto takes = [&](const AccountInfo& info) { return arguments.takes(info); };
+  if (auto listed = (*book)->list_accounts({arguments.at, takes}, {begin, add}); !listed)
+    return refuse(common, listed.error());
   for (const auto& [ledger, sum] : ledgers)
-    table.add({{"ledger", ledger},
-               {"accounts", sum.accounts},
-               {"available", format_sum(sum.available, sum.scale)},
-               {"held", format_sum(sum.held, sum.scale)},
-               {"position", std::to_string(taken->position.value)}});
-  table.finish();
+    table->add({{"ledger", ledger},
+                {"accounts", sum.accounts},
+                {"available", format_sum(sum.available, sum.scale)},
+                {"held", format_sum(sum.held, sum.scale)},
+                {"position", std::to_string(sum.position.value)}});
+  table->finish();
   return ExitCode::done;
 }
 

@@ -2,6 +2,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/balance_json.h"
+#include "cli/remote/open_book.h"
 
 namespace casbook::cli {
 
@@ -22,49 +23,17 @@ constexpr CommandText kBalanceText{
     "  casbook balance demo alice --at 2026-12-31 --json\n"
     "  casbook balance demo alice --at 281474976710700"};
 
-struct BalanceArguments {
+struct BalanceArguments : BalanceQuery {
   std::string book, account;
-  AskedMoment at;
-  bool is_linearizable = false;
-  std::chrono::milliseconds timeout = std::chrono::seconds(5);
 };
 
-Result<Balance> read_balance(const Book& book, Account account, Position at) {
-  if (at.value == 0) return book.balance(account);
-  auto balances = book.balances({&account, 1}, at);
-  if (!balances) return balances.error();
-  return balances->front();
-}
-
-Result<Balance> read_old_balance(const BalanceArguments& arguments, const Common& common,
-                                 Account account) {
-  const auto then = read_past_balances(arguments.book, common, {&account, 1}, arguments.at);
-  if (!then) return then.error();
-  if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
-  return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
-}
-
 ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
-  auto book = arguments.is_linearizable ? Book::attach(arguments.book, common.directory)
-                                        : Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read, {.timeout = arguments.timeout});
   if (!book) return refuse(common, book.error());
-  Position at = arguments.at.position;
-  if (arguments.is_linearizable) {
-    auto confirmed = book->confirm_read(arguments.timeout);
-    if (!confirmed) return refuse(common, confirmed.error());
-    at = *confirmed;
-  }
-  auto account = book->find_account(account_id(arguments.account));
-  if (!account) return refuse(common, account.error());
-  auto balance = read_balance(*book, *account, at);
-  const bool has_left_ring = !balance && balance.error().code == Code::overrun;
-  if (arguments.at.before_ms || (has_left_ring && !arguments.at.is_now()))
-    balance = read_old_balance(arguments, common, *account);
-  if (!balance) return refuse(common, balance.error());
-  Json object = balance_json(Names(*book).of(*account), *balance);
-  const bool is_plain = !arguments.is_linearizable && arguments.at.is_now();
-  if (const auto staleness = is_plain ? book->staleness() : std::nullopt)
-    object["stale_ms"] = staleness->count();
+  const auto read = (*book)->read_balance(account_id(arguments.account), arguments);
+  if (!read) return refuse(common, read.error());
+  Json object = balance_json((*book)->names().of(read->account), read->balance);
+  if (read->staleness) object["stale_ms"] = read->staleness->count();
   print_object(object, common.json);
   return ExitCode::done;
 }

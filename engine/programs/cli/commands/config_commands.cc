@@ -4,6 +4,7 @@
 #include "book/accounts/settings.h"
 #include "cli/answers.h"
 #include "cli/asked_past.h"
+#include "cli/remote/open_book.h"
 #include "gateway/protocol/users.h"
 #include "shared/time_text.h"
 
@@ -86,8 +87,8 @@ ExitCode print_settings(const std::vector<Setting>& settings, const Common& comm
 }
 
 Result<Settings> observe_settings(const ConfigArguments& arguments, const Common& common) {
-  const auto book = Book::observe(arguments.book, common.directory);
-  return book ? book->settings() : book.error();
+  const auto book = open_book(arguments.book, common, Access::read);
+  return book ? (*book)->settings() : book.error();
 }
 
 ExitCode show_settings(const ConfigArguments& arguments, const Common& common) {

@@ -93,20 +93,21 @@ Result<Posting> find_held(Draft& draft) {
   const auto hold = draft.book.hold(draft.request.related);
   if (hold) return Posting{hold->account, Side::debit, hold->amount};
   if (!draft.book.lookup(draft.request.payment.id())) return hold.error();
-  const auto placed = draft.finder.find(draft.request.related);
+  const auto placed = draft.book.find_at(draft.request.related, {});
   if (!placed || !placed->payment.record_held) return hold.error();
   return placed->payment.postings[0];
 }
 
 Result<void> complete_capture(Draft& draft) {
   const auto held = find_held(draft);
+  if (auto answered = draft.book.check_answered(); !answered) return answered;
   if (!held) return held.error();
-  const Names::Known payer = Names(draft.book).of(held->account);
+  const Names::Known payer = draft.book.names().of(held->account);
   PayArguments whole = draft.arguments;
   whole.ledger = payer.ledger;
   if (whole.amount.empty() && whole.credits[0].find('=') == std::string::npos)
     whole.amount = format_amount(held->amount, payer.scale);
-  Draft credits{whole, draft.book, draft.finder, draft.request};
+  Draft credits{whole, draft.book, draft.request};
   if (auto posted = credits.post_all(); !posted) return posted;
   if (credits.accounts.size() >= kPaymentPostingsMax)
     return base::bad_argument("--credit: expected at most 7 accounts");
@@ -135,27 +136,17 @@ ExitCode capture_hold(const HoldArguments& arguments, const Common& common) {
   return run_payment(arguments, common, PaymentKind::capture, complete_capture);
 }
 
-ExitCode print_hold(const Book& book, const Result<HoldInfo>& hold, const Common& common) {
-  if (!hold) return refuse(common, hold.error());
-  Names names(book);
-  print_object(hold_json(*hold, names, common.json), common.json);
-  return ExitCode::done;
-}
-
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
-  if (!writer) return refuse(common, writer.error());
-  const Book& book = writer->book;
-  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
-  const auto hold = writer->session.void_hold(payment_id(arguments.related),
-                                              arguments.level.to_send_in(writer->book));
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
+  const auto hold = book.void_hold(payment_id(arguments.related));
   if (!hold && hold.error().code == Code::hold_ended)
-    return refuse_at_level(common, book, wait,
-                           name_in_detail(hold.error(), "hold", arguments.related));
-  if (!hold) return refuse_at_level(common, book, wait, hold.error());
-  const auto level = wait.finish(book, hold->ended);
+    return refuse_at_level(common, book, name_in_detail(hold.error(), "hold", arguments.related));
+  if (!hold) return refuse_at_level(common, book, hold.error());
+  const auto level = book.finish_level(hold->ended);
   if (!level) return refuse(common, level.error());
-  Names names(book);
+  Names names = book.names();
   Json object = hold_json(*hold, names, common.json);
   object["level"] = *level;
   print_object(object, common.json);
@@ -163,9 +154,13 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
 }
 
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
-  const auto book = Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
-  return print_hold(*book, book->hold(payment_id(arguments.related)), common);
+  const auto hold = (*book)->hold(payment_id(arguments.related));
+  if (!hold) return refuse(common, hold.error());
+  Names names = (*book)->names();
+  print_object(hold_json(*hold, names, common.json), common.json);
+  return ExitCode::done;
 }
 
 void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json, bool as_csv) {
@@ -187,17 +182,17 @@ void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json
 }
 
 ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
-  const auto book = Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
   std::optional<Account> account;
   if (!arguments.account.empty()) {
-    const auto found = book->find_account(account_id(arguments.account));
+    const auto found = (*book)->find_account(account_id(arguments.account));
     if (!found) return refuse(common, found.error());
     account = *found;
   }
-  const auto holds = book->holds(account);
+  const auto holds = (*book)->holds(account);
   if (!holds) return refuse(common, holds.error());
-  Names names(*book);
+  Names names = (*book)->names();
   if (arguments.as_sums) {
     print_held_sums(*holds, names, common.json, arguments.as_csv);
     return ExitCode::done;

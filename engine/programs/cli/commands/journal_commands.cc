@@ -5,7 +5,6 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
-#include "cli/payment_finder.h"
 #include "cli/record_json.h"
 #include "daemon/cluster/divergence.h"
 #include "daemon/runtime/lock_file.h"
@@ -18,6 +17,7 @@
 #include "journal/state_file.h"
 #include "journal/tail_cut.h"
 #include "log/record.h"
+#include "lookup/payment_finder.h"
 #include "shared/time_text.h"
 #include "spill/run_directory.h"
 
@@ -295,7 +295,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
       print(common.json ? json_line(record_json(record, *names)) : record_text(record, *names));
       return;
     }
-    for (const PaymentInfo& payment : payments_of(record)) csv->add(payment);
+    for (const PaymentInfo& payment : lookup::payments_of(record)) csv->add(payment);
   };
   if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
     return refuse(common, read.error());

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "cli/commands/lease_commands.h"
+#include "cli/remote/open_book.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -82,8 +83,9 @@ Json lease_json(const LeaseInfo& lease, bool as_json) {
 }
 
 ExitCode list_leases(const std::string& name, const Common& common) {
-  auto book = Book::observe(name, common.directory);
-  if (!book) return refuse(common, book.error());
+  const auto book = open_book(name, common, Access::read);
+  auto leases = book ? (*book)->leases() : book.error();
+  if (!leases) return refuse(common, leases.error());
   Table table({{"name"},
                {"token", Align::right},
                {"owner_id", Align::right},
@@ -100,11 +102,10 @@ ExitCode list_leases(const std::string& name, const Common& common) {
                {"value"},
                {"line"}},
               common.json);
-  auto leases = book->leases();
-  std::sort(leases.begin(), leases.end(), [](const LeaseInfo& one, const LeaseInfo& other) {
+  std::sort(leases->begin(), leases->end(), [](const LeaseInfo& one, const LeaseInfo& other) {
     return std::tie(one.name, one.lease.token) < std::tie(other.name, other.lease.token);
   });
-  for (const LeaseInfo& lease : leases)
+  for (const LeaseInfo& lease : *leases)
     if (!table.add(lease_json(lease, common.json))) break;
   table.finish();
   return ExitCode::done;

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/remote/open_book.h"
 
 namespace casbook::cli {
 
@@ -49,19 +50,19 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
     return refuse(common, fits.error());
-  auto writer = open_writer(arguments.book, common);
-  if (!writer) return refuse(common, writer.error());
-  auto ledger = writer->session.open_ledger(arguments.ledger, scale);
+  const auto book = open_book(arguments.book, common, Access::write);
+  if (!book) return refuse(common, book.error());
+  auto ledger = (*book)->open_ledger(arguments.ledger, scale);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
   print_object(ledger_json(*ledger), common.json);
   return ExitCode::done;
 }
 
 ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
-  const auto book = Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
   Table table({{"ledger"}, {"scale", Align::right}, {"largest", Align::right}}, common.json);
-  for (const LedgerInfo& ledger : book->ledgers()) table.add(ledger_json(ledger));
+  for (const LedgerInfo& ledger : (*book)->ledgers()) table.add(ledger_json(ledger));
   table.finish();
   return ExitCode::done;
 }

@@ -5,10 +5,10 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
-#include "cli/payment_finder.h"
 #include "cli/payment_json.h"
 #include "cli/record_json.h"
 #include "cli/stop_signals.h"
+#include "lookup/payment_finder.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -110,7 +110,7 @@ class LogPrinter {
   // False when nothing is to follow.
   bool put(const LogRecord& record) {
     const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
-    const bool is_open = csv_ ? std::ranges::all_of(payments_of(record), add_row)
+    const bool is_open = csv_ ? std::ranges::all_of(lookup::payments_of(record), add_row)
                               : print(common_.json ? json_line(record_json(record, names_))
                                                    : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);

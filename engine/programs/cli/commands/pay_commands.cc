@@ -4,9 +4,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/apply/formats/csv.h"
-#include "cli/asked_to_write.h"
 #include "cli/commands/paying.h"
-#include "cli/lease_name.h"
 #include "cli/payment_json.h"
 
 namespace casbook::cli {
@@ -60,8 +58,8 @@ constexpr CommandText kLinkText{
     "Example:\n"
     "  casbook payment link demo --pay s1,alice,shop,100 --pay s2,shop,fees,3,CZK,Commission"};
 
-Result<FoundPayment> find_refunded(Draft& draft) {
-  return draft.finder.find_at(draft.request.related, draft.request.related_at);
+Result<lookup::FoundPayment> find_refunded(Draft& draft) {
+  return draft.book.find_at(draft.request.related, draft.request.related_at);
 }
 
 // A retry has to reach the book also when the records of refund and original are gone.
@@ -72,10 +70,13 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
     return ledgers[0].scale;
   const PaymentId& own = draft.request.payment.id();
   const bool is_retry = static_cast<bool>(draft.book.lookup(own));
-  const auto found = is_retry ? draft.finder.find_in_window(own) : find_refunded(draft);
+  if (auto answered = draft.book.check_answered(); !answered) return answered.error();
+  const auto found = is_retry ? draft.book.find_in_window(own) : find_refunded(draft);
+  if (!found && found.error().code == Code::no_permission && !draft.arguments.ledger.empty())
+    if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
   if (!found) return found.error();
   if (found->payment.record_held)
-    return Names(draft.book).of(found->payment.postings[0].account).scale;
+    return draft.book.names().of(found->payment.postings[0].account).scale;
   if (!is_retry) return base::error_of(Code::overrun, found->why_no_record);
   if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
   return base::bad_argument(
@@ -89,11 +90,12 @@ Result<void> complete_refund(Draft& draft) {
   if (!arguments.ledger.empty())
     if (const auto found = find_refunded(draft); found && found->payment.record_held)
       if (const std::string paid_in =
-              Names(draft.book).of(found->payment.postings[0].account).ledger;
+              draft.book.names().of(found->payment.postings[0].account).ledger;
           paid_in != arguments.ledger)
         return base::error_of(Code::ledger_mismatch,
                               "--ledger is " + arguments.ledger + ", but payment " +
                                   base::quoted(arguments.related) + " was in " + paid_in);
+  if (auto answered = draft.book.check_answered(); !answered) return answered;
   const auto scale = find_refund_scale(draft);
   const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();
   if (!amount) return amount.error();
@@ -101,7 +103,7 @@ Result<void> complete_refund(Draft& draft) {
   return {};
 }
 
-Result<Request> parse_linked(const std::string& row, const Book& book) {
+Result<Request> parse_linked(const std::string& row, BookClient& book) {
   CsvRecord record = split_line(row, ',');
   std::vector<std::string>& fields = record.fields;
   if (record.problem || fields.size() < 4 || fields.size() > 6)
@@ -119,7 +121,10 @@ Result<Request> parse_linked(const std::string& row, const Book& book) {
       parse_order({fields[0], fields[1], fields[2], fields[3], {}, {}, {}, fields[5]}, *ledger);
   if (!order) return base::bad_argument("--pay " + base::quoted(row) + ": " + order.error().detail);
   Request request = request_of(*order);
-  const auto find = [&](const AccountId& id) { return book.find_account(id); };
+  const auto find = [&](const AccountId& id) -> Result<Account> {
+    auto found = book.find_account(id);
+    return found || !is_missing_or_hidden(found.error()) ? found : Code::account_missing;
+  };
   if (auto added = add_postings(*order, *ledger, find, request); !added) return added.error();
   return request;
 }
@@ -129,23 +134,20 @@ struct LinkArguments : PayArguments {
 };
 
 ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
-  if (!writer) return refuse(common, writer.error());
-  const Book& book = writer->book;
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
   std::vector<Request> requests;
   for (const std::string& row : arguments.rows) {
     const auto request = parse_linked(row, book);
-    if (!request) return refuse(common, asked_to_write(book, request.error()));
+    if (!request) return refuse(common, book.explain_unwritable(request.error()));
     requests.push_back(*request);
   }
-  if (!arguments.lease.empty())
-    requests.front().payment.guard(lease_by_name(book, arguments.lease, arguments.token));
-  PaymentFinder finder(book, arguments.book, common.directory);
-  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
-  const auto receipts =
-      Sender(book, writer->session, finder, arguments.level.to_send_in(book)).send_linked(requests);
+  requests.front().lease = arguments.lease;
+  requests.front().token = arguments.token;
+  const auto receipts = book.send_linked(requests);
   if (!receipts) {
-    Error error = asked_to_write(book, receipts.error());
+    Error error = book.explain_unwritable(receipts.error());
     Json subject = Json::object();
     if (const auto index = std::exchange(error.payment, {})) {
       const CsvRecord row = split_line(arguments.rows[*index], ',');
@@ -153,11 +155,11 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
       if (error.posting) subject["account"] = row.fields[1 + *error.posting];
       print_error("the linked payments were refused because of payment " + row.fields[0]);
     }
-    return refuse_at_level(common, book, wait, error, subject);
+    return refuse_at_level(common, book, error, subject);
   }
-  const auto level = wait.finish(book, receipts->front().position);
+  const auto level = book.finish_level(receipts->front().position);
   if (!level) return refuse(common, level.error());
-  Names names(book);
+  Names names = book.names();
   for (size_t i = 0; i < requests.size(); ++i) {
     if (i > 0 && !common.json) print("\n");
     print_object(receipt_json(requests[i], (*receipts)[i], *level, names), common.json);

@@ -5,8 +5,6 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "cli/asked_to_write.h"
-#include "cli/lease_name.h"
 #include "cli/payment_json.h"
 
 namespace casbook::cli {
@@ -21,25 +19,31 @@ Json subject_of(const Draft& draft, const Error& error) {
   if (error.posting && *error.posting < draft.accounts.size())
     subject["account"] = draft.accounts[*error.posting];
   else if (error.account)
-    subject["account"] = Names(draft.book).of(*error.account).id;
+    subject["account"] = draft.book.names().of(*error.account).id;
   return subject;
 }
 
-// Without --ledger, an account of another group is assumed to be in the ledger of the first
-// posting. That can only be for a retry, because no payment with such an account is executed here.
+Error ask_for_ledger(Error error) {
+  if (error.code == Code::no_permission) error.detail += ". To pay without it, pass --ledger";
+  return error;
+}
+
+// Without --ledger, an account that cannot be seen is assumed to be in the ledger of the first
+// posting. A gateway checks that. In this host's book it can only be for a retry, because no
+// payment with an account of another group is executed here.
 Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
                                        const Result<Account>& found) {
-  const Book& book = draft.book;
+  BookClient& book = draft.book;
   if (!draft.ledger.empty()) return book.find_ledger(draft.ledger);
-  if (found) return book.find_ledger(Names(book).of(*found).ledger);
+  if (found) return book.find_ledger(book.names().of(*found).ledger);
   const Payment& payment = draft.request.payment;
-  const auto route = book.route(id);
-  if (!route || route->is_here || payment.posting_count() == 0) return found.error();
-  return book.find_ledger(Names(book).of(payment.postings()[0].account).ledger);
+  if (!book.may_exist_unseen(id)) return found.error();
+  if (payment.posting_count() == 0) return ask_for_ledger(found.error());
+  return book.find_ledger(book.names().of(payment.postings()[0].account).ledger);
 }
 
 // The library says "20000 minor units are left", but the command takes amounts with decimals.
-Error show_rest_in_decimals(const Book& book, Error error) {
+Error show_rest_in_decimals(BookClient& book, Error error) {
   Amount left = 0;
   const char* const end = error.detail.data() + error.detail.size();
   const char* const rest = std::from_chars(error.detail.data(), end, left).ptr;
@@ -47,7 +51,7 @@ Error show_rest_in_decimals(const Book& book, Error error) {
   if (left == 0) {
     error.detail = "nothing is left";
   } else if (error.account) {
-    const auto account = Names(book).of(*error.account);
+    const auto account = book.names().of(*error.account);
     error.detail = format_amount(left, account.scale) + " " + account.ledger + " is left";
   }
   return error;
@@ -58,7 +62,7 @@ Error show_hold_in_decimals(const Draft& draft, Error error) {
   if (!error.detail.ends_with(" minor units are held")) return error;
   const auto hold = draft.book.hold(draft.request.related);
   if (!hold) return error;
-  const auto account = Names(draft.book).of(hold->account);
+  const auto account = draft.book.names().of(hold->account);
   error.detail = format_amount(hold->amount, account.scale) + " " + account.ledger + " is held";
   return error;
 }
@@ -77,7 +81,7 @@ Error name_cause(const Draft& draft, Error error) {
   error.detail = "the amount is in " + draft.ledger;
   if (draft.ledger != draft.arguments.ledger) error.detail += ", the ledger of the other account";
   if (error.account)
-    error.detail += ", but this account is in " + Names(draft.book).of(*error.account).ledger;
+    error.detail += ", but this account is in " + draft.book.names().of(*error.account).ledger;
   return error;
 }
 
@@ -85,7 +89,7 @@ Error name_cause(const Draft& draft, Error error) {
 Error soften_conflict(const Draft& draft, Error error) {
   const std::vector<AbsentAccount>& absent = draft.request.absent;
   if (error.code != Code::payment_conflict || absent.empty() || !draft.ledger.empty() ||
-      draft.request.kind == PaymentKind::capture)
+      draft.request.kind == PaymentKind::capture || !draft.book.local())
     return error;
   const auto is_of_same_scale = [&](const LedgerInfo& ledger) {
     return ledger.scale == absent[0].ledger.scale;
@@ -105,12 +109,11 @@ Error name_in_detail(Error error, const std::string& kind, const std::string& id
   return error;
 }
 
-ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
-                         const Error& error, Json subject) {
+ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& error, Json subject) {
   const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
                          error.code != Code::undone;
   if (!is_judged) return refuse(common, error, std::move(subject));
-  const auto level = wait.finish(book, {error.position});
+  const auto level = book.finish_level({error.position});
   if (!level) return refuse(common, level.error(), std::move(subject));
   subject["level"] = *level;
   return refuse(common, error, std::move(subject));
@@ -161,14 +164,15 @@ CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::stri
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-Result<std::string> find_ledger_of(const Book& book, std::span<const std::string> accounts) {
+Result<std::string> find_ledger_of(BookClient& book, std::span<const std::string> accounts) {
   CASBOOK_ASSERT(!accounts.empty());
   std::optional<Error> first_error;
   for (const std::string& text : accounts) {
     const auto id = AccountId::parse(text);
     if (!id) return id.error();
     const auto account = book.find_account(*id);
-    if (account) return Names(book).of(*account).ledger;
+    if (account) return book.names().of(*account).ledger;
+    if (auto answered = book.check_answered(); !answered) return answered.error();
     if (!first_error) first_error = account.error();
   }
   return *first_error;
@@ -178,7 +182,7 @@ Result<void> Draft::post(Side side, const std::string& account, const std::strin
   const auto id = AccountId::parse(account);
   if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
   const auto found = book.find_account(*id);
-  if (!found && found.error().code != Code::account_missing) return found.error();
+  if (!found && !is_missing_or_hidden(found.error())) return found.error();
   const auto posted_in = find_posting_ledger(*this, *id, found);
   if (!posted_in) return posted_in.error();
   const auto units = parse_amount(amount, posted_in->scale);
@@ -195,6 +199,7 @@ Result<void> Draft::post_all() {
     if (const auto found =
             find_ledger_of(book, std::array{arguments.debits[0], arguments.credits[0]}))
       ledger = *found;
+  if (auto answered = book.check_answered(); !answered) return answered;
   for (const Side side : {Side::debit, Side::credit}) {
     const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
     for (const std::string& text : texts) {
@@ -221,9 +226,9 @@ Result<void> Draft::post_all() {
 
 ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
                      const std::function<Result<void>(Draft&)>& complete) {
-  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
-  if (!writer) return refuse(common, writer.error());
-  const Book& book = writer->book;
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
   const auto order = parse_order_head({.payment_id = arguments.id,
                                        .code = arguments.code,
                                        .time = arguments.time,
@@ -232,28 +237,26 @@ ExitCode run_payment(const PayArguments& arguments, const Common& common, Paymen
                                        .related_id = arguments.related,
                                        .hold_ttl = arguments.ttl});
   if (!order) return refuse(common, order.error());
-  PaymentFinder finder(book, arguments.book, common.directory);
-  Draft draft{arguments, book, finder, request_of(*order)};
+  Draft draft{arguments, book, request_of(*order)};
   draft.request.related_at = arguments.related_at;
+  draft.request.lease = arguments.lease;
+  draft.request.token = arguments.token;
+  draft.request.amount_ledger = arguments.ledger;
   if (auto completed = complete(draft); !completed)
-    return refuse(common, asked_to_write(book, completed.error()));
+    return refuse(common, book.explain_unwritable(completed.error()));
   Payment& payment = draft.request.payment;
-  if (!arguments.lease.empty())
-    payment.guard(lease_by_name(book, arguments.lease, arguments.token));
-  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
-  const auto receipt =
-      Sender(book, writer->session, finder, arguments.level.to_send_in(book)).send(draft.request);
+  const auto receipt = book.send(draft.request);
   if (!receipt)
     return refuse_at_level(
-        common, book, wait,
-        asked_to_write(book, name_cause(draft, soften_conflict(draft, receipt.error()))),
+        common, book,
+        book.explain_unwritable(name_cause(draft, soften_conflict(draft, receipt.error()))),
         subject_of(draft, receipt.error()));
-  const auto level = wait.finish(book, receipt->position);
+  const auto level = book.finish_level(receipt->position);
   if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));
   if (payment.posting_count() == 0)  // the book has made them
-    if (const auto made = finder.find(payment.id()))
+    if (const auto made = book.find_at(payment.id(), {}))
       for (const Posting& posting : postings_of(made->payment)) payment.add(posting);
-  Names names(book);
+  Names names = book.names();
   Json object = receipt_json(draft.request, *receipt, *level, names);
   if (kind != PaymentKind::payment) object["kind"] = payment_kind_name(kind);
   if (!arguments.related.empty()) object["related"] = arguments.related;

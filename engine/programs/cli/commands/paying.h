@@ -3,8 +3,8 @@
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
-#include "cli/levels.h"
 #include "cli/order.h"
+#include "cli/remote/open_book.h"
 
 namespace casbook::cli {
 
@@ -27,13 +27,12 @@ CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::stri
                       const char* purpose);
 
 // Returns the ledger of the first of these accounts that the book has, or the first one's error.
-Result<std::string> find_ledger_of(const Book& book, std::span<const std::string> accounts);
+Result<std::string> find_ledger_of(BookClient& book, std::span<const std::string> accounts);
 
 // A request in the making.
 struct Draft {
   const PayArguments& arguments;
-  const Book& book;
-  PaymentFinder& finder;
+  BookClient& book;
   Request request;
   std::vector<std::string> accounts{};  // of the postings, as they were typed
   // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
@@ -49,8 +48,8 @@ struct Draft {
 Error name_in_detail(Error error, const std::string& kind, const std::string& id);
 
 // Reports a refusal when what it depends on has reached its level, and names that level.
-ExitCode refuse_at_level(const Common& common, const Book& book, const LevelWait& wait,
-                         const Error& error, Json subject = Json::object());
+ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& error,
+                         Json subject = Json::object());
 
 // Has `complete` add the postings, sends the request, and prints the answer.
 ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,

@@ -7,8 +7,8 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/payment_export.h"
-#include "cli/payment_finder.h"
 #include "cli/payment_json.h"
+#include "cli/remote/open_book.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -59,36 +59,34 @@ struct SearchArguments {
   bool as_csv = false, is_recent = false;
 };
 
-void add_refunded(const Book& book, const PaymentInfo& payment, Names& names, Json& object) {
-  if (!payment.executed || payment.kind > PaymentKind::capture) return;
-  const auto refunded = book.refunded(payment);
-  for (uint32_t i = 0; refunded && i < payment.posting_count; ++i)
-    if ((*refunded)[i] != 0)
-      object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, (*refunded)[i]);
+void add_refunded(const lookup::PaymentReport& report, Names& names, Json& object) {
+  const PaymentInfo& payment = report.found.payment;
+  for (uint32_t i = 0; report.refunded && i < payment.posting_count; ++i)
+    if (const Amount refunded = (*report.refunded)[i]; refunded != 0)
+      object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, refunded);
 }
 
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
+  const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
-  PaymentFinder finder(*book, arguments.book, common.directory);
-  const PaymentId id = payment_id(arguments.id);
-  const auto found =
-      arguments.is_recent ? finder.find_in_window(id) : finder.find_at(id, arguments.at);
-  if (!found) return refuse_about(common, found.error(), "payment ID", arguments.id);
-  Names names(*book);
-  Json object = payment_json(found->payment, names);
-  if (found->payment.record_held)
-    add_refunded(*book, found->payment, names, object);
+  const auto report =
+      (*book)->report_payment(payment_id(arguments.id), arguments.at, arguments.is_recent);
+  if (!report) return refuse_about(common, report.error(), "payment ID", arguments.id);
+  const lookup::FoundPayment& found = report->found;
+  Names names = (*book)->names();
+  Json object = payment_json(found.payment, names);
+  if (found.payment.record_held)
+    add_refunded(*report, names, object);
   else
-    object["record_missing"] = found->why_no_record;
-  if (const auto& copy = found->refused_later)
+    object["record_missing"] = found.why_no_record;
+  if (const auto& copy = found.refused_later)
     object["refused_later"] = {{"outcome", code_name(copy->refusal)},
                                {"position", std::to_string(copy->position.value)},
                                {"time", format_time(copy->time_ms)}};
-  for (const Lease& guard : found->guards) {
-    const auto name = finder.find_lease_name(guard);
-    object["leases"].push_back(
-        {{"lease", name ? Json(*name) : Json()}, {"token", std::to_string(guard.token.value)}});
+  for (size_t i = 0; i < found.guards.size(); ++i) {
+    const auto& name = report->lease_names[i];
+    object["leases"].push_back({{"lease", name ? Json(*name) : Json()},
+                                {"token", std::to_string(found.guards[i].token.value)}});
   }
   print_object(object, common.json);
   return ExitCode::done;
@@ -121,31 +119,25 @@ struct PaymentFilter {
            (!account || std::ranges::any_of(postings_of(payment), is_of_account)) &&
            (reference.empty() || fold_case(payment.reference()).find(reference) != reference.npos);
   }
-  Result<void> read_candidates(past::Past& past, past::Period period,
-                               const past::Past::RecordSink& sink) const {
-    if (id) return past.read_records_of(*id, period, sink);
-    if (account) return past.read_records_of(*account, period, sink);
-    return past.read_records(period, sink);
-  }
 };
 
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
-  auto past = past::Past::open(arguments.book, common.directory);
-  if (!past) return refuse(common, past.error());
-  PaymentFilter filter{fold_case(arguments.reference), arguments.code};
-  if (!arguments.id.empty()) filter.id = payment_id(arguments.id);
-  if (!arguments.account.empty()) {
-    const auto account = past->book().find_account(account_id(arguments.account));
-    if (!account) return refuse(common, account.error());
-    filter.account = *account;
-  }
-  const auto period = find_period(*past, arguments.period);
-  if (!period) return refuse(common, period.error());
-  Names names(past->book());
+  const auto book = open_book(arguments.book, common, Access::read);
+  if (!book) return refuse(common, book.error());
+  PaymentQuery query{arguments.period};
+  if (!arguments.id.empty()) query.id = payment_id(arguments.id);
+  if (!arguments.account.empty()) query.account = account_id(arguments.account);
+  PaymentFilter filter{fold_case(arguments.reference), arguments.code, query.id};
+  Names names = (*book)->names();
   std::optional<PaymentExport> csv;
-  const bool is_filtered = filter.code || filter.id || filter.account || !filter.reference.empty();
-  if (arguments.as_csv)
-    csv.emplace(past->book(), is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
+  bool has_begun = false;
+  const auto begin = [&](std::optional<Account> account) {
+    has_begun = true;
+    filter.account = account;
+    const bool is_filtered = filter.code || filter.id || account || !filter.reference.empty();
+    if (arguments.as_csv)
+      csv.emplace(names, is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
+  };
   Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}},
               common.json);
   const auto put = [&](const PaymentInfo& payment) {
@@ -156,11 +148,9 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
     if (!common.json) object["postings"] = postings_text(payment, names);
     return table.add(object);
   };
-  const auto read = filter.read_candidates(*past, *period, [&](const LogRecord& record) {
-    return std::ranges::all_of(payments_of(record), put);
-  });
-  table.finish();
-  return read ? ExitCode::done : refuse(common, explain_past(*past, read.error()));
+  const auto read = (*book)->search_payments(query, {begin, put});
+  if (has_begun) table.finish();
+  return read ? ExitCode::done : refuse(common, read.error());
 }
 
 ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) {

@@ -2,6 +2,7 @@
 #include "cli/answers.h"
 #include "cli/asked_past.h"
 #include "cli/payment_json.h"
+#include "cli/remote/open_book.h"
 #include "shared/output.h"
 #include "shared/time_text.h"
 
@@ -45,8 +46,8 @@ std::vector<Column> statement_columns(bool as_csv) {
 
 class StatementPrinter {
  public:
-  StatementPrinter(const Book& book, const AccountBalance& opening, bool as_json, bool as_csv)
-      : names_(book),
+  StatementPrinter(Names names, const AccountBalance& opening, bool as_json, bool as_csv)
+      : names_(std::move(names)),
         account_(names_.of(opening.account)),
         table_(statement_columns(as_csv), as_json, as_csv),
         now_(opening) {}
@@ -125,21 +126,18 @@ class StatementPrinter {
 };
 
 ExitCode print_statement(const StatementArguments& arguments, const Common& common) {
-  auto past = past::Past::open(arguments.book, common.directory);
-  if (!past) return refuse(common, past.error());
-  const auto account = past->book().find_account(account_id(arguments.account));
-  if (!account) return refuse(common, account.error());
-  const auto period = find_period(*past, arguments.period);
-  if (!period) return refuse(common, period.error());
-  const auto before = past->read_balances({&*account, 1}, period->after);
-  if (!before) return refuse(common, explain_past(*past, before.error()));
-  const auto opening = before->accounts.empty() ? AccountBalance{*account} : before->accounts[0];
-  StatementPrinter printer(past->book(), opening, common.json, arguments.as_csv);
-  printer.open(arguments.period.from_ms, !arguments.period.from_ms && period->after != 0);
-  const auto read = past->read_movements(
-      opening, *period, [&](const past::Movement& movement) { return printer.add(movement); });
-  if (!read) return refuse(common, explain_past(*past, read.error()));
-  printer.close(arguments.period.to_ms);
+  const auto book = open_book(arguments.book, common, Access::read);
+  if (!book) return refuse(common, book.error());
+  std::optional<StatementPrinter> printer;
+  const auto begin = [&](const AccountBalance& opening, bool is_behind_gap) {
+    printer.emplace((*book)->names(), opening, common.json, arguments.as_csv);
+    printer->open(arguments.period.from_ms, is_behind_gap);
+  };
+  const auto add = [&](const past::Movement& movement) { return printer->add(movement); };
+  const auto read =
+      (*book)->read_statement(account_id(arguments.account), arguments.period, {begin, add});
+  if (!read) return refuse(common, read.error());
+  printer->close(arguments.period.to_ms);
   return ExitCode::done;
 }
 

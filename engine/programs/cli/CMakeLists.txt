@@ -10,8 +10,10 @@ set(command_libraries CLI11::CLI11 PkgConfig::command_packages nlohmann_json::nl
 casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
 set(probed_sources asked_to_write.cc levels.cc
-  apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc apply/apply_worker.cc
-  apply/dry_book.cc apply/dry_payments.cc apply/known_ids.cc apply/paid_before.cc
+  apply/answered_step.cc apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc
+  apply/apply_worker.cc apply/known_ids.cc
+  apply/dry_book.cc apply/dry_payments.cc apply/local_dry_source.cc apply/paid_history.cc
+  apply/remote_dry_source.cc apply/remote_known_ids.cc apply/remote_worker.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
   commands/renumber_command.cc commands/serve_command.cc remote/account_directory.cc)
@@ -29,19 +31,19 @@ if(CASBOOK_TESTS)
   list(APPEND command_libraries casbook_cli_objects)
 endif()
 
-function(add_command target library)
-  string(REPLACE daemon lookup lookup ${library})
+function(add_command target twin)
   add_executable(${target})
   casbook_add_sources(${target} ${programs} 64 ${command_sources})
   target_link_libraries(${target}
-    PRIVATE casbook_gateway_core ${library} ${lookup} ${command_libraries} $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
+    PRIVATE casbook_gateway_core casbook_daemon${twin} casbook_lookup${twin} ${command_libraries}
+            $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()
 
-add_command(casbook_cli casbook_daemon)
+add_command(casbook_cli "")
 set_target_properties(casbook_cli PROPERTIES
   OUTPUT_NAME casbook RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 if(CASBOOK_TESTS)
-  add_command(casbook_cli_instrumented casbook_daemon_instrumented)
+  add_command(casbook_cli_instrumented _instrumented)
   target_compile_options(casbook_cli_instrumented PRIVATE -O1 -g1)  # tests strike it, none times it
   set_target_properties(casbook_cli_instrumented PROPERTIES
     OUTPUT_NAME casbook-instrumented RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)

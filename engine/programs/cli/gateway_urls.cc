@@ -14,7 +14,7 @@ struct UrlCommand {
 
 constexpr UrlCommand kUrlCommands[] = {{"pay"},
                                        {"refund"},
-                                       
+                                       {"apply"},
                                        {"balance", "--at"},
                                        {"statement"},
                                        {"payment link"},

@@ -61,6 +61,11 @@ bool AccountNames::is_open(std::string_view account) const {
   return id && book_.find_account(*id);
 }
 
+bool AccountNames::is_unseen(std::string_view account) const {
+  const auto id = AccountId::parse(account);
+  return id && !book_.local() && book_.may_exist_unseen(*id);
+}
+
 std::string AccountNames::resolve_iban(const std::string& written,
                                        const std::string& compact) const {
   if (is_open(written)) return written;
@@ -81,6 +86,12 @@ Result<std::string> AccountNames::resolve_number(const std::string& written,
   if (bank.empty() || number.starts_with(bank + "/")) return written;
   std::string with_bank = bank + "/" + number;
   if (options_.file.bank_codes == "use" || is_open(with_bank)) return with_bank;
+  if (is_unseen(with_bank) || (!is_open(written) && is_unseen(written)))
+    return base::bad_argument(
+        "line " + std::to_string(line) + ": this user cannot see whether the account is " +
+        base::quoted(with_bank) + " or " + base::quoted(number) +
+        ". This run paid nothing. Pass --bank-codes use for the first, or --bank-codes ignore for "
+        "the second");
   if (!is_open(written)) return options_.opens_accounts ? with_bank : written;
   const auto [first, is_new] = banks_.try_emplace(number, FirstBank{bank, line});
   const std::string choices =

@@ -18,7 +18,7 @@ bool needs_bank(std::string_view account);
 
 class AccountNames {
  public:
-  AccountNames(Plan& plan, const PlanOptions& options, const Book& book)
+  AccountNames(Plan& plan, const PlanOptions& options, BookClient& book)
       : plan_(plan), options_(options), book_(book) {}
 
   // Replaces the accounts in the row's fields by their ids in the book. bad_argument, which refuses
@@ -32,13 +32,15 @@ class AccountNames {
   };
 
   bool is_open(std::string_view account) const;
+  // Returns whether a gateway withholds that.
+  bool is_unseen(std::string_view account) const;
   std::string resolve_iban(const std::string& written, const std::string& compact) const;
   Result<std::string> resolve_number(const std::string& written, const std::string& bank,
                                      uint64_t line);
 
   Plan& plan_;
   const PlanOptions& options_;
-  const Book& book_;
+  BookClient& book_;
   std::unordered_map<std::string, FirstBank> banks_;  // by bare number, of accounts that are open
 };
 

@@ -6,6 +6,7 @@
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
+#include "base/error.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_accounts.h"
@@ -18,9 +19,12 @@
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
+#include "cli/apply/remote_turn.h"
 #include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
+#include "cli/gateway_urls.h"
 #include "cli/levels.h"
+#include "lookup/message_lock.h"
 
 namespace casbook::cli {
 
@@ -83,6 +87,10 @@ constexpr const char* kApplyRules =
     "host. Without that key, it stops if another host becomes the leader, and names that host:\n"
     "apply the same file there.\n"
     "\n"
+    "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
+    "their level within --wait are reported as unanswered. --check and pain.001 need a user who\n"
+    "may read everything, and pain.001 also needs the lease casbook.apply.pain.001.\n"
+    "\n"
     "Exit codes:\n"
     "  0  Every row was executed or replayed\n"
     "  1  Some rows were refused or rejected\n"
@@ -108,6 +116,7 @@ struct ApplyArguments {
   ExpectedFile expected;
   LevelOptions level;  // its timeout also limits each wait for a leader
   bool is_new_message = false;
+  bool skips_message_check = false;
   std::string paid_before = "refuse";
 };
 
@@ -122,54 +131,111 @@ Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
 struct MessageLock {
   arena::OsFile of_host;
   std::unique_ptr<ClusterTurn> of_cluster;
+  std::unique_ptr<RemoteTurn> of_gateway;
 };
+
+// Returns bad_argument unless the gateway can show this user all IDs and accounts of one book.
+Result<void> expect_whole_view(const RemoteBook& book, const std::string& what) {
+  if (book.is_sharded())
+    return base::bad_argument(what + " does not work with the URL of a sharded deployment");
+  if (book.reads_all()) return {};
+  return base::bad_argument(what + " needs a gateway user with the permission read for everything");
+}
+
+Error offer_unchecked_message(Error error) {
+  if (error.code == Code::bad_argument || error.code == Code::no_permission)
+    error.detail +=
+        ". This run paid nothing. If no other version of this message was or is being applied, "
+        "pass --skip-message-check";
+  return error;
+}
+
+Result<MessageLock> lock_on_host(const ApplyArguments& arguments, const Common& common,
+                                 const Book& book, const Plan& plan) {
+  MessageLock lock;
+  const auto lock_file = [&]() -> Result<void> {
+    auto locked = lookup::lock_messages(plan.message_tags, book.status().path);
+    if (!locked) return locked.error();
+    lock.of_host = std::move(*locked);
+    return {};
+  };
+  // Returns whether it has taken the turn now.
+  const auto take_turn = [&]() -> Result<bool> {
+    if (lock.of_cluster || !ClusterTurn::is_needed(book)) return false;
+    // A run through a gateway keeps its turn while it waits for the file's lock to be free.
+    lock.of_host.close();
+    auto turn = ClusterTurn::take(arguments.book, common.directory);
+    if (!turn) return turn.error();
+    lock.of_cluster = std::move(*turn);
+    return true;
+  };
+  // A follower may lack transfers that are paid, and may lead by the time that rows are sent.
+  // Ends: the turn is taken only once.
+  for (bool must_lock = true; must_lock;) {
+    if (auto locked = lock_file(); !locked) return locked.error();
+    if (!leads_in_time(book, arguments)) return other_host_leads(arguments, common);
+    const auto taken = take_turn();
+    if (!taken) return taken.error();
+    must_lock = *taken;
+  }
+  return lock;
+}
+
+Result<MessageLock> lock_through_gateway(const ApplyArguments& arguments) {
+  auto turn = RemoteTurn::take(arguments.book, arguments.level.timeout);
+  if (!turn) return offer_unchecked_message(turn.error());
+  return MessageLock{.of_gateway = std::move(*turn)};
+}
 
 // Compares a pain.001 or its rejects with the book. Returns the lock of its messages, which must be
 // held until the rows are sent.
-Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const Common& common,
-                                    Plan& plan) {
-  MessageLock lock;
-  if (plan.message_tags.empty()) return lock;
-  const auto book = Book::observe(arguments.book, common.directory);
+Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const ApplyTarget& target,
+                                    const Common& common, Plan& plan) {
+  if (plan.message_tags.empty() || arguments.skips_message_check) return MessageLock{};
+  if (target.remote())
+    if (auto whole = expect_whole_view(*target.remote(), "comparing a pain.001 with earlier files");
+        !whole)
+      return offer_unchecked_message(whole.error());
+  auto book = target.observe();
   if (!book) return book.error();
-  if (!arguments.plan.only_checks) {
-    auto locked = lock_messages(plan, book->status().path);
-    if (!locked) return locked.error();
-    auto turn = ClusterTurn::take(*book, arguments.book, common.directory);
-    if (!turn) return turn.error();
-    lock = {std::move(*locked), std::move(*turn)};
-    // A follower may lack transfers that are paid, and may lead by the time that rows are sent.
-    if (!leads_in_time(*book, arguments)) return other_host_leads(arguments, common);
-  }
-  const auto ids = KnownIds::open(arguments.book, common.directory);
-  if (!ids) return ids.error();
+  auto lock = arguments.plan.only_checks ? MessageLock{}
+              : target.remote()          ? lock_through_gateway(arguments)
+                                         : lock_on_host(arguments, common, *(*book)->local(), plan);
+  if (!lock) return lock;
+  // Another run may have opened accounts, or the book may have been replaced, during the wait.
+  if (target.remote()) target.remote()->forget_missing_accounts();
+  book = target.observe();
+  if (!book) return book.error();
+  const auto ids = KnownIds::open(target, **book);
   const auto matched = plan.form.batches.empty()
-                           ? reject_paid_transfers(plan, *book, *ids)
-                           : match_transfers(plan, *book, *ids, arguments.is_new_message);
+                           ? reject_paid_transfers(plan, **book, *ids)
+                           : match_transfers(plan, **book, *ids, arguments.is_new_message);
+  if (auto answered = (*book)->check_answered(); !answered) return answered.error();
   if (!matched) return matched.error();
   return lock;
 }
 
-Result<void> check_history(const ApplyArguments& arguments, const Common& common, Plan& plan) {
-  const auto book = Book::observe(arguments.book, common.directory);
-  if (!book) return book.error();
+Result<void> check_history(const ApplyArguments& arguments, const ApplyTarget& target, Plan& plan) {
   const PaidBefore policy = arguments.paid_before == "pay"    ? PaidBefore::pay
                             : arguments.paid_before == "skip" ? PaidBefore::skip
                                                               : PaidBefore::refuse;
-  return check_paid_before(plan, *book, policy);
+  return check_paid_before(plan, target, policy);
 }
 
 // The book is attached only while it is asked.
-Result<Plan> make_checked_plan(const ApplyArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
+Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
+                               const Common& common) {
+  const auto book = target.observe();
   if (!book) return book.error();
-  // A host that does not lead may have an empty book for now: that is no fault of the file.
-  if (!leads_in_time(*book, arguments) && book->ledgers().empty())
-    return other_host_leads(arguments, common);
   PlanOptions options = arguments.plan;
-  const auto core = BookAccess::core_of(*book);
-  options.may_book_grow = api::is_growth_offered(*core) || api::is_being_resized(*core);
-  auto plan = make_plan(arguments.file, options, *book);
+  if (const Book* const local = (*book)->local()) {
+    // A host that does not lead may have an empty book for now: that is no fault of the file.
+    if (!leads_in_time(*local, arguments) && local->ledgers().empty())
+      return other_host_leads(arguments, common);
+    const auto core = BookAccess::core_of(*local);
+    options.may_book_grow = api::is_growth_offered(*core) || api::is_being_resized(*core);
+  }
+  auto plan = make_plan(arguments.file, options, **book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
   if (!plan->form.first_decoded.empty())
@@ -248,15 +314,24 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   return static_cast<bool>(written);
 }
 
-ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFile& rejects,
-                    const Common& common) {
-  const auto book = Book::observe(arguments.book, common.directory);
+void warn_of_full_window(const Book& book, const ApplySummary& summary) {
+  const BookStatus status = book.status();
+  const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
+                                          std::max(0.0, 1 - status.payments_fill));
+  const auto core = BookAccess::core_of(book);
+  if (summary.executed > room && !book::can_spill(core->store, core->tables))
+    print_error("the book has space for only about " + std::to_string(room) +
+                " more payment IDs in its window. Enlarge it with casbook resize --payments");
+}
+
+ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
+                    RejectsFile& rejects, const Common& common) {
+  const auto book = target.observe();
   if (!book) return refuse(common, book.error());
   auto opening = options_by_ledger(plan, arguments.limits);
   if (!opening) return refuse(common, opening.error());
   if (!arguments.plan.opens_accounts) opening->clear();
-  lookup::PaymentFinder finder(*book, arguments.book, common.directory);
-  const auto would = forecast(plan, *book, finder, *opening, rejects);
+  const auto would = forecast(plan, target, **book, *opening, rejects);
   if (!would) return refuse(common, would.error());
   const ApplySummary& summary = would->summary;
   Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
@@ -279,13 +354,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFi
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
-  const BookStatus status = book->status();
-  const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
-                                          std::max(0.0, 1 - status.payments_fill));
-  const auto core = BookAccess::core_of(*book);
-  if (summary.executed > room && !book::can_spill(core->store, core->tables))
-    print_error("the book has space for only about " + std::to_string(room) +
-                " more payment IDs in its window. Enlarge it with casbook resize --payments");
+  if ((*book)->local()) warn_of_full_window(*(*book)->local(), summary);
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
                                                              : ExitCode::environment;
 }
@@ -307,40 +376,44 @@ void report_workers(const CrewReport& crew, const ApplySummary& summary,
 }
 
 // The workers have waited for the level that is required. This waits for the book's best one.
-Result<std::string> finish_level(const ApplyArguments& arguments, const Common& common,
-                                 const LevelWait& wait, Position position) {
+Result<std::string> finish_level(const ApplyTarget& target, const std::optional<LevelWait>& wait,
+                                 Position position) {
   if (position == Position{}) return std::string("none");
+  if (!wait) return target.remote()->finish_level(position);
   // The daemon syncs sooner for an attached process than for an observer.
-  auto book = Book::attach(arguments.book, common.directory);
-  if (!book) book = Book::observe(arguments.book, common.directory);
-  if (book) return wait.finish(*book, position);
+  auto book = Book::attach(target.book(), target.directory());
+  if (!book) book = Book::observe(target.book(), target.directory());
+  if (book) return wait->finish(*book, position);
   print_error("warning: cannot determine the level that the payments reached: " +
               book.error().message());
   return std::string("memory");
 }
 
-Result<LevelWait> begin_level(const ApplyArguments& arguments, const Common& common) {
+// Returns nothing for a gateway, which does the waiting itself.
+Result<std::optional<LevelWait>> begin_level(const ApplyArguments& arguments,
+                                             const Common& common) {
+  if (is_url(arguments.book)) return std::optional<LevelWait>();
   const Level required = arguments.level.required().level;
   if (auto available = check_level(arguments.book, common.directory, required); !available)
     return available.error();
   const auto book = Book::observe(arguments.book, common.directory);
   if (!book) return book.error();
-  return LevelWait(*book, arguments.book, common.directory, arguments.level);
+  return std::make_optional<LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
-ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFile& rejects,
-                   const Common& common) {
+ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
+                   Position message_token, RejectsFile& rejects, const Common& common) {
   const auto wait = begin_level(arguments, common);
   if (!wait) return refuse(common, wait.error());
   ApplyBoard board(plan.shares.size());
   for (ScratchFile& file : board.refusals)
     if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
-  const auto opened =
-      arguments.plan.opens_accounts
-          ? open_missing_accounts(arguments.book, common.directory, plan, arguments.limits)
-          : std::vector<PlannedAccount>{};
+  const auto opened = arguments.plan.opens_accounts
+                          ? open_missing_accounts(target, plan, arguments.limits)
+                          : std::vector<PlannedAccount>{};
   if (!opened) return refuse(common, opened.error());
-  ApplySetting setting{arguments.book, common.directory, plan, board, arguments.level.timeout, {}};
+  ApplySetting setting{arguments.book, common.directory, plan, board, arguments.level.timeout, {},
+                       message_token};
   if (arguments.level.is_given()) setting.level = arguments.level.required().level;
   CrewReport crew;
   {
@@ -355,7 +428,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const Plan& plan, RejectsFil
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
-  const auto level = finish_level(arguments, common, *wait, summary->position);
+  const auto level = finish_level(target, *wait, summary->position);
   Json object = summary->json(plan);
   object["level"] = level ? *level : "none";
   if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);
@@ -392,20 +465,30 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   const std::chrono::milliseconds wait = arguments.level.timeout;
   if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
     return refuse_usage(common, "--wait: expected 100ms to 24h");
+  if (arguments.skips_message_check && !is_url(arguments.book))
+    return refuse_usage(common, "--skip-message-check works only with a gateway's URL");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return refuse_usage(common, "--rejects: expected a path other than FILE");
   RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
-  auto plan = make_checked_plan(arguments, common);
+  const Access access = arguments.plan.only_checks ? Access::read : Access::write;
+  const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
+  if (!target) return refuse(common, target.error());
+  if (target->remote() && arguments.plan.only_checks)
+    if (auto whole = expect_whole_view(*target->remote(), "--check"); !whole)
+      return refuse(common, whole.error());
+  auto plan = make_checked_plan(arguments, *target, common);
   if (!plan) return refuse(common, plan.error());
-  const auto lock = match_pain_rows(arguments, common, *plan);
+  const auto lock = match_pain_rows(arguments, *target, common, *plan);
   if (!lock) return refuse(common, lock.error());
-  if (auto checked = check_history(arguments, common, *plan); !checked)
+  if (auto checked = check_history(arguments, *target, *plan); !checked)
     return refuse(common, checked.error());
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
-  return (arguments.plan.only_checks ? check_plan : send_plan)(arguments, *plan, rejects, common);
+  if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
+  const Position token = lock->of_gateway ? lock->of_gateway->token() : Position{};
+  return send_plan(arguments, *target, *plan, token, rejects, common);
 }
 
 void add_form_options(CLI::App& command, FileOptions& file) {
@@ -475,6 +558,10 @@ void add_apply_command(Menu& menu) {
   add_level_flags(command, arguments->level);
   command.add_flag("--new-message", arguments->is_new_message,
                    "Confirm that release 0.2 paid no earlier version of this pain.001");
+  command
+      .add_flag("--skip-message-check", arguments->skips_message_check,
+                "Through a gateway, do not compare a pain.001 with earlier versions of it")
+      ->excludes("--new-message");
   command
       .add_option("--paid-before", arguments->paid_before,
                   "What to do if rows were paid so long ago that the book has forgotten their IDs")

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/apply/apply_plan.h"
+#include "cli/apply/apply_target.h"
 #include "cli/limits_text.h"
 
 namespace casbook::cli {
@@ -13,8 +14,7 @@ Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const Li
 // open stay as they are, whatever their limits. Attaches for itself, and is detached when it
 // returns: workers are forked afterwards. Returns those that it opened.
 // Errors: those of attaching; bad_argument for limits finer than a ledger; book_full.
-Result<std::vector<PlannedAccount>> open_missing_accounts(const std::string& book,
-                                                          const std::string& directory,
+Result<std::vector<PlannedAccount>> open_missing_accounts(const ApplyTarget& target,
                                                           const Plan& plan,
                                                           const LimitsText& limits);
 

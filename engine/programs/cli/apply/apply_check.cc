@@ -1,10 +1,7 @@
 #include "cli/apply/apply_check.h"
 
-#include "api/book_impl.h"
 #include "base/error.h"
-#include "book/accounts/accounts.h"
-#include "book/ids/long_ids.h"
-#include "book/pay/pay.h"
+#include "cli/apply/answered_step.h"
 #include "cli/apply/dry_book.h"
 
 namespace casbook::cli {
@@ -14,14 +11,8 @@ namespace {
 // Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
 class Forecaster {
  public:
-  Forecaster(const Plan& plan, const Book& book, DryBook& dry)
-      : plan_(plan),
-        book_(book),
-        core_(BookAccess::core_of(book)),
-        slots_(core_->store, core_->tables),
-        dry_(dry),
-        ids_(plan.rows) {
-    slots_.begin();
+  Forecaster(const Plan& plan, DrySource& source, DryBook& dry)
+      : plan_(plan), source_(source), dry_(dry), ids_(plan.rows) {
     forecast_.to_pay.resize(plan.ledgers.size());
   }
 
@@ -49,9 +40,7 @@ class Forecaster {
     forecast_.duplicates += is_duplicate_ ? rows : 0;
     if (!is_new) {
       const Error& error = is_new.error();
-      // format_older is about the row: it asks for what the book's format lacks.
-      if (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older)
-        return error;
+      if (!is_about_row(error)) return error;
       forecast_.summary.add_unpaid(
           plan_, step_,
           base::error_of(error.code, describe_refusal(error, step_, plan_.form.header, requests_)),
@@ -73,8 +62,7 @@ class Forecaster {
     if (first.kind > PaymentKind::hold) return dry_.void_hold(first.payment.id());
     std::vector<Payment> payments;
     payments.reserve(requests_.size());
-    for (const Request& each : requests_)
-      payments.push_back(with_remote_accounts(book_, each).payment);
+    for (const Request& each : requests_) payments.push_back(source_.payment_as_sent(each));
     const Refund refund{.of = first.related, .amount = first.amount};
     const book::Compound request{.kind = first.kind,
                                  .payments = payments,
@@ -102,13 +90,7 @@ class Forecaster {
     const bool is_single = request.is_list() && request.payments.size() == 1;
     auto sound =
         is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
-    for (const Payment& payment : request.payments)
-      if (sound && payment.id().value.has_digest())
-        sound = book::check_long_ids(core_->store, core_->tables);
-    if (!sound || core_->store.has_later_room()) return sound;
-    if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
-    if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");
-    return {};
+    return sound ? source_.check_format(request) : sound;
   }
 
   // Returns what the id was answered with, by the book or further up in the file.
@@ -134,23 +116,13 @@ class Forecaster {
     const auto hold =
         request.kind == PaymentKind::hold ? dry_.find_hold(payment.id()) : Result(book::HoldCell{});
     if (!hold) return hold.error();
-    auto answer = core_->ids.find(payment.id());
-    if (hold->index != 0) answer = book::answer_of_hold(*hold);
-    if (!answer || !slots_.is_placed()) return answer;
-    const uint64_t content = book::content_of(request, index);
-    const uint64_t placed =
-        book::placed_content(core_->store, core_->tables, payment, book::relation_of(request));
-    if (hold->index != 0 && book::is_same_older_hold(slots_.head(), *hold, payment, placed))
-      answer->content = content;
-    book::PaymentIds::Key key;
-    core_->ids.make_key(payment.id(), key);
-    return std::optional(slots_.recognise(core_->ids, key, *answer, content, placed));
+    return source_.find_answer(request, index, *hold);
   }
 
   // Returns the first refusal in order of precedence that the ids keep.
   Result<void> replay(const book::Compound& request,
                       std::span<const std::optional<book::IdAnswer>> answers) const {
-    Result<void> first = book::check_answered_together(answers, slots_.is_placed());
+    Result<void> first = book::check_answered_together(answers, source_.is_placed());
     if (!first) return first;
     for (size_t p = 0; p < answers.size(); ++p) {
       const auto replayed = replay_one(request, p, *answers[p]);
@@ -164,11 +136,7 @@ class Forecaster {
                              const book::IdAnswer& answer) const {
     const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
                                  request.kind, request.related};
-    if (answer.position < kLinePosition) {
-      if (auto comparable = slots_.check_comparable(sent.payment, answer); !comparable)
-        return comparable.error();
-      return book::answer_again(core_->store, core_->tables, sent, answer);
-    }
+    if (answer.position < kLinePosition) return source_.answer_again(sent, answer);
     if (answer.content != sent.content)
       return base::error_of(Code::payment_conflict,
                             "differs from the payment with the same ID in line " +
@@ -194,9 +162,7 @@ class Forecaster {
   static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
 
   const Plan& plan_;
-  const Book& book_;
-  const std::shared_ptr<const api::Core> core_;
-  book::SlotCheck slots_;
+  DrySource& source_;
   DryBook& dry_;
   SpoolMap ids_;  // {content, code or kNotKept, line}
   Forecast forecast_;
@@ -207,10 +173,17 @@ class Forecaster {
 
 }  // namespace
 
-Result<Forecast> forecast(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
+Result<Forecast> forecast(const Plan& plan, const ApplyTarget& target, BookClient& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects) {
-  DryBook dry(plan, book, finder, opening);
-  return Forecaster(plan, book, dry).run(rejects);
+  std::optional<lookup::PaymentFinder> finder;
+  if (book.local()) finder.emplace(*book.local(), target.book(), target.directory());
+  const auto source = finder ? open_local_dry_source(*book.local(), *finder)
+                             : open_remote_dry_source(*target.remote(), plan);
+  if (!source) return source.error();
+  DryBook dry(plan, book, **source, opening);
+  auto would = Forecaster(plan, **source, dry).run(rejects);
+  if (auto answered = book.check_answered(); !answered) return answered.error();
+  return would;
 }
 
 }  // namespace casbook::cli

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/apply/apply_summary.h"
+#include "cli/apply/apply_target.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -14,7 +15,8 @@ struct Forecast {
 };
 
 // `opening`: the options of new accounts by ledger; empty: none are opened.
-Result<Forecast> forecast(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
+// `book` is the target's.
+Result<Forecast> forecast(const Plan& plan, const ApplyTarget& target, BookClient& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects);
 
 }  // namespace casbook::cli

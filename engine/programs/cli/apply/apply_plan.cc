@@ -15,7 +15,7 @@ namespace {
 
 class Planner {
  public:
-  Planner(Plan& plan, const PlanOptions& options, const Book& book)
+  Planner(Plan& plan, const PlanOptions& options, BookClient& book)
       : plan_(plan),
         header_(plan.form.header),
         options_(options),
@@ -46,6 +46,7 @@ class Planner {
       spoil(row.reject, "this row must be paid together with line " + std::to_string(row.line) +
                             ", which is rejected");
     }
+    if (auto answered = book_.check_answered(); !answered) return answered;
     if (auto sound = judge_.check_file(); !sound) return sound;
     if (step_.rows.size() > kLinkedPostingsMax)
       spoil(Code::bad_argument,
@@ -57,6 +58,7 @@ class Planner {
 
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
+    if (auto answered = book_.check_answered(); !answered) return answered;
     for (const PainBatch& batch : plan_.form.batches)
       plan_.message_tags.insert(tag_of_message(batch.message_id));
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
@@ -134,13 +136,19 @@ class Planner {
       if (*account) named_.push_back({**account, row.ledger});
   }
 
+  // A gateway does not tell the size of its book, so there only the opening finds it full.
+  uint64_t count_account_room() const {
+    if (!book_.local()) return kAccountsMax;
+    const BookStatus status = book_.local()->status();
+    return (options_.may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
+  }
+
   void note_new_accounts() {
     for (const PlannedAccount& account : named_) {
       if (plan_.new_account_places.contains(account.id.value) || book_.find_account(account.id))
         continue;
       if (!room_) {
-        const BookStatus status = book_.status();
-        room_ = (options_.may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
+        room_ = count_account_room();
         if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
       }
       is_book_full_ |= plan_.new_accounts.size() == *room_;
@@ -175,7 +183,7 @@ class Planner {
   Plan& plan_;
   const FileHeader& header_;
   const PlanOptions& options_;
-  const Book& book_;
+  BookClient& book_;
   RowJudge judge_;
   AccountNames account_names_;
   ChangedIds changed_ids_;
@@ -202,7 +210,7 @@ size_t HashOfId::operator()(const ExternalId& id) const {
                           static_cast<uint64_t>(form.kind()));
 }
 
-Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book) {
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book) {
   Plan plan;
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());

@@ -7,6 +7,7 @@
 #include "cli/apply/apply_step.h"
 #include "cli/apply/formats/payment_file.h"
 #include "cli/apply/formats/spool.h"
+#include "cli/book_client.h"
 
 namespace casbook::cli {
 
@@ -56,7 +57,7 @@ struct PlanOptions {
 // Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
 // RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
 // has two payments with one id; book_full.
-Result<Plan> make_plan(const std::string& path, const PlanOptions& options, const Book& book);
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book);
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.
 Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);

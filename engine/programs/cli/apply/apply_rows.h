@@ -13,7 +13,7 @@ namespace casbook::cli {
 class RowJudge {
  public:
   // Counts rows and totals in the plan.
-  RowJudge(Plan& plan, const FileOptions& options, const Book& book)
+  RowJudge(Plan& plan, const FileOptions& options, BookClient& book)
       : plan_(plan),
         header_(plan.form.header),
         options_(options),
@@ -46,7 +46,7 @@ class RowJudge {
   Plan& plan_;
   const FileHeader& header_;
   const FileOptions& options_;
-  const Book& book_;
+  BookClient& book_;
   DueRows due_rows_;
   std::vector<Decimals> decimals_;  // of every amount of a ledger; {} also when they differ
   size_t first_width_ = 0;

@@ -6,8 +6,10 @@
 #include <casbook/session.h>
 
 #include "api/forward/session_forwarding.h"
+#include "cli/apply/answered_step.h"
 #include "cli/apply/apply_leader.h"
-#include "shared/exit_code.h"
+#include "cli/apply/remote_worker.h"
+#include "cli/gateway_urls.h"
 
 namespace casbook::cli {
 
@@ -22,18 +24,6 @@ constexpr milliseconds kBackpressureWaitMax{10'000};
 constexpr milliseconds kBackpressurePause{1};
 
 constexpr size_t kUnconfirmedStepsMax = 4096;
-
-enum class Answer { executed, replayed, refused };
-
-// An answer counts only when it has reached the level. In a cluster the default is a majority,
-// because the next leader may lack it otherwise.
-struct UnconfirmedStep {
-  uint64_t end, rows;  // end: in the spool
-  Position position;   // {}: there is nothing to wait for
-  Answer answer;
-  Code code{};
-  std::string detail{};
-};
 
 // Steps are read ahead so that their cache misses overlap. They are still sent and put on the board
 // one at a time, so a worker that is killed has lost nothing but the reading.
@@ -162,55 +152,30 @@ class Worker {
   Result<void> send(uint64_t end, const std::optional<Result<Receipt>>& answer) {
     if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
     const auto receipt = answer ? take(*answer) : pay();
-    const size_t rows = step_.rows.size();
-    if (receipt)
-      return note(
-          {end, rows, receipt->position, receipt->replayed ? Answer::replayed : Answer::executed});
-    const Error& error = receipt.error();
-    if (is_forwarding_ && error.code == Code::outcome_unknown) mine_.has_sent.store_relaxed(1);
-    // format_older is about the row: it asks for what the book's format lacks.
-    if (is_of_a_change_of_leader(error.code) ||
-        (exit_code_of(error.code) == ExitCode::environment && error.code != Code::format_older))
-      return error;
-    return note({end,
-                 rows,
-                 {error.position},
-                 Answer::refused,
-                 error.code,
-                 describe_refusal(error, step_, plan_.form.header, requests_)});
+    if (!receipt) {
+      const Error& error = receipt.error();
+      if (is_forwarding_ && error.code == Code::outcome_unknown) mine_.has_sent.store_relaxed(1);
+      if (is_of_a_change_of_leader(error.code) || !is_about_row(error)) return error;
+    }
+    return note(answer_step(end, step_, plan_.form.header, requests_, receipt));
   }
 
-  Result<void> note(UnconfirmedStep&& step) {
+  Result<void> note(AnsweredStep&& step) {
     mine_.has_sent.store_relaxed(1);
     if (level_ == Level::memory) return put(step);
     unconfirmed_.push_back(std::move(step));
     return {};
   }
 
-  Result<void> put(const UnconfirmedStep& step) {
-    ShareProgress progress = mine_.progress();
-    progress.offset = step.end;
-    progress.position = std::max(progress.position, step.position);
-    if (step.answer == Answer::refused) {
-      const RefusalHead head{step.end, static_cast<uint64_t>(step.code)};
-      std::string item;
-      Spool::frame(std::string(reinterpret_cast<const char*>(&head), sizeof head) + step.detail,
-                   item);
-      auto written =
-          board_.refusals[worker_].write(progress.refusal_bytes, std::as_bytes(std::span(item)));
-      if (!written) return written;
-      progress.refusal_bytes += item.size(), progress.refused += step.rows;
-    } else {
-      (step.answer == Answer::executed ? progress.executed : progress.replayed) += step.rows;
-    }
-    mine_.note(progress);
+  Result<void> put(const AnsweredStep& step) {
+    if (auto recorded = record_answer(board_, worker_, step); !recorded) return recorded;
     deadline_.reset();
     return {};
   }
 
   // Puts the answers that reach the level on the board. The other rows are as if never sent.
   Result<void> confirm() {
-    for (const UnconfirmedStep& step : std::exchange(unconfirmed_, {})) {
+    for (const AnsweredStep& step : std::exchange(unconfirmed_, {})) {
       // An answer that is replayed may be of a term that wait() no longer knows.
       if (step.position > durable_before_) {
         const auto left = std::chrono::ceil<milliseconds>(deadline() - steady_clock::now());
@@ -265,7 +230,9 @@ class Worker {
   std::vector<Request> requests_;
   milliseconds waited_{0};
   Level level_ = Level::memory;
-  std::vector<UnconfirmedStep> unconfirmed_;
+  // An answer counts only when it has reached the level. In a cluster the default is a majority,
+  // because the next leader may lack it otherwise.
+  std::vector<AnsweredStep> unconfirmed_;
   Position durable_before_{};  // the first of them was sent
   std::optional<steady_clock::time_point> deadline_;
 };
@@ -273,6 +240,7 @@ class Worker {
 }  // namespace
 
 Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker) {
+  if (is_url(setting.book)) return run_remote_worker(setting, worker);
   auto book = Book::attach(setting.book, setting.directory);
   if (!book) return book.error();
   auto session = book->open_session();

@@ -18,6 +18,8 @@ struct ApplySetting {
   // A row is answered when it has reached this level. By default that is quorum in a cluster, and
   // memory on a single host.
   std::optional<Level> level;
+  // Through a gateway, the token of lookup::kMessageLease guards each payment, unless it is {}.
+  Position message_token{};
 };
 
 // In a process of its own, which attaches for itself. Sends every order of the share that has no

@@ -146,7 +146,7 @@ class ChangedIds::IdColumn {
 };
 
 // Many account numbers are filled with zeros at their end.
-ChangedIds::ChangedIds(const Book& book)
+ChangedIds::ChangedIds(BookClient& book)
     : book_(book),
       payments_(std::make_unique<IdColumn>(3)),
       accounts_(std::make_unique<IdColumn>(1)) {}

@@ -2,8 +2,7 @@
 // id, a payment is paid again when its file comes with the right ones.
 #pragma once
 
-#include <casbook/book.h>
-
+#include "cli/book_client.h"
 #include "cli/order.h"
 
 namespace casbook::cli {
@@ -18,7 +17,7 @@ namespace casbook::cli {
 // Only rows that would be sent are looked at. An account that `book` has under that name is meant.
 class ChangedIds {
  public:
-  explicit ChangedIds(const Book& book);
+  explicit ChangedIds(BookClient& book);
   ~ChangedIds();
   void add(uint64_t line, const Order& order);
   Result<void> check() const;
@@ -26,7 +25,7 @@ class ChangedIds {
  private:
   class IdColumn;
 
-  const Book& book_;
+  BookClient& book_;
   const std::unique_ptr<IdColumn> payments_, accounts_;
 };
 

@@ -1,26 +1,32 @@
 #include "cli/apply/cluster_turn.h"
 
+#include "lookup/message_lock.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
 
-Result<std::unique_ptr<ClusterTurn>> ClusterTurn::take(const Book& observed,
-                                                       const std::string& name,
+Result<std::unique_ptr<ClusterTurn>> ClusterTurn::take(const std::string& name,
                                                        const std::string& directory) {
-  constexpr std::string_view kTurnLease = "casbook.apply.pain.001";
-  if (!observed.activity().cluster.forwards) return std::unique_ptr<ClusterTurn>();
   auto book = Book::attach(name, directory);
   auto session = book ? book->open_session() : book.error();
   if (!session) return session.error();
   AcquireOptions options{.ttl = std::chrono::minutes(1)};
-  auto lease = LeaseHandle::acquire(*session, kTurnLease, options, {.thread = true});
+  auto lease = LeaseHandle::acquire(*session, lookup::kMessageLease, options, {.thread = true});
   if (!lease && lease.error().code == Code::lease_held) {
-    print_error("waiting for another casbook apply, which may be paying the same message");
+    print_error(lookup::kWaitingForMessage);
     options.wait = kLeaseTtlMax;
-    lease = LeaseHandle::acquire(*session, kTurnLease, options, {.thread = true});
+    lease = LeaseHandle::acquire(*session, lookup::kMessageLease, options, {.thread = true});
   }
   if (!lease) return lease.error();
   return std::unique_ptr<ClusterTurn>(new ClusterTurn(std::move(*lease)));
+}
+
+bool ClusterTurn::is_needed(const Book& observed) {
+  const ClusterStatus cluster = observed.activity().cluster;
+  if (cluster.forwards) return true;
+  // An expired lease counts too, because its token guards payments until it is taken over.
+  return (!cluster.clustered || cluster.leads) &&
+         !observed.lease_holders(lookup::kMessageLease).empty();
 }
 
 }  // namespace casbook::cli

@@ -1,4 +1,4 @@
-// The lock of lock_messages() covers one host. Where every host can pay, an `apply` of a pain.001
+// The lock of lock_messages() covers one host. Where other hosts can pay, an `apply` of a pain.001
 // also takes its turn in the whole cluster.
 #pragma once
 
@@ -11,8 +11,10 @@ namespace casbook::cli {
 
 class ClusterTurn {
  public:
-  // Waits for the turn. Returns null if this host does not forward.
-  static Result<std::unique_ptr<ClusterTurn>> take(const Book& observed, const std::string& name,
+  // Returns whether this host forwards, or a run through a gateway has the turn.
+  static bool is_needed(const Book& observed);
+  // Waits for the turn.
+  static Result<std::unique_ptr<ClusterTurn>> take(const std::string& name,
                                                    const std::string& directory);
 
  private:

@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "api/book_impl.h"
 #include "book/pay/pay.h"
 
 namespace casbook::cli {
@@ -12,7 +11,9 @@ namespace {
 constexpr uint32_t kLastNewIndex = UINT32_MAX - 1;  // new accounts count down from here
 constexpr uint32_t kDryCell = 1;                    // any index but 0, which means no cell
 
-void set_limits(book::AccountState& state, const AccountLimits& limits) {
+}  // namespace
+
+void set_dry_limits(book::AccountState& state, const AccountLimits& limits) {
   state.min = limits.min_available.value_or(INT64_MIN);
   state.max = limits.max_available.value_or(INT64_MAX);
 }
@@ -27,20 +28,9 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
   return hold;
 }
 
-}  // namespace
-
-DryBook::DryBook(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
+DryBook::DryBook(const Plan& plan, BookClient& book, DrySource& source,
                  std::span<const AccountOptions> opening)
-    : plan_(plan),
-      book_(book),
-      finder_(finder),
-      opening_(opening),
-      core_(BookAccess::core_of(book)),
-      hold_table_(core_->store, core_->tables),
-      slots_(core_->store, core_->tables),
-      age_ms_(book::Age(core_->store, core_->tables).peek_ms()) {
-  slots_.begin();
-}
+    : plan_(plan), book_(book), source_(source), opening_(opening), age_ms_(source.age_ms()) {}
 
 Result<Account> DryBook::find_account(const AccountId& id) const {
   const auto place = plan_.new_account_places.find(id.value);
@@ -55,14 +45,9 @@ book::AccountState& DryBook::find_state(uint32_t index) {
   if (kLastNewIndex - index < plan_.new_accounts.size()) {
     const uint32_t ledger = plan_.new_accounts[kLastNewIndex - index].ledger;
     state.traits = book::kOpened | plan_.ledgers[ledger].index;
-    set_limits(state, opening_[ledger].limits);
-  } else if (const auto info = core_->accounts.info({index, 0})) {
-    commit::CellImage hot;
-    commit::peek_cell(core_->store, core_->tables.account(index), book::kTraits + 1, hot);
-    state.traits = hot.value[book::kTraits];
-    state.available = static_cast<Amount>(hot.value[book::kAvailable]);
-    state.held = static_cast<Amount>(hot.value[book::kHeld]);
-    set_limits(state, info->limits);
+    set_dry_limits(state, opening_[ledger].limits);
+  } else {
+    state = source_.read_account(index);
   }
   return state;
 }
@@ -71,8 +56,7 @@ Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
   const auto own = holds_.find(key_of(id));
   if (!own) return own.error();
   if (*own) return make_hold_cell(id, **own);
-  if (hold_table_.count() == 0) return book::HoldCell{};
-  return hold_table_.recall(book::HoldKey::of_hold(id));
+  return source_.recall_hold(id);
 }
 
 Result<void> DryBook::put_hold(const book::HoldCell& hold, HoldState state) {
@@ -93,7 +77,7 @@ Result<bool> DryBook::void_hold(const PaymentId& id) {
   const auto hold = find_hold(id);
   if (!hold) return hold.error();
   if (auto allowed = book::judge_void(*hold, id); !allowed) return allowed.error();
-  if (auto admitted = slots_.admit_account(hold->account()); !admitted) return admitted.error();
+  if (auto admitted = source_.admit_account(hold->account()); !admitted) return admitted.error();
   if (!hold->is_open()) return false;
   const HoldState state = hold->is_due(age_ms_) ? HoldState::expired : HoldState::voided;
   if (auto returned = return_hold(*hold, state); !returned) return returned.error();
@@ -105,12 +89,10 @@ Result<bool> DryBook::void_hold(const PaymentId& id) {
 Result<bool> DryBook::expire_first_due(uint32_t account) {
   const auto [entry, is_new] = due_holds_.try_emplace(account);
   std::deque<PaymentId>& due = entry->second;
-  if (is_new && hold_table_.count() != 0 && account < core_->tables.account_count()) {
-    const bool is_sound = hold_table_.visit_open(account, [&](const book::HoldCell& hold) {
-      if (hold.is_due(age_ms_)) due.push_back(hold.id());
-      return true;
-    });
-    if (!is_sound) return Code::damaged;
+  if (is_new) {
+    auto listed = source_.list_due_holds(account);
+    if (!listed) return listed.error();
+    due = std::move(*listed);
   }
   for (; !due.empty(); due.pop_front()) {
     const auto hold = find_hold(due.front());
@@ -143,9 +125,7 @@ Result<PaymentInfo> DryBook::find_original(const Refund& refund) {
     if (auto refundable = book::check_refundable(**own); !refundable) return refundable.error();
     return **own;
   }
-  auto original = with_original(finder_, book_, refund, [&](const Refund& asked) {
-    return book::find_original(core_->store, core_->tables, core_->ids, asked);
-  });
+  auto original = source_.find_original(refund);
   if (*own && !original && original.error().code == Code::payment_missing)
     return book::check_refundable(**own).error();
   return original;
@@ -156,7 +136,7 @@ Result<book::Refunded> DryBook::find_refunded(const PaymentInfo& original) {
   if (!own) return own.error();
   if (*own) return **own;
   if (original.position == Position{}) return book::Refunded{};  // it is a row of the file
-  return book_.refunded(original);
+  return source_.find_refunded(original);
 }
 
 Result<void> DryBook::plan_refund(const book::Compound& request, Effects& effects) {
@@ -222,7 +202,7 @@ Result<void> DryBook::execute(const book::Compound& request) {
   if (request.kind == PaymentKind::capture) done = plan_capture(request, effects);
   if (request.kind == PaymentKind::refund) done = plan_refund(request, effects);
   for (size_t p = 0; p < effects.payments.size(); ++p) {
-    const auto admitted = slots_.admit(effects.payments[p]);
+    const auto admitted = source_.admit(effects.payments[p]);
     if (!admitted && (done || admitted.error().code < done.error().code))
       done = request.at_payment(admitted.error(), p);
   }

@@ -4,18 +4,14 @@
 
 #include <deque>
 
-#include "api/core.h"
-#include "book/pay/compound.h"
-#include "book/pay/money_rules.h"
-#include "book/pay/refunds.h"
-#include "cli/apply/apply_plan.h"
 #include "cli/apply/dry_payments.h"
+#include "cli/apply/dry_source.h"
 
 namespace casbook::cli {
 
 class DryBook {
  public:
-  DryBook(const Plan& plan, const Book& book, lookup::PaymentFinder& finder,
+  DryBook(const Plan& plan, BookClient& book, DrySource& source,
           std::span<const AccountOptions> opening);
 
   // Also those that would be opened.
@@ -51,13 +47,10 @@ class DryBook {
   Result<void> remember(const book::Compound& request, const Effects& effects);
 
   const Plan& plan_;
-  const Book& book_;
-  lookup::PaymentFinder& finder_;
+  BookClient& book_;
+  DrySource& source_;
   const std::span<const AccountOptions> opening_;
-  const std::shared_ptr<const api::Core> core_;
-  const book::HoldTable hold_table_;
-  book::SlotCheck slots_;
-  const int64_t age_ms_;  // stands still, so no hold of the file falls due
+  const int64_t age_ms_;
   std::unordered_map<uint32_t, book::AccountState> accounts_;
   std::unordered_map<uint32_t, std::deque<PaymentId>> due_holds_;  // by account, oldest first
   SpoolMap holds_;

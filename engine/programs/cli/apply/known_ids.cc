@@ -1,96 +1,54 @@
 #include "cli/apply/known_ids.h"
 
-#include "api/core.h"
-#include "book/accounts/payment_record.h"
-#include "book/accounts/slot_check.h"
-#include "book/spill/spill_state.h"
-#include "book/spill/spilled_entries.h"
-#include "history/timeline.h"
-#include "log/log_reader.h"
+#include "api/book_impl.h"
 
 namespace casbook::cli {
 
 namespace {
 
-// The table keeps a ULID as its 128 bits.
-ExternalId id_of_form(const book::IdForm& form) {
-  if (form.kind != book::kUlidKind)
-    return ExternalId::of_words(static_cast<ExternalId::Kind>(form.kind), form.bytes, form.words);
-  constexpr std::string_view kUlidDigits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-  __extension__ using Bits = unsigned __int128;
-  Bits bits = Bits{form.words[1]} << 64 | form.words[0];
-  std::string text(26, '0');
-  for (size_t i = text.size(); i-- > 0; bits >>= 5)
-    text[i] = kUlidDigits[static_cast<size_t>(bits & 31)];
-  return *ExternalId::parse(text);
-}
+class LocalKnownIds final : public KnownIds {
+ public:
+  explicit LocalKnownIds(const Book& book) : book_(book), ids_(BookAccess::core_of(book)) {}
+
+  void prefetch(std::span<const PaymentId>) override {}
+
+  Position find_position(const PaymentId& id) override {
+    const auto known = book_.lookup(id);
+    return known ? known->position : Position{};
+  }
+
+  std::vector<uint64_t> hash_contents(const Payment& payment) override {
+    return ids_.hash_contents(payment);
+  }
+
+  Result<Position> scan(const WantedIds&,
+                        const std::function<void(const KnownId&)>& visit) override {
+    Position oldest;
+    const auto scanned = ids_.scan([&](const KnownId& known) {
+      oldest = oldest == Position{} ? known.position : std::min(oldest, known.position);
+      visit(known);
+    });
+    return scanned ? Result(oldest) : scanned.error();
+  }
+
+  Result<void> read_payments(Position from, const std::unordered_set<uint64_t>&,
+                             const std::function<void(const PaymentInfo&)>& visit) override {
+    return ids_.read_payments(from, [&](const PaymentInfo& payment) {
+      visit(payment);
+      return true;
+    });
+  }
+
+ private:
+  const Book& book_;
+  const lookup::KnownIds ids_;
+};
 
 }  // namespace
 
-Result<KnownIds> KnownIds::open(const std::string& book, const std::string& directory) {
-  auto core = api::open_core(directory, book, arena::Access::read_only);
-  if (!core) return core.error();
-  return KnownIds(std::move(*core));
-}
-
-std::vector<uint64_t> KnownIds::hash_contents(const Payment& payment) const {
-  book::PaymentContent content;
-  content.take(payment);
-  if (!book::SlotTable(core_->store).head().is_placed()) return {content.hash()};
-  return {content.hash(), book::placed_content(core_->store, core_->tables, payment)};
-}
-
-Result<void> KnownIds::scan(const std::function<void(const KnownId&)>& visit) const {
-  const uint64_t horizon = core_->ids.age().peek_horizon();
-  const auto pass_on = [&](const book::SpillEntry& entry) {
-    const book::IdAnswer answer = book::answer_of(entry);
-    visit({.id = {id_of_form(entry.form())},
-           .content = answer.content,
-           .position = {answer.position},
-           .time_ms = answer.time_ms,
-           .is_executed = answer.code == 0 || answer.code == book::kCrossing,
-           .is_in_window = answer.position > horizon});
-  };
-  // An id can be both in the table and on disk.
-  const uint64_t seed = core_->mapping->geometry().hash_seed;
-  const bool may_spill = book::can_spill(core_->store, core_->tables);
-  std::vector<std::pair<uint64_t, uint64_t>> in_table;
-  (void)!book::scan_tables(core_->store, {0, UINT64_MAX}, [&](const book::SpillEntry& entry) {
-    if (entry.is_id()) pass_on(entry);
-    if (may_spill) in_table.emplace_back(entry.position(), entry.hash(seed));
-    return Result<void>();
-  });
-  std::ranges::sort(in_table);
-  const auto visited = book::visit_spilled(core_->store, 0, [&](const book::SpillEntry& entry) {
-    if (entry.is_id() &&
-        !std::ranges::binary_search(in_table, std::pair(entry.position(), entry.hash(seed))))
-      pass_on(entry);
-  });
-  return visited ? Result<void>() : visited.error();
-}
-
-Result<void> KnownIds::read_payments(Position from,
-                                     const std::function<void(const PaymentInfo&)>& visit) const {
-  const auto take = [&](const log::Record& record) {
-    for (const PaymentInfo& payment : book::read_payments(core_->tables, record))
-      if (payment.executed) visit(payment);
-    return true;
-  };
-  const uint64_t floor = log::log_floor(core_->store);
-  const uint64_t end = log::log_end(core_->store);
-  past::Timeline timeline(core_);
-  if (from != Position{} && from.lsn() < floor && timeline.open()) {
-    for (const past::Range& run : std::vector(timeline.runs())) {
-      const past::Range range{std::max(run.first, from.lsn()), std::min(run.last, end - 1)};
-      auto read = timeline.read(range, take);
-      if (!read && read.error().code != Code::past_missing) return read;
-    }
-    return {};
-  }
-  const auto record = std::make_unique<log::Record>();
-  for (uint64_t lsn = std::max(floor, from.lsn()); lsn < end; ++lsn)
-    if (log::fetch(core_->store, lsn, *record) == log::Fetch::got) take(*record);
-  return {};
+std::unique_ptr<KnownIds> KnownIds::open(const ApplyTarget& target, BookClient& book) {
+  if (target.remote()) return open_remote_known_ids(*target.remote());
+  return std::make_unique<LocalKnownIds>(*book.local());
 }
 
 }  // namespace casbook::cli

@@ -1,48 +1,42 @@
-// The book's payment ids, in its table and on disk, read as a whole. Each has its answer and a hash
-// of the payment's content. Unlike the record of a payment, those outlast a reboot and a resize.
+// The book's payment IDs, as the comparison of a pain.001 with earlier files reads them.
 #pragma once
 
-#include <functional>
-#include <memory>
+#include <unordered_set>
 
-#include <casbook/book.h>
-
-namespace casbook::api {
-struct Core;
-}
+#include "cli/apply/apply_target.h"
+#include "lookup/known_ids.h"
 
 namespace casbook::cli {
 
-struct KnownId {
-  PaymentId id;
-  uint64_t content = 0;
-  Position position;
-  int64_t time_ms = 0;
-  bool is_executed = false;  // or on its way to another group; otherwise it is a recorded refusal
-  bool is_in_window = false;
+using lookup::KnownId;
+
+// What a scan must not miss, besides the IDs that were looked up or read before.
+struct WantedIds {
+  std::vector<uint64_t> contents{};
+  std::vector<std::string> message_ids{};  // with which a text ID begins, before a slash
 };
 
 class KnownIds {
  public:
-  // Errors: those of Book::observe().
-  static Result<KnownIds> open(const std::string& book, const std::string& directory);
+  // `book` is the target's, and must outlive the result.
+  static std::unique_ptr<KnownIds> open(const ApplyTarget& target, BookClient& book);
+  virtual ~KnownIds() = default;
 
-  // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
-  // a sharded deployment.
-  std::vector<uint64_t> hash_contents(const Payment& payment) const;
-  // Visits once every id that was answered before the call and does not expire during it. The time
-  // that this takes grows with the size of the table and of the runs on disk.
-  // Errors: backpressure if a run cannot be read.
-  Result<void> scan(const std::function<void(const KnownId&)>& visit) const;
-  // Visits the executed payments from `from` on whose records this host has, or only those in the
-  // ring if `from` is {} or the journal may not be read. Errors: damaged, those of the disk.
-  Result<void> read_payments(Position from,
-                             const std::function<void(const PaymentInfo&)>& visit) const;
-
- private:
-  explicit KnownIds(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
-
-  std::shared_ptr<api::Core> core_;
+  // Announces calls of find_position(), so that they need no round trip each.
+  virtual void prefetch(std::span<const PaymentId> ids) = 0;
+  // Returns {} for an unused ID, and after a failure, which BookClient::check_answered() reports.
+  virtual Position find_position(const PaymentId& id) = 0;
+  // These three work like those of lookup::KnownIds, but may leave out what is not wanted.
+  virtual std::vector<uint64_t> hash_contents(const Payment& payment) = 0;
+  // Returns the position of the oldest of all IDs, or {} if there is none or none is wanted.
+  virtual Result<Position> scan(const WantedIds& wanted,
+                                const std::function<void(const KnownId&)>& visit) = 0;
+  // Wanted payments have one of `tags` as the first word of their user data.
+  virtual Result<void> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
+                                     const std::function<void(const PaymentInfo&)>& visit) = 0;
 };
+
+// Precondition: the user may read everything, and the deployment is not sharded.
+std::unique_ptr<KnownIds> open_remote_known_ids(RemoteBook& book);
 
 }  // namespace casbook::cli

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
-#include "api/book_impl.h"
+#include "base/error.h"
 #include "base/quote.h"
-#include "book/accounts/payment_record.h"
-#include "book/ids/id_entry.h"
-#include "history/archive.h"
-#include "history/index/index.h"
+#include "cli/apply/paid_history.h"
+#include "cli/payment_json.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -32,8 +30,7 @@ std::string describe_movement(const PaymentId& id, PaymentKind kind, const Payme
 
 class PaidBeforeCheck {
  public:
-  PaidBeforeCheck(Plan& plan, const Book& book, past::Timeline& timeline)
-      : plan_(plan), book_(book), core_(timeline.core()), index_(timeline) {}
+  PaidBeforeCheck(Plan& plan, PaidHistory& history) : plan_(plan), history_(history) {}
 
   Result<void> run(PaidBefore policy) {
     if (auto read = read_steps(plan_, [this](const Step& step) { return collect(step); }); !read)
@@ -56,38 +53,26 @@ class PaidBeforeCheck {
         !make_requests(step, plan_.form.header, plan_.ledgers, find, requests_))
       return {};
     std::erase_if(requests_, [this](const Request& request) {
-      const PaymentId& id = request.payment.id();
-      if (request.kind > PaymentKind::hold || id.value.own_time_ms() >= 0) return true;
-      // An ID that has left the window may be evicted at any moment. A refusal may be that of a
-      // late duplicate, and the user would then send the row again under a new ID.
-      const auto answer = core_.ids.find(id);
-      if (book::is_unreadable(answer)) return true;  // The book refuses it too.
-      return answer && answer->position > horizon_ &&
-             (answer->code == 0 || answer->code == book::kCrossing);
+      return request.kind > PaymentKind::hold || !history_.may_be_forgotten(request.payment.id());
     });
     return requests_;
   }
 
   Result<void> collect(const Step& step) {
+    bool has_space = true;
     for (const Request& request : list_forgotten(step, [](const AccountId&) { return Account{}; }))
-      keys_.push_back(past::key_of_payment(request.payment.id()));
-    return keys_.size() < kKeysInSearch ? Result<void>() : search();
+      has_space &= history_.add(request.payment.id());
+    return has_space ? Result<void>() : search();
   }
 
   Result<void> search() {
-    std::ranges::sort(keys_);
-    const auto read = index_.read_any(keys_, [this](const log::Record& record) {
-      for (const PaymentInfo& paid : book::read_payments(core_.tables, record)) {
-        if (!paid.executed || !failure_) continue;
-        has_found_ = true;
-        failure_ =
-            paid_.put(describe_movement(paid.id, paid.kind, paid.related, book::postings_of(paid)),
-                      {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
-        if (failure_ && is_message()) failure_ = paid_.put(paid.id.value.canonical().text(), {});
-      }
+    const auto read = history_.search([this](const PaymentInfo& paid) {
+      has_found_ = true;
+      failure_ = paid_.put(describe_movement(paid.id, paid.kind, paid.related, postings_of(paid)),
+                           {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
+      if (failure_ && is_message()) failure_ = paid_.put(paid.id.value.canonical().text(), {});
       return static_cast<bool>(failure_);
     });
-    keys_.clear();
     if (read) return failure_;
     return base::error_of(read.error().code,
                           read.error().detail +
@@ -96,7 +81,7 @@ class PaidBeforeCheck {
   }
 
   void reject_if_paid(Step& step) {
-    const auto find = [this](const AccountId& id) { return book_.find_account(id); };
+    const auto find = [this](const AccountId& id) { return history_.find_account(id); };
     for (const Request& request : list_forgotten(step, find)) {
       const Payment& payment = request.payment;
       const auto postings = std::span(payment.postings()).first(payment.posting_count());
@@ -137,15 +122,9 @@ class PaidBeforeCheck {
     }
   }
 
-  static constexpr size_t kKeysInSearch = size_t{1} << 20;
-
   Plan& plan_;
-  const Book& book_;
-  const api::Core& core_;
-  const uint64_t horizon_ = core_.ids.age().peek_horizon();
-  past::Index index_;
+  PaidHistory& history_;
   std::vector<Request> requests_;
-  std::vector<past::IndexKey> keys_;
   SpoolMap paid_;  // from describe_movement() to position and time
   bool has_found_ = false;
   Result<void> failure_;
@@ -155,23 +134,12 @@ class PaidBeforeCheck {
 
 }  // namespace
 
-Result<void> check_paid_before(Plan& plan, const Book& book, PaidBefore policy) {
+Result<void> check_paid_before(Plan& plan, const ApplyTarget& target, PaidBefore policy) {
+  const auto book = target.observe();
+  if (!book) return book.error();
   if (policy == PaidBefore::pay) return {};
-  past::Timeline timeline(BookAccess::core_of(book));
-  const auto opened = timeline.open(past::Timeline::Tail::omitted);
-  const bool has_forgotten = timeline.core().ids.age().peek_horizon() != 0;
-  if (opened && has_forgotten && !timeline.has({1, timeline.end().lsn()}) &&
-      !timeline.directory().empty() && past::is_archive_active(timeline.directory()))
-    plan.warnings.emplace_back(
-        "the history on this host has a gap, and rows that were paid in that "
-        "gap are not recognised. casbook journal verify lists the gaps");
-  if (opened) return PaidBeforeCheck(plan, book, timeline).run(policy);
-  if (has_forgotten)
-    plan.warnings.push_back(
-        "rows that were paid before the window are not recognised, because the "
-        "history cannot be read: " +
-        opened.error().message());
-  return {};
+  const auto history = PaidHistory::open(target, **book, plan.warnings);
+  return history ? PaidBeforeCheck(plan, *history).run(policy) : Result<void>();
 }
 
 }  // namespace casbook::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/apply/apply_plan.h"
+#include "cli/apply/apply_target.h"
 
 namespace casbook::cli {
 
@@ -10,6 +11,6 @@ enum class PaidBefore { refuse, skip, pay };
 // Looks for executed payments that have the ID and the postings of a step, and whose IDs have left
 // the window. With `skip`, such steps become rejects. If the history cannot be opened, the plan
 // gets a warning. Errors: bad_argument with `refuse`; damaged; those of the disk.
-Result<void> check_paid_before(Plan& plan, const Book& book, PaidBefore policy);
+Result<void> check_paid_before(Plan& plan, const ApplyTarget& target, PaidBefore policy);
 
 }  // namespace casbook::cli

@@ -5,8 +5,6 @@
 #include <set>
 #include <unordered_set>
 
-#include <fcntl.h>
-
 #include <casbook/remote_account.h>
 
 #include "base/assert.h"
@@ -19,6 +17,8 @@
 namespace casbook::cli {
 
 namespace {
+
+constexpr size_t kIdsInPrefetch = 8192;
 
 // A content hash that the book may have for a row.
 struct RowContent {
@@ -33,7 +33,7 @@ std::span<const RowContent> find_rows(std::span<const RowContent> sorted, uint64
 }
 
 // Returns nothing for a malformed row. An account that the book lacks may be in another group.
-std::optional<Payment> payment_of_row(const Plan& plan, const Book& book, const PlannedRow& row) {
+std::optional<Payment> payment_of_row(const Plan& plan, BookClient& book, const PlannedRow& row) {
   if (row.reject != Code{} && row.reject != Code::payment_from_future) return {};
   const LedgerInfo& ledger = plan.ledgers[row.ledger];
   const auto order = parse_order(row.text(plan.form.header), ledger);
@@ -49,7 +49,7 @@ std::optional<Payment> payment_of_row(const Plan& plan, const Book& book, const 
 
 class TransferMatcher {
  public:
-  TransferMatcher(Plan& plan, const Book& book, const KnownIds& ids)
+  TransferMatcher(Plan& plan, BookClient& book, KnownIds& ids)
       : plan_(plan),
         header_(plan.form.header),
         batches_(plan.form.batches),
@@ -57,8 +57,10 @@ class TransferMatcher {
         ids_(ids) {}
 
   Result<void> run(bool is_new_message) {
+    prefetch_transfer_ids();
     if (auto read = read_transfers(); !read) return read;
     if (auto collected = collect_answers_with_tags(); !collected) return collected;
+    if (auto answered = book_.check_answered(); !answered) return answered;
     for (const bool is_executed : {true, false})
       for (const bool is_keyed : {true, false}) {
         match_at_own_position(is_executed, is_keyed);
@@ -92,9 +94,24 @@ class TransferMatcher {
 
   Position find_position(const std::string& id) const {
     const auto parsed = PaymentId::parse(id);
-    if (!parsed) return {};
-    const auto known = book_.lookup(*parsed);
-    return known ? known->position : Position{};
+    return parsed ? ids_.find_position(*parsed) : Position{};
+  }
+
+  uint64_t count_probes_past_batch() const {
+    return std::max<uint64_t>(8, 20'000 / batches_.size());
+  }
+
+  void prefetch_transfer_ids() const {
+    if (book_.local()) return;
+    std::vector<PaymentId> ids;
+    for (const PainBatch& batch : batches_)
+      for (uint64_t number = 1; number <= batch.transfers + count_probes_past_batch(); ++number) {
+        const std::string text = make_transfer_id(batch, number);
+        if (number > batch.transfers && message_of_transfer_id(text)) continue;
+        if (const auto id = PaymentId::parse(text)) ids.push_back(*id);
+        if (ids.size() == kIdsInPrefetch) ids_.prefetch(std::exchange(ids, {}));
+      }
+    ids_.prefetch(ids);
   }
 
   Result<void> read_transfers() {
@@ -148,7 +165,7 @@ class TransferMatcher {
   // An id that is a hash does not show its message. So this tries the ids of the file's batches,
   // and continues past the end of each, where an earlier version may have had more transfers.
   std::vector<Position> probe_hashed_ids() const {
-    const uint64_t unused_max = std::max<uint64_t>(8, 20'000 / batches_.size());
+    const uint64_t unused_max = count_probes_past_batch();
     std::vector<Position> positions;
     for (const PainBatch& batch : batches_)
       for (uint64_t number = 1, last = batch.transfers; number <= last + unused_max; ++number) {
@@ -175,7 +192,9 @@ class TransferMatcher {
           !std::ranges::binary_search(known, payment.position))
         tagged.insert(payment.position);
     };
-    if (auto read = ids_.read_payments(known.empty() ? Position{} : known.front(), take); !read)
+    if (auto read = ids_.read_payments(known.empty() ? Position{} : known.front(),
+                                       plan_.message_tags, take);
+        !read)
       return read;
     return tagged.empty() ? Result<void>() : collect_answers(tagged);
   }
@@ -195,14 +214,17 @@ class TransferMatcher {
       return may_be_hashed_transfer_id(known.id) &&
              std::ranges::binary_search(probed, known.position);
     };
-    auto scanned = ids_.scan([&](const KnownId& known) {
+    WantedIds wanted{.message_ids = {messages.begin(), messages.end()}};
+    for (const auto* const rows : {&keyed_, &unkeyed_})
+      for (const RowContent& row : *rows) wanted.contents.push_back(row.content);
+    const auto scanned = ids_.scan(wanted, [&](const KnownId& known) {
       const bool is_own = !find_rows(keyed_, known.content).empty() || is_of_message(known);
       if (is_own ||
           (may_be_hashed_transfer_id(known.id) && !find_rows(unkeyed_, known.content).empty()))
         answers_.push_back({known, is_own});
     });
     std::ranges::sort(answers_, {}, order_of);
-    return scanned;
+    return scanned ? Result<void>() : scanned.error();
   }
 
   static std::pair<uint64_t, Position> order_of(const Answer& answer) {
@@ -348,8 +370,8 @@ class TransferMatcher {
   Plan& plan_;
   const FileHeader& header_;
   const std::vector<PainBatch>& batches_;
-  const Book& book_;
-  const KnownIds& ids_;
+  BookClient& book_;
+  KnownIds& ids_;
   std::vector<Transfer> transfers_;          // in file order
   std::vector<RowContent> keyed_, unkeyed_;  // sorted; with and without the transfer key
   std::vector<Answer> answers_;              // sorted by order_of()
@@ -363,11 +385,13 @@ class TransferMatcher {
 using KeyAndPayee = std::pair<std::array<uint64_t, 2>, uint32_t>;
 
 // Adds to `paid_as` the steps whose transfer was paid from `from` on, perhaps in a changed form.
-Result<void> find_changed_payments(const std::multimap<KeyAndPayee, uint32_t>& steps,
-                                   const KnownIds& ids, Position from,
+Result<void> find_changed_payments(const std::multimap<KeyAndPayee, uint32_t>& steps, KnownIds& ids,
+                                   Position from,
                                    std::unordered_map<uint32_t, PaymentId>& paid_as) {
   if (steps.empty()) return {};
-  return ids.read_payments(from, [&](const PaymentInfo& payment) {
+  std::unordered_set<uint64_t> tags;
+  for (const auto& [key, step] : steps) tags.insert(key.first[0]);
+  return ids.read_payments(from, tags, [&](const PaymentInfo& payment) {
     if (payment.posting_count != 2) return;
     auto [step, end] = steps.equal_range({payment.user_data, payment.postings[1].account.index});
     for (; step != end; ++step) paid_as.try_emplace(step->second, payment.id);
@@ -376,13 +400,12 @@ Result<void> find_changed_payments(const std::multimap<KeyAndPayee, uint32_t>& s
 
 }  // namespace
 
-Result<void> match_transfers(Plan& plan, const Book& book, const KnownIds& ids,
-                             bool is_new_message) {
+Result<void> match_transfers(Plan& plan, BookClient& book, KnownIds& ids, bool is_new_message) {
   CASBOOK_ASSERT(!plan.form.batches.empty());
   return TransferMatcher(plan, book, ids).run(is_new_message);
 }
 
-Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds& ids) {
+Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids) {
   std::vector<RowContent> keyed;  // of the steps whose id is unused; `row` counts steps
   std::map<std::pair<uint64_t, Position>, uint32_t>
       unkeyed;  // of the others, with the id's position
@@ -392,9 +415,9 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
     const uint32_t row = index++;
     auto payment = payment_of_row(plan, book, step.rows[0]);
     if (!payment || payment->user_data()[1] == 0) return {};
-    if (const auto known = book.lookup(payment->id())) {
+    if (const Position known = ids.find_position(payment->id()); known != Position{}) {
       for (const uint64_t hash : ids.hash_contents(payment->user_data(0, 0)))
-        unkeyed[{hash, known->position}] = row;
+        unkeyed[{hash, known}] = row;
     } else {
       for (const uint64_t hash : ids.hash_contents(*payment)) keyed.push_back({hash, row});
       unsent.insert({{payment->user_data(), payment->postings()[1].account.index}, row});
@@ -405,16 +428,16 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
   std::ranges::sort(keyed);
   std::unordered_map<uint32_t, PaymentId> paid_as;
   std::unordered_set<uint32_t> answered_without_key;  // by release 0.2
-  Position oldest = book.position();
-  auto scanned = ids.scan([&](const KnownId& known) {
-    oldest = std::min(oldest, known.position);
+  WantedIds wanted;
+  for (const RowContent& row : keyed) wanted.contents.push_back(row.content);
+  const auto oldest = ids.scan(wanted, [&](const KnownId& known) {
     if (const auto own = unkeyed.find({known.content, known.position}); own != unkeyed.end())
       answered_without_key.insert(own->second);
     if (!known.is_executed) return;
     for (const RowContent& step : find_rows(keyed, known.content)) paid_as[step.row] = known.id;
   });
-  if (!scanned) return scanned;
-  if (auto found = find_changed_payments(unsent, ids, oldest, paid_as); !found) return found;
+  if (!oldest) return oldest.error();
+  if (auto found = find_changed_payments(unsent, ids, *oldest, paid_as); !found) return found;
   index = 0;
   return rewrite_steps(plan, [&](Step& step) {
     if (answered_without_key.contains(index))
@@ -428,24 +451,6 @@ Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds&
                    ": delete the row, or clear its transfer_key to pay it a second time";
     }
   });
-}
-
-Result<arena::OsFile> lock_messages(const Plan& plan, const std::string& book_path) {
-  constexpr off_t kFirstLockByte = off_t{1} << 62;  // far beyond the bytes that the arena locks
-  constexpr uint64_t kLocks = 4096;
-  arena::OsFile file(open(book_path.c_str(), O_RDWR | O_CLOEXEC));
-  if (!file.is_open()) return arena::os_error(errno, "open", book_path);
-  std::set<off_t> bytes;  // locked in ascending order, which rules out a deadlock
-  for (const uint64_t tag : plan.message_tags)
-    bytes.insert(kFirstLockByte + static_cast<off_t>(tag % kLocks));
-  for (const off_t byte : bytes) {
-    struct flock range = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
-    if (fcntl(file.fd(), F_OFD_SETLK, &range) == 0) continue;
-    print_error("waiting for another casbook apply, which may be paying the same message");
-    if (fcntl(file.fd(), F_OFD_SETLKW, &range) != 0)
-      return arena::os_error(errno, "lock", book_path);
-  }
-  return file;
 }
 
 }  // namespace casbook::cli

@@ -15,7 +15,6 @@
 // Memory: about 200 bytes for each transfer, and up to 700 for one that the book has answered.
 #pragma once
 
-#include "arena/os_file.h"
 #include "cli/apply/apply_plan.h"
 #include "cli/apply/known_ids.h"
 
@@ -23,16 +22,9 @@ namespace casbook::cli {
 
 // Gives the rows of a pain.001 their ids. `is_new_message` says that release 0.2 paid no earlier
 // version of it. Errors: bad_argument if the file is refused; io_error.
-Result<void> match_transfers(Plan& plan, const Book& book, const KnownIds& ids,
-                             bool is_new_message);
+Result<void> match_transfers(Plan& plan, BookClient& book, KnownIds& ids, bool is_new_message);
 
 // For the rejects file of a pain.001: rejects each row that has since been paid under another id.
-Result<void> reject_paid_transfers(Plan& plan, const Book& book, const KnownIds& ids);
-
-// Waits until no other `apply` on this host works on one of the plan's messages: two versions of a
-// file must not both find a transfer unpaid. The lock is held until the returned file is closed,
-// also in forked workers, and the kernel releases it when they die. Errors: io_error,
-// no_permission.
-Result<arena::OsFile> lock_messages(const Plan& plan, const std::string& book_path);
+Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids);
 
 }  // namespace casbook::cli

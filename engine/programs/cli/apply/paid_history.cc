@@ -1,0 +1,124 @@
+#include "cli/apply/paid_history.h"
+
+#include "api/book_impl.h"
+#include "base/quote.h"
+#include "lookup/forgotten_payments.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr const char* kGapWarning =
+    "the history on this host has a gap, and rows that were paid in that gap are not recognised. "
+    "casbook journal verify lists the gaps";
+constexpr const char* kNoHistoryWarning =
+    "rows that were paid before the window are not recognised, because the history cannot be "
+    "read: ";
+
+class LocalPaidHistory final : public PaidHistory {
+ public:
+  explicit LocalPaidHistory(const Book& book) : book_(book), payments_(BookAccess::core_of(book)) {}
+
+  bool try_open(std::vector<std::string>& warnings) {
+    const auto opened = payments_.open();
+    if (opened && payments_.has_gap()) warnings.emplace_back(kGapWarning);
+    if (!opened && payments_.has_forgotten())
+      warnings.push_back(kNoHistoryWarning + opened.error().message());
+    return static_cast<bool>(opened);
+  }
+
+  bool may_be_forgotten(const PaymentId& id) override { return payments_.may_be_forgotten(id); }
+  Result<Account> find_account(const AccountId& id) override { return book_.find_account(id); }
+  bool add(const PaymentId& id) override {
+    payments_.add(id);
+    return ++count_ % kIdsInSearch != 0;
+  }
+  Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) override {
+    return payments_.search(visit);
+  }
+
+ private:
+  static constexpr size_t kIdsInSearch = size_t{1} << 20;
+
+  const Book& book_;
+  lookup::ForgottenPayments payments_;
+  size_t count_ = 0;
+};
+
+// The gateway leaves out the IDs that are still in the window.
+class RemotePaidHistory final : public PaidHistory {
+ public:
+  RemotePaidHistory(RemoteBook& book, std::vector<std::string>& warnings)
+      : book_(book), warnings_(warnings) {}
+
+  bool may_be_forgotten(const PaymentId& id) override { return id.value.own_time_ms() < 0; }
+  // All spellings of an ID get one handle, also if the user may not read the account.
+  Result<Account> find_account(const AccountId& id) override {
+    return book_.directory().handle_of({id.value.canonical()});
+  }
+  bool add(const PaymentId& id) override {
+    ids_.push_back(id.value.text());
+    return ids_.size() < kIdsInSearch;
+  }
+  Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) override {
+    for (const std::string& list : book_.join_lists(std::exchange(ids_, {}))) {
+      const GatewayRequest request{.words = {"CASBOOK.PAIDBEFORE", list}, .is_search = true};
+      for (const auto& reply : book_.ask_groups(request)) {
+        const auto found = read_reply(reply, [this](ReplyPart part) { return read_found(part); });
+        if (!found) return found.error();
+        if (!found->hidden_id.empty()) return refuse_hidden(found->hidden_id);
+        if (!std::ranges::all_of(found->payments, std::cref(visit))) return {};
+      }
+    }
+    return {};
+  }
+
+ private:
+  static constexpr size_t kIdsInSearch = size_t{1} << 16;
+
+  struct Found {
+    std::vector<PaymentInfo> payments;
+    std::string hidden_id;
+  };
+
+  static Error refuse_hidden(const std::string& id) {
+    return base::error_of(Code::no_permission, "the ID " + base::quoted(id) +
+                                                   " was paid before the window, and this user may "
+                                                   "not read that payment");
+  }
+
+  Found read_found(const ReplyPart& reply) {
+    Found found;
+    const std::string& history = reply["history"].text();
+    if (history != "whole" && !std::exchange(has_warned_, true))
+      warnings_.push_back(history == "gap"
+                              ? kGapWarning
+                              : kNoHistoryWarning + std::string("the book has no journal"));
+    if (!reply["hidden"].items().empty())
+      found.hidden_id = reply["hidden"].at(0).id<PaymentId>().value.text();
+    for (const ReplyPart& part : reply["payments"].items()) {
+      PaymentInfo& payment =
+          found.payments.emplace_back(book_.directory().read_payment_details(part));
+      part.expect(payment.record_held);
+      for (Posting& posting : std::span(payment.postings).first(payment.posting_count))
+        posting.account = *find_account(book_.directory().entry(posting.account).id);
+    }
+    return found;
+  }
+
+  RemoteBook& book_;
+  std::vector<std::string>& warnings_;
+  std::vector<std::string> ids_;
+  bool has_warned_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<PaidHistory> PaidHistory::open(const ApplyTarget& target, BookClient& book,
+                                               std::vector<std::string>& warnings) {
+  if (target.remote()) return std::make_unique<RemotePaidHistory>(*target.remote(), warnings);
+  auto history = std::make_unique<LocalPaidHistory>(*book.local());
+  return history->try_open(warnings) ? std::move(history) : nullptr;
+}
+
+}  // namespace casbook::cli

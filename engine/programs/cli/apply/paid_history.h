@@ -1,0 +1,25 @@
+// Where `apply` looks for payments whose IDs have left the window.
+#pragma once
+
+#include "cli/apply/apply_target.h"
+
+namespace casbook::cli {
+
+class PaidHistory {
+ public:
+  // Returns null if there is no history to search. Adds what the search cannot see to `warnings`.
+  static std::unique_ptr<PaidHistory> open(const ApplyTarget& target, BookClient& book,
+                                           std::vector<std::string>& warnings);
+  virtual ~PaidHistory() = default;
+
+  // Returns false only if the book cannot execute the ID a second time.
+  virtual bool may_be_forgotten(const PaymentId& id) = 0;
+  // Returns the handle that the payments of search() have for the account.
+  virtual Result<Account> find_account(const AccountId& id) = 0;
+  // Adds an ID to the next search, and returns whether that has space for more.
+  virtual bool add(const PaymentId& id) = 0;
+  // Visits the executed payments of those IDs, and possibly others, until `visit` returns false.
+  virtual Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) = 0;
+};
+
+}  // namespace casbook::cli

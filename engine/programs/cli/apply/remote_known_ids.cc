@@ -1,0 +1,138 @@
+// KnownIds through a gateway, which scans its table and sends only the IDs that are wanted.
+#include <map>
+
+#include "base/assert.h"
+#include "book/accounts/payment_record.h"
+#include "cli/apply/known_ids.h"
+
+namespace casbook::cli {
+
+namespace {
+
+KnownId read_known_id(const ReplyPart& reply) {
+  return {.id = reply["id"].id<PaymentId>(),
+          .content = reply["content"].number(),
+          .position = reply["position"].position(),
+          .time_ms = reply["time_ms"].time_ms(),
+          .is_executed = reply["executed"].flag(),
+          .is_in_window = reply["in_window"].flag()};
+}
+
+class RemoteKnownIds final : public KnownIds {
+ public:
+  explicit RemoteKnownIds(RemoteBook& book) : book_(book) {}
+
+  void prefetch(std::span<const PaymentId> ids) override {
+    const auto answers = book_.find_answers(ids);
+    for (size_t i = 0; answers && i < ids.size(); ++i) {
+      std::optional<KnownId>& known = looked_up_[ids[i].value.canonical().text()];
+      if (const auto& answer = (*answers)[i])
+        known = {ids[i],
+                 answer->content,
+                 answer->payment.position,
+                 answer->payment.time_ms,
+                 answer->payment.executed,
+                 answer->is_in_window};
+    }
+  }
+
+  Position find_position(const PaymentId& id) override {
+    const std::string key = id.value.canonical().text();
+    if (!looked_up_.contains(key)) prefetch({&id, 1});
+    const auto known = looked_up_.find(key);
+    return known != looked_up_.end() && known->second ? known->second->position : Position{};
+  }
+
+  std::vector<uint64_t> hash_contents(const Payment& payment) override {
+    book::PaymentContent content;
+    content.take(book_.with_book_handles(payment));
+    return {content.hash()};
+  }
+
+  Result<Position> scan(const WantedIds& wanted,
+                        const std::function<void(const KnownId&)>& visit) override {
+    // The low half of a hash is enough to make the reply short.
+    std::vector<std::string> contents;
+    for (const uint64_t content : wanted.contents)
+      contents.push_back(std::to_string(static_cast<uint32_t>(content)));
+    found_.clear();
+    Result<Position> oldest = Position{};
+    for (const std::string& list : book_.join_lists(wanted.message_ids))
+      if (oldest) oldest = scan_pages(list, "");
+    for (const std::string& list : book_.join_lists(contents))
+      if (oldest) oldest = scan_pages("", list);
+    if (!oldest) return oldest;
+    for (const auto& [key, known] : looked_up_)
+      if (known) found_.try_emplace({known->position, key}, *known);
+    for (const auto& [key, known] : found_) visit(known);
+    return oldest;
+  }
+
+  Result<void> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
+                             const std::function<void(const PaymentInfo&)>& visit) override {
+    std::vector<std::string> words;
+    for (const uint64_t tag : tags) words.push_back(std::to_string(tag));
+    for (const std::string& list : book_.join_lists(words))
+      if (auto read = read_tagged_pages(list, from, visit); !read) return read;
+    return {};
+  }
+
+ private:
+  Result<Position> scan_pages(const std::string& message_ids, const std::string& contents) {
+    Position cursor;
+    Position oldest;
+    do {
+      const auto reply = book_.client().call(
+          {.words = {"CASBOOK.IDS", message_ids, contents, "CURSOR", std::to_string(cursor.value)},
+           .is_search = true});
+      const auto next = read_reply(reply, [&](ReplyPart page) {
+        oldest = page["oldest"].position();
+        for (const ReplyPart& part : page["ids"].items()) {
+          const KnownId known = read_known_id(part);
+          found_.try_emplace({known.position, known.id.value.canonical().text()}, known);
+        }
+        return read_next_position(page, cursor);
+      });
+      if (!next) return next;
+      cursor = *next;
+    } while (cursor != Position{});
+    return oldest;
+  }
+
+  Result<void> read_tagged_pages(const std::string& tags, Position cursor,
+                                 const std::function<void(const PaymentInfo&)>& visit) {
+    do {
+      std::vector<PaymentInfo> payments;
+      const auto reply = book_.client().call(
+          {.words = {"CASBOOK.TAGGED", tags, "CURSOR", std::to_string(cursor.value)},
+           .is_search = true});
+      const auto next = read_reply(reply, [&](ReplyPart page) {
+        for (const ReplyPart& part : page["payments"].items())
+          payments.push_back(book_.directory().read_payment_details(part));
+        return read_next_position(page, cursor);
+      });
+      if (!next) return next.error();
+      std::vector<PaymentId> ids;
+      for (const PaymentInfo& payment : payments) {
+        visit(payment);
+        if (!looked_up_.contains(payment.id.value.canonical().text())) ids.push_back(payment.id);
+      }
+      prefetch(ids);
+      cursor = *next;
+    } while (cursor != Position{});
+    return {};
+  }
+
+  RemoteBook& book_;
+  std::unordered_map<std::string, std::optional<KnownId>> looked_up_;  // by canonical ID
+  std::map<std::pair<Position, std::string>, KnownId> found_;
+};
+
+}  // namespace
+
+std::unique_ptr<KnownIds> open_remote_known_ids(RemoteBook& book) {
+  CASBOOK_ASSERT(book.reads_all() && !book.is_sharded());
+  return std::make_unique<RemoteKnownIds>(book);
+}
+
+}  // namespace casbook::cli

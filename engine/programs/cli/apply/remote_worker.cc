@@ -1,0 +1,119 @@
+#include "cli/apply/remote_worker.h"
+
+#include "base/assert.h"
+#include "cli/apply/answered_step.h"
+#include "cli/gateway_urls.h"
+#include "cli/remote/remote_book.h"
+#include "lookup/message_lock.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// Each pipeline costs a round trip and a sync.
+constexpr size_t kStepsInPipeline = 1024;
+
+class RemoteWorker {
+ public:
+  RemoteWorker(const ApplySetting& setting, uint32_t worker, RemoteBook& book)
+      : setting_(setting), plan_(setting.plan), worker_(worker), book_(book) {}
+
+  // Errors: outcome_unknown if the remaining rows are left without an answer; io_error.
+  Result<void> run() {
+    WorkerBoard& mine = setting_.board.workers[worker_];
+    SpoolReader steps(plan_.steps.file(), mine.progress().offset, plan_.steps.bytes());
+    while (!steps.is_at_end() && setting_.board.control[0].stopping.load_relaxed() == 0) {
+      if (auto prepared = prepare(steps); !prepared) return prepared;
+      if (auto sent = send(); !sent) return sent;
+    }
+    return {};
+  }
+
+ private:
+  struct Prepared {
+    uint64_t end = 0;  // in the spool
+    Step step{};
+    std::vector<Request> requests{};
+  };
+
+  // The rows of such a file depend on their order, which pipelines to several groups do not keep.
+  size_t count_steps_max() const {
+    const FileHeader& header = plan_.form.header;
+    const bool is_ordered = header.has(&OrderText::link_id) || header.has(&OrderText::postings) ||
+                            header.has(&OrderText::payment_kind);
+    return is_ordered && book_.is_sharded() ? 1 : kStepsInPipeline;
+  }
+
+  Result<void> prepare(SpoolReader& steps) {
+    const auto name = [this](const AccountId& id) { return book_.directory().handle_of(id); };
+    const size_t count_max = count_steps_max();
+    for (pipeline_.clear(); pipeline_.size() < count_max && !steps.is_at_end();) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      if (Step::worker_of(*bytes) != worker_) continue;
+      Prepared& next = pipeline_.emplace_back(Prepared{steps.offset()});
+      next.step.decode(*bytes);
+      auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, name, next.requests);
+      if (!made) return made;
+      if (setting_.message_token == Position{}) continue;
+      next.requests[0].lease = lookup::kMessageLease;
+      next.requests[0].token = setting_.message_token;
+    }
+    return {};
+  }
+
+  Result<void> send() {
+    std::vector<std::span<const Request>> steps;
+    for (const Prepared& prepared : pipeline_) steps.emplace_back(prepared.requests);
+    const auto receipts = book_.send_steps(steps);
+    for (size_t i = 0; i < receipts.size(); ++i) {
+      if (!receipts[i] && !is_refusal_of_row(receipts[i].error()))
+        return Error{.code = Code::outcome_unknown, .detail = describe(receipts[i].error())};
+      const Prepared& sent = pipeline_[i];
+      const AnsweredStep answer =
+          answer_step(sent.end, sent.step, plan_.form.header, sent.requests, receipts[i]);
+      if (auto recorded = record_answer(setting_.board, worker_, answer); !recorded)
+        return recorded;
+    }
+    return {};
+  }
+
+  bool is_refusal_of_row(const Error& error) const {
+    // The user may lack the permission for some rows only. A refused login is another matter.
+    if (error.code == Code::no_permission) return static_cast<bool>(book_.client().failure());
+    return is_about_row(error) && error.code != Code::outcome_unknown &&
+           error.code != Code::not_leader && error.code != Code::lease_missing &&
+           error.code != Code::lease_superseded;
+  }
+
+  static std::string describe(const Error& error) {
+    return error.code == Code::outcome_unknown ? error.detail : error.message();
+  }
+
+  const ApplySetting& setting_;
+  const Plan& plan_;
+  const uint32_t worker_;
+  RemoteBook& book_;
+  std::vector<Prepared> pipeline_;
+};
+
+}  // namespace
+
+Result<void> run_remote_worker(const ApplySetting& setting, uint32_t worker) {
+  CASBOOK_ASSERT(is_url(setting.book));
+  // The rows that are left count as unanswered, never as refused.
+  setting.board.workers[worker].has_sent.store_relaxed(1);
+  const LevelOptions level{.is_durable = setting.level == Level::durable,
+                           .is_quorum = setting.level == Level::quorum,
+                           .is_memory = setting.level == Level::memory,
+                           .timeout = setting.patience};
+  const auto book = RemoteBook::open(setting.book, Access::write, level);
+  if (book) (*book)->adopt_ledgers(setting.plan.ledgers);
+  auto done = book ? RemoteWorker(setting, worker, **book).run() : book.error();
+  if (done || (book && done.error().code != Code::outcome_unknown)) return done;
+  print_error("worker process " + std::to_string(worker) + " has stopped: " + done.error().detail);
+  return {};
+}
+
+}  // namespace casbook::cli

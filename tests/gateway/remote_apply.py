@@ -1,0 +1,182 @@
+"""`casbook apply` with a gateway's URL."""
+import json
+import signal
+from typing import Any
+
+from cases import CASBOOK, BookCase, Case, Host
+from payment_files import HEADER, Transfer, batch, message
+from remote_commands import USERS, ask, casbook, start_with_users, url_of
+from scene import Process, until
+
+MIXED = HEADER + """\
+,code,time,reference,payment_kind,related_id,hold_ttl,link_id,postings
+p1,bank,alice,100,EUR,7,2026-03-01,Salary,,,,,
+p2,alice,shop,500,EUR,,,,,,,,
+p3,alice,new,1,EUR,,,,,,,,
+p1,bank,alice,101,EUR,,,,,,,,
+bad,bank,alice,1.001,EUR,,,,,,,,
+m,,shop,9,EUR,,,,,,,,3
+m,alice,,10,EUR,,,,,,,,3
+m,,bank,1,EUR,,,,,,,,3
+l1,bank,shop,5,EUR,,,,,,,list,
+l2,shop,alice,2,EUR,,,,,,,list,
+h1,alice,,20,EUR,,,,hold,,7d,,
+h2,alice,,5,EUR,,,,hold,,forever,,
+c1,alice,shop,12,EUR,,,,capture,h1,,,
+h2,,,,EUR,,,,hold_void,,,,
+r1,alice,bank,3,EUR,,,,refund,p1,,,
+"""
+LATER = MIXED + """\
+r2,alice,bank,98,EUR,,,,refund,p1,,,
+c2,alice,shop,1,EUR,,,,capture,h1,,,
+p4,alice,shop,75,EUR,,,,,,,,
+p5,alice,shop,5,EUR,,,,,,,,
+"""
+MANY = HEADER + "".join(f"\np{n},bank,alice,1,EUR" for n in range(9000)) + "\n"
+ALICE, BAD, SHOP = Transfer("alice", 100, "E1"), Transfer("nobody", 200, "E2"), Transfer("shop", 300, "E3")
+LEASE = "casbook.apply.pain.001"
+
+
+class ApplyCase(BookCase):
+    is_served = has_accounts = True
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.gateway = start_with_users(self.host, USERS, "--socket", "none")
+        self.url = url_of(self.gateway)
+        self.files = 0
+
+    def write(self, content: str) -> Any:
+        self.files += 1
+        path = self.folder / f"orders-{self.files}"
+        path.write_text(content)
+        return path
+
+    def counts(self, path: Any, book: Any, status: int = 0, options: str = "") -> Any:
+        summary = ask(f"apply B {path} {options}", book, status)
+        return summary["executed"], summary["replayed"]
+
+
+class Files(ApplyCase):
+    def outcome(self, content: str, options: str, book: Any) -> Any:
+        path = self.write(content)
+        done = casbook(f"apply B {path} --json --rejects {path}.out {options}", book)
+        summary = {name: value for name, value in json.loads(done.stdout).items()
+                   if name not in ("seconds", "payments_per_second", "position", "rejects_file")}
+        rejects = path.with_suffix(".out")
+        return done.returncode, summary, done.stderr.replace(str(path), ""), rejects.exists() and rejects.read_text()
+
+    def test_summary_and_rejects_are_those_of_a_run_on_the_host(self) -> None:
+        twin = Host(self).start()
+        twin.open_accounts()
+        for content, options in ((MIXED, "--check"), (MIXED, "--expect-rows 3"), (MIXED, ""),
+                                 (LATER, "--check --open-accounts"),
+                                 (LATER, "--open-accounts --min-available 0 --durable"), (LATER, "--check")):
+            with self.subTest(options):
+                self.assertEqual(self.outcome(content, options, twin), self.outcome(content, options, self.url))
+        # Each book has got its payments in one way, and replays them in the other.
+        self.assertEqual(self.outcome(LATER, "", url_of(start_with_users(twin))), self.outcome(LATER, "", self.host))
+
+    def test_a_narrow_user_pays_its_own_rows(self) -> None:
+        till = url_of(self.gateway, user="till")
+        path = self.write(HEADER + "\na,shop,alice,1,EUR\nb,bank,shop,1,EUR\nc,shop,nobody,1,EUR\n")
+        summary = ask(f"apply B {path}", till, 1)
+        self.assertEqual((summary["executed"], summary["reasons"]), (1, {"no_permission": 1, "account_missing": 1}))
+        self.assertIn("--check needs", casbook(f"apply B {path} --check", till, 2).stderr)
+        path = self.write(HEADER + ",credit_bank\nd,shop,12345678,1,EUR,20-00-00\n")
+        self.assertIn("--bank-codes", casbook(f"apply B {path}", till, 2).stderr)
+        path = self.write(message("M", batch([ALICE], payer="shop")))
+        self.assertIn("--skip-message-check", casbook(f"apply B {path}", till, 2).stderr)
+        self.assertEqual(self.counts(path, till, options="--skip-message-check"), (1, 0))
+        self.assertEqual(self.counts(path, self.host), (0, 1))
+
+    def start_slow_run(self, content: str, *options: str, has_spare: bool = False) -> Any:
+        """Returns the run, once it has paid something, and its gateway, which takes 200 requests a second."""
+        slow = start_with_users(self.host, "default nopass read pay lease rate=200\n", "--socket", "none")
+        url = url_of(slow, self.gateway) if has_spare else url_of(slow)
+        run = Process(self, CASBOOK, "apply", url, self.write(content), "--json", *options)
+        until(lambda: self.available("alice") != "0.00")
+        return run, slow
+
+    def test_a_killed_gateway_is_replaced_by_the_next(self) -> None:
+        run, slow = self.start_slow_run(MANY, has_spare=True)
+        slow.end()
+        self.assertEqual((run.wait(60), self.available("alice")), (0, "9000.00"), run.said())
+
+    def test_without_a_gateway_the_rest_is_unanswered_and_the_host_finishes_it(self) -> None:
+        run, slow = self.start_slow_run(MANY, "--wait", "1s")
+        slow.end()
+        self.assertEqual(run.wait(60), 4, run.said())
+        self.assertRegex(run.said(), '"refused":0,"rejected":0,"unanswered":[1-9]')
+        self.assertEqual((sum(self.counts(self.write(MANY), self.host)), self.available("alice")), (9000, "9000.00"))
+
+    def test_a_run_that_loses_its_turn_stops_paying(self) -> None:
+        run, _ = self.start_slow_run(message("M", batch([Transfer("alice", 1, f"E{n}") for n in range(600)])))
+        run.pause()
+        self.redis(f"SET {LEASE} another")
+        paid = self.available("alice")
+        run.send_signal(signal.SIGCONT)
+        self.assertEqual((run.wait(60), self.available("alice")), (4, paid), run.said())
+
+
+class Messages(ApplyCase):
+    def test_a_corrected_file_pays_only_what_is_unpaid(self) -> None:
+        new = Transfer("shop", 7, "E4")
+        for name, first in ("M", self.host), ("a-message-id-that-has-35-characters", self.url):
+            def write(*transfers: Transfer, batch_name: str = "the-first-batch") -> Any:
+                return self.write(message(name, batch(list(transfers), batch_name)))
+
+            self.assertEqual(self.counts(write(ALICE, BAD, SHOP), first, 1), (2, 0))
+            for transfers in (ALICE,), (ALICE, SHOP._replace(amount=301)):
+                refused = casbook(f"apply B {write(*transfers, batch_name='B')}", self.url, 2)
+                self.assertIn("changed or missing", refused.stderr)
+            self.assertEqual(self.counts(write(new, SHOP, ALICE, batch_name="a-renamed-batch"), self.url), (1, 2))
+            self.assertEqual(self.counts(write(SHOP, new, ALICE), self.host), (0, 3))
+        self.assertEqual((self.available("alice"), self.available("shop")), ("200.00", "614.00"))
+
+    def test_runs_on_the_host_and_through_a_gateway_take_turns(self) -> None:
+        path = self.write(message("M", batch([ALICE])))
+        self.redis(f"CASBOOK.LOCK {LEASE} another TTL forever")
+        books = [self.url], ["b", "--dir", self.host.shm]
+        runs = [Process(self, CASBOOK, "apply", *book, path, "--json") for book in books]
+        for run in runs:
+            run.await_words("waiting for another")
+        self.assertEqual(self.available("alice"), "0.00")
+        self.redis(f"CASBOOK.UNLOCK {LEASE} another")
+        self.assertEqual([run.wait(60) for run in runs], [0, 0])
+        self.assertEqual((self.available("alice"), self.redis("EXISTS", LEASE)), ("100.00", 0))
+        # This run has the lock of the book's file while it waits for the disk.
+        self.host.daemon.pause()
+        self.addCleanup(self.host.daemon.send_signal, signal.SIGCONT)
+        run = Process(self, CASBOOK, "apply", "b", "--dir", self.host.shm, self.write(message("N", batch([SHOP]))),
+                      "--durable", "--wait", "60s")
+        until(lambda: self.redis("CASBOOK.APPLYING LEVEL memory") == 1)
+        self.host.daemon.send_signal(signal.SIGCONT)
+        self.assertEqual((run.wait(60), self.redis("CASBOOK.APPLYING")), (0, 0))
+
+
+class ForgetfulHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": 1000, "window": "1s"}
+
+
+class OldPayments(Case):
+    def test_rows_that_were_paid_before_the_window_refuse_the_file(self) -> None:
+        host = ForgetfulHost(self).start()
+        host.open_accounts()
+        gateway = start_with_users(host)
+        url, path = url_of(gateway), self.folder / "rows"
+        path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
+        casbook(f"apply B {path}", url, 0)
+        wire, numbers = gateway.connect(), iter(range(10**6))
+
+        def is_forgotten() -> bool:
+            wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} bank shop 1" for _ in range(20)))
+            return wire("CASBOOK.USED old") == [0]
+
+        until(is_forgotten)
+        path.write_text(HEADER + "\nold,bank,alice,5,EUR\nnew,bank,alice,1,EUR\n")
+        self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
+        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
+        self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
+        until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
+        self.assertEqual(ask("balance B alice", url)["available"], "6.00")

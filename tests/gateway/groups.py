@@ -24,11 +24,12 @@ ALICE, SHOP, BOB, BANK = "alice", "shop", "bob", "bank"
 @needs("etcd")
 class ClusterCase(Case):
     options: tuple[Any, ...] = ()  # of gateways and command
+    host_class = Host
 
     def setUp(self) -> None:
         super().setUp()
         self.etcd = Etcd(self)
-        self.one, self.two = self.hosts = [Host(self), Host(self)]
+        self.one, self.two = self.hosts = [self.host_class(self), self.host_class(self)]
         for host in self.hosts:
             host.start()
 

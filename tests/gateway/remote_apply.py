@@ -1,9 +1,11 @@
 """`casbook apply` with a gateway's URL."""
+import itertools
 import json
 import signal
 from typing import Any
 
-from cases import CASBOOK, BookCase, Case, Host
+from cases import CASBOOK, BookCase, Case, Gateway, Host
+from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
 from remote_commands import USERS, ask, casbook, start_with_users, url_of
 from scene import Process, until
@@ -159,6 +161,16 @@ class ForgetfulHost(Host):
     arena_limits = {**Host.arena_limits, "payments": 1000, "window": "1s"}
 
 
+def pay_until_forgotten(gateway: Gateway, name: str, payer: str, payee: str) -> None:
+    wire, numbers = gateway.connect(), itertools.count()
+
+    def is_forgotten() -> bool:
+        wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} {payer} {payee} 1" for _ in range(20)))
+        return wire("CASBOOK.USED", name) == [0]
+
+    until(is_forgotten)
+
+
 class OldPayments(Case):
     def test_rows_that_were_paid_before_the_window_refuse_the_file(self) -> None:
         host = ForgetfulHost(self).start()
@@ -167,16 +179,23 @@ class OldPayments(Case):
         url, path = url_of(gateway), self.folder / "rows"
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
-        wire, numbers = gateway.connect(), iter(range(10**6))
-
-        def is_forgotten() -> bool:
-            wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} bank shop 1" for _ in range(20)))
-            return wire("CASBOOK.USED old") == [0]
-
-        until(is_forgotten)
+        pay_until_forgotten(gateway, "old", "bank", "shop")
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\nnew,bank,alice,1,EUR\n")
         self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
         self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
         until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
+
+
+class OldCrossings(ClusterCase):
+    host_class = ForgetfulHost
+
+    def test_a_row_that_was_paid_across_groups_before_the_window_refuses_the_file(self) -> None:
+        self.found()
+        url, path = url_of(self.one.gateway), self.folder / "rows"
+        path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
+        casbook(f"apply B {path}", url, 0)
+        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
+        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
+        self.assertEqual(ask("balance B alice", url)["available"], "5.00")

@@ -199,7 +199,7 @@ class Rights(BookCase):
         casbook("balance B alice", url_of(gateway, user="ops:s3cret"), 0)
         self.assertIn("REDISCLI_AUTH", casbook("balance B alice", url_of(gateway), 3).stderr)
         wrong = url_of(gateway, user="ops:s3cret-not")
-        for line, status, words in (("balance B alice", 3, "WRONGPASS"), ("status B", 2, "status does not take"),
+        for line, status, words in (("balance B alice", 3, "WRONGPASS"), ("status B", 2, "status does not work"),
                                     ("balance B alice --at 2026-01-01", 2, "--at"),
                                     ("balance B alice --dir /x", 2, "--dir"),
                                     ("config set B app.x=1", 2, "config set"), ("ledger list B B", 2, "URL"),

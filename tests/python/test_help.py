@@ -71,8 +71,8 @@ class Help(Scene):
         page = run(BUILD / "casbook", "manual").stdout.replace("\\-", "-")
         tasks = [task.upper() for task in read_task_groups()]
         self.assertEqual(re.findall(r"^\.SH (.*)", page, re.M),
-                         ["NAME", "SYNOPSIS", "OPTIONS", *tasks, "EXIT STATUS", "ENVIRONMENT", "EXAMPLE", "FILES",
-                          "SEE ALSO"])
+                         ["NAME", "SYNOPSIS", "OPTIONS", *tasks, "EXIT STATUS", "GATEWAYS", "ENVIRONMENT", "EXAMPLE",
+                          "FILES", "SEE ALSO"])
         leaves = [" ".join(words) for words in list_commands() if words and "Subcommands" not in read_lists(*words)]
         self.assertCountEqual(re.findall(r"^\.SS casbook((?: [a-z-]+)+)", page, re.M), [" " + each for each in leaves])
 

@@ -84,8 +84,9 @@ Result<void> check_gateway_url(const CLI::App& command) {
   if (is_book ? !is_url(first) : find_gateway_url(first) == first.npos) return {};
   const UrlCommand* const known = find_url_command(command);
   if (!known)
-    return base::bad_argument(full_name(command) +
-                              " does not take a gateway's URL. Run it on a host of the book");
+    return base::bad_argument(positionals[0]->get_name() + ": expected no URL, because " +
+                              full_name(command) +
+                              " does not work through a gateway. Run it on a host of the book");
   for (const char* const option : {"--dir", known->local_option})
     if (option && is_option_given(command, option))
       return base::bad_argument(

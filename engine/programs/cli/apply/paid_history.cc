@@ -66,7 +66,7 @@ class RemotePaidHistory final : public PaidHistory {
       for (const auto& reply : book_.ask_groups(request)) {
         const auto found = read_reply(reply, [this](ReplyPart part) { return read_found(part); });
         if (!found) return found.error();
-        if (!found->hidden_id.empty()) return refuse_hidden(found->hidden_id);
+        if (!found->comparable) return found->comparable;
         if (!std::ranges::all_of(found->payments, std::cref(visit))) return {};
       }
     }
@@ -78,13 +78,12 @@ class RemotePaidHistory final : public PaidHistory {
 
   struct Found {
     std::vector<PaymentInfo> payments;
-    std::string hidden_id;
+    Result<void> comparable;
   };
 
-  static Error refuse_hidden(const std::string& id) {
-    return base::error_of(Code::no_permission, "the ID " + base::quoted(id) +
-                                                   " was paid before the window, and this user may "
-                                                   "not read that payment");
+  static Error refuse_uncomparable(Code code, const PaymentId& id, const char* why) {
+    return base::error_of(code, "the ID " + base::quoted(id.value.text()) +
+                                    " was paid before the window, and " + why);
   }
 
   Found read_found(const ReplyPart& reply) {
@@ -95,13 +94,19 @@ class RemotePaidHistory final : public PaidHistory {
                               ? kGapWarning
                               : kNoHistoryWarning + std::string("the book has no journal"));
     if (!reply["hidden"].items().empty())
-      found.hidden_id = reply["hidden"].at(0).id<PaymentId>().value.text();
+      found.comparable =
+          refuse_uncomparable(Code::no_permission, reply["hidden"].at(0).id<PaymentId>(),
+                              "this user may not read that payment");
     for (const ReplyPart& part : reply["payments"].items()) {
       PaymentInfo& payment =
           found.payments.emplace_back(book_.directory().read_payment_details(part));
       part.expect(payment.record_held);
-      for (Posting& posting : std::span(payment.postings).first(payment.posting_count))
+      for (Posting& posting : std::span(payment.postings).first(payment.posting_count)) {
+        if (book_.is_sharded() && book_.directory().is_transit(posting.account))
+          found.comparable = refuse_uncomparable(Code::bad_argument, payment.id,
+                                                 "no group has both accounts of that payment");
         posting.account = *find_account(book_.directory().entry(posting.account).id);
+      }
     }
     return found;
   }

@@ -175,7 +175,8 @@ class Rights(BookCase):
         casbook("pay B --id secret --debit bank --credit alice --amount 7777", self.host, 0)
         casbook("hold place B --id held --debit alice --amount 4444 --ttl 1h", self.host, 0)
         receipt = ask("pay B --id sale --debit shop --credit alice --amount 1", till)
-        self.assertEqual([posting.get("available") for posting in receipt["postings"]], ["-1.00", None])
+        for shown in receipt, ask("payment show B sale", till):
+            self.assertEqual([posting.get("available") for posting in shown["postings"]], ["-1.00", None])
         for line in ("payment show B sale", "payment search B", "statement B shop", "account list B", "hold list B"):
             self.assertNotRegex(casbook(line, till, 0).stdout, r"7777|4444|3334\.|bank|secret", line)
         for line in ("balance B alice", "payment show B secret", "hold show B held", "statement B alice",

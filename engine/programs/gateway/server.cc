@@ -320,9 +320,7 @@ void GatewayServer::handle_signal(int number) {
 }
 
 bool GatewayServer::has_finished() const {
-  return stop_ms_ && connections_.empty() && service_.password_jobs.is_idle() &&
-         service_.ring_jobs.is_idle() && service_.journal_jobs.is_idle() &&
-         service_.subscription_jobs.is_idle() && service_.holding_jobs.is_idle() &&
+  return stop_ms_ && connections_.empty() && !service_.has_jobs() &&
          service_.leader_probe.is_idle();
 }
 

@@ -162,7 +162,7 @@ Result<void> run_paid_before(Call& call) {
   Query query{call};
   if (auto begun = begin_asking_for_ids(query); !begun) return begun;
   const auto report = offload_with_user(
-      call, call.service.subscription_jobs,
+      call, call.service.search_jobs,
       [list = std::string(call.words[1]), has_journal = call.file->best_level() != Level::memory](
           const auto& core, const User& user) {
         return find_paid_before(core, user, list, has_journal);
@@ -222,7 +222,7 @@ Result<void> run_ids(Call& call) {
   const auto allowed = expect_unrestricted_read(call.user());
   if (auto begun = begin_reading_here(query, 3, level_options_and(kCursorOption), allowed); !begun)
     return begun;
-  const auto page = offload_with_user(call, call.service.subscription_jobs,
+  const auto page = offload_with_user(call, call.service.search_jobs,
                                       IdScan{std::string(call.words[1]), std::string(call.words[2]),
                                              query.since.value_or(Position{})});
   if (!page) return page.error();
@@ -262,7 +262,7 @@ Result<void> run_tagged(Call& call) {
   if (auto begun = begin_reading_here(query, 2, level_options_and(kCursorOption), allowed); !begun)
     return begun;
   const auto payments = offload_with_user(
-      call, call.service.subscription_jobs,
+      call, call.service.search_jobs,
       [list = std::string(call.words[1]), from = query.since.value_or(Position{})](
           const auto& core, const User&) { return read_tagged(core, list, from); });
   if (!payments) return payments.error();

@@ -53,7 +53,7 @@ Result<void> run_find_payment(Call& call) {
     return base::bad_argument("RECENT, POSITION: expected at most one of them");
   Service& service = call.service;
   // A search of the whole history must not delay the lookups of refunds.
-  JobQueue& queue = query.is_recent ? service.journal_jobs : service.subscription_jobs;
+  JobQueue& queue = query.is_recent ? service.journal_jobs : service.search_jobs;
   const auto report =
       call.offload(queue, std::to_string(service.file_number),
                    [book = call.file->share_book(), name = service.config.book,
@@ -193,8 +193,8 @@ Result<void> run_search(Call& call) {
     if (!account) return account.error();
     search.account = account->account;
   }
-  const auto page = call.offload(call.service.subscription_jobs,
-                                 std::to_string(call.service.file_number), search);
+  const auto page =
+      call.offload(call.service.search_jobs, std::to_string(call.service.file_number), search);
   if (!page) return page.error();
   write_bounds(call.reply, page->bounds, 1);
   call.reply.text("payments");
@@ -251,7 +251,7 @@ Result<void> run_movements(Call& call) {
   const auto request = make_past_request(query);
   if (!request) return request.error();
   const auto page = call.offload(
-      call.service.subscription_jobs, std::to_string(call.service.file_number),
+      call.service.search_jobs, std::to_string(call.service.file_number),
       [asked = *request, of = account->account] { return read_movement_page(asked, of); });
   if (!page) return page.error();
   write_bounds(call.reply, page->bounds, 3);

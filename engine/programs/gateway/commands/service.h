@@ -1,6 +1,9 @@
 // What all commands share. Used by the loop's thread only.
 #pragma once
 
+#include <algorithm>
+#include <array>
+
 #include "gateway/commands/channels.h"
 #include "gateway/commands/client.h"
 #include "gateway/commands/forwarder.h"
@@ -43,6 +46,7 @@ struct Service {
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
   JobQueue subscription_jobs{loop};  // those that read the disk
+  JobQueue search_jobs{loop};        // they may read the whole history
   JobQueue holding_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
@@ -53,6 +57,12 @@ struct Service {
   Counters counters{};
 
   BookFile* file() const { return attached ? attached->get() : nullptr; }
+  // main() gives libuv's pool a thread for each of these queues.
+  bool has_jobs() const {
+    return !std::ranges::all_of(std::array{&password_jobs, &ring_jobs, &journal_jobs,
+                                           &subscription_jobs, &search_jobs, &holding_jobs},
+                                &JobQueue::is_idle);
+  }
   Topology& observe_topology() {
     topology.observe(file(), loop.now_ms());
     if (file()) does_host_forward = file()->core().forwards();

@@ -39,6 +39,28 @@ TEST_F(PayingUsers, MayDifferWithinAList) {
     EXPECT_EQ(must(book.lookup(payment.id())).user(), payment.user());
 }
 
+TEST_F(PayingUsers, DoNotDecideWhetherAListFits) {
+  uint32_t refused = 0;
+  for (size_t bytes = 0; bytes <= kReferenceBytesMax; bytes += 8) {
+    for (const size_t count : {25, 28, 31}) {
+      std::vector<Payment> list;
+      for (size_t i = 0; i < count; ++i) {
+        const std::string id = std::string(20, 'x') + fresh_id().value.text();
+        list.push_back(transfer(id, world, shop_, 1).reference(std::string(bytes, 'r')));
+      }
+      const auto send_as = [&](std::string_view user) {
+        for (Payment& payment : list) payment.user(user);
+        return code_of(session.pay_linked(list));
+      };
+      const Code code = send_as(std::string(kUserNameBytesMax, 'u'));
+      EXPECT_EQ(code, send_as("")) << count << " payments, " << bytes << " bytes";
+      refused += code == Code::bad_argument;
+    }
+  }
+  EXPECT_GT(refused, 0u);
+  EXPECT_GT(available(shop_), 0);
+}
+
 TEST_F(PayingUsers, ChangeNeitherTheCodeNorTheTtlOfAHold) {
   const Payment hold = Payment(fresh_id()).debit(world, 1).code(UINT32_MAX).user("ann");
   must(session.hold(hold, std::chrono::hours(1)));

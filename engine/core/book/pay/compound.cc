@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kHoldTtlMax = std::chrono::hours(24) * 36'525;
 // Entries that a list leaves free: for its busy accounts, and for ids that go past a full bucket.
+// Up to two of them pay for the name of the first user, so that a retry by another user fits too.
 constexpr uint32_t kSpareEntries = 20;
 
 Result<void> check_payment(const Compound& request, const Payment& payment) {
@@ -55,6 +56,7 @@ Result<void> check_size(std::span<const Payment> payments) {
       if (std::count(leases, leases + lease_count, lease.place) == 0)
         leases[lease_count++] = lease.place;
   }
+  notes -= commit::count_user_words(payments.front().user().size());
   if (postings > kLinkedPostingsMax) return bad_argument("postings: expected at most 64 in a list");
   if (4 * (entries + postings + lease_count) + notes <= kWideWordsMax) return {};
   return bad_argument(

@@ -158,6 +158,12 @@ class OnFollowers(ForwardingCase):
         self.assertEqual([holder("CASBOOK.UNLOCK k a") for _ in range(2)], [1, 0])
         self.assertGreater(int(waiter.read()), int(token))
 
+    def test_a_share_is_entered_again_on_every_host(self):
+        hosts = [*self.followers(), self.leader()]
+        tokens = {host.gateway.connect()("CASBOOK.LOCK k me TTL forever PERMITS 2") for host in hosts}
+        self.assertEqual(len(tokens), 1)
+        self.assertEqual([host.gateway.connect()("CASBOOK.UNLOCK k me") for host in hosts], [2, 1, 0])
+
     def test_shares_are_taken_on_one_host_and_given_back_on_another(self):
         first, second = (host.gateway for host in self.followers())
         here, there = first.connect(), second.connect()

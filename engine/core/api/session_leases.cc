@@ -90,8 +90,8 @@ template <class Work>
 auto Session::Impl::commit_dated(Work work) {
   const int64_t date_ms = base::wall_clock_ms();
   const api::Core& core = *place->core;
-  const bool is_direct = !is_forked() && !core.store.is_replicated() && !core.has_retired() &&
-                         core.mapping->name().holds(date_ms);
+  const bool is_direct = !holder && !is_forked() && !core.store.is_replicated() &&
+                         !core.has_retired() && core.mapping->name().holds(date_ms);
   const auto commit_later = [&] {
     return commit([&](Place& at) { return work(at, base::wall_clock_ms()); });
   };

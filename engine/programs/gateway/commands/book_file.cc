@@ -1,6 +1,7 @@
 #include "gateway/commands/book_file.h"
 
 #include "api/book_impl.h"
+#include "api/session_impl.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
 #include "log/durable.h"
@@ -15,6 +16,8 @@ Result<std::unique_ptr<BookFile>> BookFile::open(const std::string& directory,
   Book book = BookAccess::wrap(*core);
   auto session = book.open_session();
   if (!session) return session.error();
+  // As for a forwarded call, an owner then finds its share whichever host or file has granted it.
+  SessionAccess::impl_of(*session).holder = arena::HolderName{};
   return std::unique_ptr<BookFile>(new BookFile(*core, std::move(book), std::move(*session), wake));
 }
 

@@ -117,6 +117,25 @@ class OneHost(BookCase):
         self.host.start()
         check_full(self, log_in(self.another_gateway("--users", self.users)))
 
+    def test_a_share_is_entered_again_after_a_resize_and_a_lost_memory(self):
+        request = "CASBOOK.LOCK s me TTL forever SHARED"
+        token = self.till(request)
+        self.host.casbook("resize b --leases 9000")
+        self.assertEqual(log_in(self.another_gateway("--users", self.users))(request), token)
+        self.host.daemon.end(signal.SIGKILL)
+        self.host.clear_shm()
+        self.host.start()
+        wire = log_in(self.another_gateway("--users", self.users))
+        self.assertEqual([wire(request), wire("CASBOOK.UNLOCK s me")], [token, 2])
+
+    def test_the_parts_of_expired_long_keys_do_not_pile_up(self):
+        refusals = []
+        for n in range(12):
+            refusals += filter(lambda reply: reply != "OK", [self.till("SET", f"{n:256}", "v" * 256, "PX", 1)])
+            time.sleep(0.003)
+        self.assert_refused(refusals[0], FULL)
+        self.assertLessEqual(len(self.host.ask("lease list b")), 5 * 7)
+
     def test_a_raised_quota_applies_at_once(self):
         fill(self.till)
         self.users.write_text(USERS.replace("=3", "=4"))

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "book/accounts/hold_table.h"
+#include "gateway/commands/key_step.h"
 #include "lease/table.h"
 #include "log/log_reader.h"
 
@@ -31,15 +32,21 @@ bool has_lock_expired(const commit::Store& store, const lease::Slot& slot) {
 uint64_t count_held_locks(const api::Core& core, uint32_t user_tag) {
   CASBOOK_ASSERT(user_tag != 0);
   const lease::Table table(core.store);
-  uint64_t count = 0;
+  const auto is_own = [user_tag](uint64_t tag) {
+    return tag == user_tag || tag == tag_of_companions(user_tag);
+  };
+  uint64_t keys = 0;
+  uint64_t leases = 0;
   lease::Slot slot;
   for (uint64_t i = 0; i < table.count(); ++i) {
-    if (commit::peek_word(core.store, table.at(i), lease::kCount).value >> 32 != user_tag) continue;
+    if (!is_own(commit::peek_word(core.store, table.at(i), lease::kCount).value >> 32)) continue;
     slot.read(core.store, nullptr, table.at(i));
-    count +=
-        slot.has_holder() && slot.user_tag() == user_tag && !has_lock_expired(core.store, slot);
+    if (!slot.has_holder() || !is_own(slot.user_tag()) || has_lock_expired(core.store, slot))
+      continue;
+    ++leases;
+    keys += slot.user_tag() == user_tag;
   }
-  return count;
+  return std::max(keys, leases / kKeyLeasesMax);
 }
 
 uint64_t count_open_holds(const api::Core& core, uint32_t user_tag) {

@@ -7,7 +7,8 @@
 
 namespace casbook::gateway {
 
-// Expired locks are not counted. Precondition of both: the tag is not 0.
+// Expired locks are not counted. Their parts outlast them, so the result is at least the number of
+// keys that could fill all the user's leases. Precondition of both: the tag is not 0.
 uint64_t count_held_locks(const api::Core& core, uint32_t user_tag);
 // Holds that are due are not counted.
 uint64_t count_open_holds(const api::Core& core, uint32_t user_tag);

@@ -21,6 +21,7 @@ namespace casbook::gateway {
 
 constexpr size_t kKeyBytesMax = 256;
 constexpr size_t kValueBytesMax = 256;
+constexpr uint32_t kKeyLeasesMax = 7;  // with its parts and its count
 constexpr uint32_t kDatabaseCount = 16;
 
 // An `owned` key is a string with a count of re-entries. The value of a hash is its only field, and

@@ -82,7 +82,7 @@ void KeyStep::grant_own_lease(std::string_view lease, std::string_view value, mi
   if (user_tag_ != 0 && !has_tag(lease)) ++added_keys_;
   step_.set_user_tag(user_tag_);
   step_.grant(lease, value, ttl);
-  step_.set_user_tag(0);
+  step_.set_user_tag(tag_of_companions(user_tag_));
 }
 
 void KeyStep::release_own_lease(std::string_view lease) {

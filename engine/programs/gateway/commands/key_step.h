@@ -20,13 +20,18 @@ struct KeyView : LeaseView {
 // Rounds up, so that setting it again shortens nothing. A free key has no end.
 std::chrono::milliseconds time_left(const LeaseView& view);
 
+// Precondition: the tag is 0, or odd as those of book::tag_of_user() are.
+constexpr uint32_t tag_of_companions(uint32_t user_tag) { return user_tag & ~1u; }
+
 // As with LeaseStep, the first error fails the step. Precondition of the writes: the key was read.
 class KeyStep {
  public:
   // With `skips_signals`, the signal of a lock that the step has read is not written. The keys
-  // that it grants get `user_tag`, and their parts and counts do not.
+  // that it grants get `user_tag`, and their parts and counts get tag_of_companions().
   KeyStep(LeaseStep& step, uint32_t database, bool skips_signals, uint32_t user_tag = 0)
-      : step_(step), database_(database), skips_signals_(skips_signals), user_tag_(user_tag) {}
+      : step_(step), database_(database), skips_signals_(skips_signals), user_tag_(user_tag) {
+    step_.set_user_tag(tag_of_companions(user_tag));
+  }
 
   Result<KeyView> read(std::string_view key);
   // The key gets a new token and the count 1. Returns false if nothing was written.

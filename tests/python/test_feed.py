@@ -62,7 +62,7 @@ class ToPostgres(Scene):
                 self.assertIsInstance(wire("CASBOOK." + request), list)
         host.run("pay till --id local --debit bank --credit bob --amount 1")
         host.run(self.feed + " --once")
-        self.assertEqual(self.sql("SELECT id, made_by FROM payments WHERE made_by IS NOT NULL"), ["remote default"])
+        self.assertEqual(self.sql("SELECT DISTINCT id, made_by FROM statements WHERE made_by IS NOT NULL"), ["remote default"])
         self.assertEqual(self.sql("SELECT id, made_by, ended_by FROM holds"), ["h default default"])
 
     def test_each_kind_of_record_is_in_its_table(self) -> None:

@@ -44,7 +44,10 @@ constexpr std::array kMigrations{
   ALTER TABLE @.feed ADD COLUMN incarnation text)",
     R"(
   ALTER TABLE @.payments ADD COLUMN made_by text;
-  ALTER TABLE @.holds ADD COLUMN made_by text, ADD COLUMN ended_by text)"};
+  ALTER TABLE @.holds ADD COLUMN made_by text, ADD COLUMN ended_by text;
+  CREATE OR REPLACE VIEW @.statements AS
+    SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line, made_by
+    FROM @.postings JOIN @.payments USING (position, item))"};
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.

@@ -1,5 +1,7 @@
 #include "gateway/commands/instruction.h"
 
+#include <casbook/remote_account.h>
+
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/key_access.h"
@@ -29,7 +31,8 @@ Result<void> add_fence(Instruction& into, std::string_view key) {
 
 // An account or a lease that is not there gets no handle, and the engine refuses it in its order of
 // precedence: after the first answer to this payment id.
-Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payment) {
+Result<void> add_posting(Instruction& sent, const Instruction::Leg& leg) {
+  Call& call = sent.call;
   if (leg.side == Side::debit && !call.user().has_over_account(Right::pay, leg.ledger, leg.account))
     return call.user().lacks(Right::pay, leg.account.value.text());
   const auto ledger = find_ledger(call, leg.ledger);
@@ -41,7 +44,10 @@ Result<void> add_posting(Call& call, const Instruction::Leg& leg, Payment& payme
     if (auto current = catch_up(call); !current) return current;
   if (found && !call.file->is_handle_stable(*found))
     return postpone_for_opening(call, leg.account.value.text());
-  payment.add({{found ? found->index : Account{}.index, (*ledger)->index}, leg.side, *amount});
+  const Account handle = !found && sent.is_retry_across_slots
+                             ? remote_account(leg.account)
+                             : Account{found ? found->index : Account{}.index, (*ledger)->index};
+  sent.payment.add({handle, leg.side, *amount});
   return {};
 }
 
@@ -136,7 +142,7 @@ Result<void> take_user_data(Instruction& into, Words values) {
 Result<void> complete_payment(Instruction& sent) {
   CASBOOK_ASSERT(sent.call.file);
   for (const auto& leg : sent.legs)
-    if (auto added = add_posting(sent.call, leg, sent.payment); !added) return added;
+    if (auto added = add_posting(sent, leg); !added) return added;
   for (const auto& fence : sent.fences)
     if (auto added = add_guard(sent, fence); !added) return added;
   if (sent.objection && sent.fences.empty())

@@ -39,6 +39,7 @@ struct Instruction {
   // book joined one, so it is still sent, with a guard that fails: only its id's first answer gets
   // past.
   std::optional<Error> objection;
+  bool is_retry_across_slots = false;  // of a linked list, whose accounts may have moved apart
   bool wants_balances = false;
   WantedBalances balances;  // set by complete_payment()
 };

@@ -67,13 +67,15 @@ Result<void> resolve_list(LinkedList& list) {
   if (first.legs.empty()) return base::bad_argument("PAYMENT: expected postings after the ID");
   if (auto routed = route_by(call, first.legs.front().account); !routed) return routed;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
-  if (call.slot && !is_within_slot(list)) {
+  const bool is_across_slots = call.slot && !is_within_slot(list);
+  if (is_across_slots) {
     first.objection = redis_error(
         "CROSSSLOT CASBOOK.PAYLINKED needs all its accounts in one slot. Give them the same {tag}");
     if (!call.file->book().lookup(first.payment.id())) return *first.objection;
   }
   for (Instruction& member : list.members) {
     member.wants_balances = list.wants_balances;
+    member.is_retry_across_slots = is_across_slots;
     if (auto completed = complete_payment(member); !completed) return completed;
   }
   return {};
@@ -126,6 +128,11 @@ Result<void> run_pay_linked(Call& call) {
   LinkedAnswer answer(list);
   if (!call.is_forwarded) {
     const auto receipts = call.file->session().pay_linked(payments);
+    // The payer's slot is served here, so a redirect would only lead back.
+    if (const Instruction& first = list.members.front();
+        first.is_retry_across_slots && !receipts && receipts.error().code == Code::slot_moved &&
+        check_route(call))
+      return *first.objection;
     if (receipts && !receipts->front().replayed) call.needs_confirmation = false;
     return answer.write(call.reply, receipts);
   }

@@ -208,7 +208,11 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
     if (!amount) return amount.error();
     refund.amount = *amount;
   }
+  // The permissions for its postings are checked, so a retry needs no search.
+  const bool is_retry =
+      !sent.legs.empty() && !call.slot && call.file->book().lookup(sent.payment.id());
   const auto original = sent.position ? find_payment_at(call, refund.of, *sent.position)
+                        : is_retry    ? Result<PaymentInfo>(Code::payment_missing)
                                       : find_payment(call, refund.of, Reach::journal);
   if (!original && original.error().code != Code::payment_missing &&
       original.error().code != Code::past_missing)

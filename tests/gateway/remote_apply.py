@@ -1,6 +1,7 @@
 """`casbook apply` with a gateway's URL."""
 import itertools
 import json
+import shutil
 import signal
 from typing import Any
 
@@ -112,6 +113,26 @@ class Files(ApplyCase):
         self.assertRegex(run.said(), '"refused":0,"rejected":0,"unanswered":[1-9]')
         self.assertEqual((sum(self.counts(self.write(MANY), self.host)), self.available("alice")), (9000, "9000.00"))
 
+    def test_a_gateway_of_another_book_gets_no_row(self) -> None:
+        other = Host(self).start()
+        other.open_accounts()
+        self.gateway = start_with_users(other)
+        run, slow = self.start_slow_run(MANY, "--wait", "1s", has_spare=True)
+        slow.end()
+        self.assertEqual((run.wait(60), other.ask_one("balance b alice")["available"]), (4, "0.00"), run.said())
+
+    def test_a_run_notices_a_restore(self) -> None:
+        self.host.casbook(f"backup b {self.folder}/backup")
+        run, _ = self.start_slow_run(HEADER + "".join(f"\np{n},bank,alice,1,EUR" for n in range(600)) + "\n")
+        run.pause()
+        self.host.daemon.end(signal.SIGKILL)
+        self.host.clear_shm()
+        shutil.rmtree(self.host.journal)
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.host.start()
+        run.send_signal(signal.SIGCONT)
+        self.assertEqual(run.wait(60), 4, run.said())
+
     def test_a_run_that_loses_its_turn_stops_paying(self) -> None:
         run, _ = self.start_slow_run(message("M", batch([Transfer("alice", 1, f"E{n}") for n in range(600)])))
         run.pause()
@@ -186,6 +207,41 @@ class OldPayments(Case):
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
         until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
+
+
+class LateRetries(Case):
+    def test_a_payment_in_doubt_is_not_sent_again_after_half_the_window(self) -> None:
+        host = ForgetfulHost(self).start()
+        host.open_accounts()
+        url = url_of(start_with_users(host))
+        host.daemon.end(signal.SIGKILL)
+        refused = casbook("pay B --id late --debit bank --credit alice --amount 1 --timeout 50s", url, 4)
+        self.assertIn("half the book's window", refused.stderr)
+
+
+class AcrossGroups(ClusterCase):
+    def apply(self, text: str, book: Any) -> Any:
+        path = self.folder / "rows"
+        path.write_text(text)
+        summary = ask(f"apply B {path} --processes 1", book, 0)
+        return summary["executed"], summary["replayed"]
+
+    def test_one_process_spends_money_only_after_an_earlier_row_has_credited_it(self) -> None:
+        self.found()
+        url = url_of(self.one.gateway)
+        self.two.casbook("account open b {bob}q --ledger EUR --min-available 0")
+        self.assertEqual(self.apply(HEADER + "\na,shop,{bob}q,5,EUR\nb,{bob}q,alice,5,EUR\nc,alice,shop,5,EUR\n", url), (3, 0))
+
+    def test_linked_rows_are_replayed_after_their_accounts_have_moved_apart(self) -> None:
+        self.found()
+        url, rows = url_of(self.one.gateway), HEADER + ",link_id\nl1,bank,alice,1,EUR,x\nl2,bank,bob,1,EUR,x\n"
+        self.groups("apply --drain 2")
+        self.assertEqual(self.apply(rows, self.one), (2, 0))
+        self.want_slots((0, 8191, 1), (8192, 16383, 2))
+        until(lambda: self.two.ask_one("balance b bank").get("available") == "-2.00")
+        self.assertEqual(self.apply(rows, url), (0, 2))
+        self.assert_refused(self.ask("CASBOOK.PAYLINKED EUR PAYMENT l1 DEBIT bank 1 CREDIT alice 1 "
+                                     "PAYMENT new DEBIT bank 1 CREDIT alice 1"), "^CROSSSLOT|payment_conflict")
 
 
 class OldCrossings(ClusterCase):

@@ -11,7 +11,10 @@
 namespace casbook::cli {
 
 // No book has such a name.
-inline bool is_url(std::string_view book) { return book.find("://") != book.npos; }
+inline bool is_url(std::string_view book) {
+  // A mistyped URL counts too, because an error about a book's name would show its password.
+  return book.find("://") != book.npos || book.starts_with("redis:") || book.starts_with("rediss:");
+}
 
 // Says in the help of those subcommands that they take a URL.
 void describe_gateway_urls(CLI::App& root);

@@ -89,7 +89,8 @@ class Tunnel {
       return {};
     }
     if (const std::string why = describe_refused_certificate(session_); !why.empty())
-      return base::error_of(Code::no_permission, "TLS: " + why);
+      return base::error_of(Code::no_permission,
+                            "TLS: " + why + ". CASBOOK_TLS_CA names the authorities to trust");
     if (cause == SSL_ERROR_SSL)
       return base::error_of(Code::no_permission, "TLS: " + take_tls_reason());
     const bool has_cause = cause == SSL_ERROR_SYSCALL && number != 0 && number != EAGAIN;

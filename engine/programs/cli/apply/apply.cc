@@ -377,8 +377,11 @@ void report_workers(const CrewReport& crew, const ApplySummary& summary,
 
 // The workers have waited for the level that is required. This waits for the book's best one.
 Result<std::string> finish_level(const ApplyTarget& target, const std::optional<LevelWait>& wait,
-                                 Position position) {
+                                 const ApplySummary& summary) {
+  const Position position = summary.position;
   if (position == Position{}) return std::string("none");
+  // With unanswered rows the file has to be applied again anyway, and the gateway may be down.
+  if (!wait && summary.unanswered == 0 && target.remote()->has_been_replaced()) return Code::undone;
   if (!wait) return target.remote()->finish_level(position);
   // The daemon syncs sooner for an attached process than for an observer.
   auto book = Book::attach(target.book(), target.directory());
@@ -414,6 +417,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (!opened) return refuse(common, opened.error());
   ApplySetting setting{arguments.book, common.directory, plan, board, arguments.level.timeout, {},
                        message_token};
+  if (target.remote()) setting.remote_book = target.remote()->client().expected_book();
   if (arguments.level.is_given()) setting.level = arguments.level.required().level;
   CrewReport crew;
   {
@@ -428,7 +432,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
-  const auto level = finish_level(target, *wait, summary->position);
+  const auto level = finish_level(target, *wait, *summary);
   Json object = summary->json(plan);
   object["level"] = level ? *level : "none";
   if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);

@@ -20,6 +20,7 @@ struct ApplySetting {
   std::optional<Level> level;
   // Through a gateway, the token of lookup::kMessageLease guards each payment, unless it is {}.
   Position message_token{};
+  std::optional<uint64_t> remote_book{};  // as GatewayClient::expected_book()
 };
 
 // In a process of its own, which attaches for itself. Sends every order of the share that has no

@@ -74,10 +74,11 @@ class PaidBeforeCheck {
       return static_cast<bool>(failure_);
     });
     if (read) return failure_;
-    return base::error_of(read.error().code,
-                          read.error().detail +
-                              ". The history could not be searched for rows that were paid before. "
-                              "Pass --paid-before pay to apply the file without that check");
+    return base::error_of(
+        read.error().code,
+        read.error().detail +
+            ". The history could not be searched for rows that were paid before. "
+            "--paid-before pay skips that check, and may pay such rows a second time");
   }
 
   void reject_if_paid(Step& step) {

@@ -1,5 +1,7 @@
 #include "cli/apply/remote_worker.h"
 
+#include <set>
+
 #include "base/assert.h"
 #include "cli/apply/answered_step.h"
 #include "cli/gateway_urls.h"
@@ -25,7 +27,11 @@ class RemoteWorker {
     SpoolReader steps(plan_.steps.file(), mine.progress().offset, plan_.steps.bytes());
     while (!steps.is_at_end() && setting_.board.control[0].stopping.load_relaxed() == 0) {
       if (auto prepared = prepare(steps); !prepared) return prepared;
-      if (auto sent = send(); !sent) return sent;
+      for (std::span<const Prepared> rest = pipeline_; !rest.empty();) {
+        const size_t count = count_independent_steps(rest);
+        if (auto sent = send(rest.first(count)); !sent) return sent;
+        rest = rest.subspan(count);
+      }
     }
     return {};
   }
@@ -63,14 +69,31 @@ class RemoteWorker {
     return {};
   }
 
-  Result<void> send() {
+  // A single worker keeps the order of the file. Between groups, a row that spends what an earlier
+  // row credits must therefore wait for that row's receipt.
+  size_t count_independent_steps(std::span<const Prepared> steps) const {
+    if (!book_.is_sharded() || plan_.shares.size() > 1) return steps.size();
+    std::set<uint32_t> credited;
+    for (size_t i = 0; i < steps.size(); ++i) {
+      const Payment& payment = steps[i].requests.front().payment;
+      const auto postings = std::span(payment.postings())
+                                .first(std::min(payment.posting_count(), kPaymentPostingsMax));
+      for (const Posting& posting : postings)
+        if (posting.side == Side::debit && credited.contains(posting.account.index)) return i;
+      for (const Posting& posting : postings)
+        if (posting.side == Side::credit) credited.insert(posting.account.index);
+    }
+    return steps.size();
+  }
+
+  Result<void> send(std::span<const Prepared> pipeline) {
     std::vector<std::span<const Request>> steps;
-    for (const Prepared& prepared : pipeline_) steps.emplace_back(prepared.requests);
+    for (const Prepared& prepared : pipeline) steps.emplace_back(prepared.requests);
     const auto receipts = book_.send_steps(steps);
     for (size_t i = 0; i < receipts.size(); ++i) {
       if (!receipts[i] && !is_refusal_of_row(receipts[i].error()))
         return Error{.code = Code::outcome_unknown, .detail = describe(receipts[i].error())};
-      const Prepared& sent = pipeline_[i];
+      const Prepared& sent = pipeline[i];
       const AnsweredStep answer =
           answer_step(sent.end, sent.step, plan_.form.header, sent.requests, receipts[i]);
       if (auto recorded = record_answer(setting_.board, worker_, answer); !recorded)
@@ -108,7 +131,7 @@ Result<void> run_remote_worker(const ApplySetting& setting, uint32_t worker) {
                            .is_quorum = setting.level == Level::quorum,
                            .is_memory = setting.level == Level::memory,
                            .timeout = setting.patience};
-  const auto book = RemoteBook::open(setting.book, Access::write, level);
+  const auto book = RemoteBook::open(setting.book, Access::write, level, setting.remote_book);
   if (book) (*book)->adopt_ledgers(setting.plan.ledgers);
   auto done = book ? RemoteWorker(setting, worker, **book).run() : book.error();
   if (done || (book && done.error().code != Code::outcome_unknown)) return done;

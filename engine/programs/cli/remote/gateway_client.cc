@@ -61,12 +61,13 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
   using Clock = std::chrono::steady_clock;
   std::vector<Pending> all;
   for (const GatewayRequest& request : requests) all.push_back({&request});
-  auto deadline = Clock::now() + timeout_;
+  const auto first_sent = Clock::now();
+  auto deadline = first_sent + timeout_;
   std::chrono::milliseconds pause{0};
   // Progress: each round answers a request or uses up time. The first repeat is always made,
   // because it usually follows a redirect.
   for (ptrdiff_t open = std::ssize(all); open > 0;) {
-    send_round(all);
+    send_round(all, first_sent);
     const ptrdiff_t left =
         std::ranges::count_if(all, [](const Pending& one) { return !one.answer; });
     if (std::exchange(open, left) > left) {
@@ -124,7 +125,8 @@ GatewayAddress GatewayClient::choose_address(const Pending& pending) {
   return pending.redirect.value_or(group.addresses[group.current]);
 }
 
-void GatewayClient::send_round(std::span<Pending> all) {
+void GatewayClient::send_round(std::span<Pending> all,
+                               std::chrono::steady_clock::time_point first_sent) {
   std::vector<std::pair<GatewayAddress, std::vector<Pending*>>> pipelines;
   for (Pending& pending : all) {
     if (pending.answer) continue;
@@ -133,12 +135,27 @@ void GatewayClient::send_round(std::span<Pending> all) {
     if (place == pipelines.end()) place = pipelines.insert(place, {address, {}});
     place->second.push_back(&pending);
   }
-  for (const auto& [address, pipeline] : pipelines) send_pipeline(address, pipeline);
+  for (const auto& [address, pipeline] : pipelines) send_pipeline(address, pipeline, first_sent);
 }
 
-void GatewayClient::send_pipeline(const GatewayAddress& address,
-                                  std::span<Pending* const> pipeline) {
+bool GatewayClient::may_resend(std::span<Pending* const> pipeline,
+                               std::chrono::steady_clock::time_point first_sent) {
+  const auto passed = std::chrono::steady_clock::now() - first_sent;
+  if (std::chrono::floor<std::chrono::milliseconds>(passed) <= resend_time_max_ ||
+      std::ranges::none_of(pipeline, &Pending::is_in_doubt))
+    return true;
+  for (Pending* const pending : pipeline)
+    fail(*pending, base::error_of(Code::outcome_unknown,
+                                  "no gateway gave a definite reply within half the book's window, "
+                                  "and a later attempt could pay twice. " +
+                                      pending->last_problem));
+  return false;
+}
+
+void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pending* const> pipeline,
+                                  std::chrono::steady_clock::time_point first_sent) {
   const auto connection = connect(address);
+  if (!may_resend(pipeline, first_sent)) return;
   if (!connection) {
     const Error& error = connection.error();
     for (Pending* const pending : pipeline) {
@@ -178,21 +195,30 @@ void GatewayClient::send_pipeline(const GatewayAddress& address,
     pending->is_in_doubt |= pending->request->is_change;
     note_problem(*pending, address, exchanged.error().detail);
   }
+  // The book may be another one after an outage, which the next login shows.
+  if (must_repeat) connections_.erase(address.text());
 }
 
 Result<GatewayConnection*> GatewayClient::connect(const GatewayAddress& address) {
-  if (const auto known = connections_.find(address.text()); known != connections_.end())
-    return known->second.get();
-  auto connection = GatewayConnection::open(address, url_.has_tls, attempt_timeout_);
-  if (!connection) return connection.error();
-  has_reached_gateway_ = true;
-  if (auto logged_in = log_in(**connection); !logged_in) return logged_in.error();
-  if (connections_.size() == kConnectionsMax) connections_.clear();
-  return connections_.emplace(address.text(), std::move(*connection)).first->second.get();
+  auto link = connections_.find(address.text());
+  if (link == connections_.end()) {
+    auto connection = GatewayConnection::open(address, url_.has_tls, attempt_timeout_);
+    if (!connection) return connection.error();
+    has_reached_gateway_ = true;
+    const auto book = log_in(**connection);
+    if (!book) return book.error();
+    if (connections_.size() == kConnectionsMax) connections_.clear();
+    link = connections_.emplace(address.text(), Link{std::move(*connection), *book}).first;
+  }
+  if (expected_book_.value_or(link->second.book) == link->second.book)
+    return link->second.connection.get();
+  connections_.erase(link);
+  has_met_other_book_ = true;
+  return base::error_of(Code::io_error, "it serves another book, or the book has been restored");
 }
 
 // Reads do not wait for the disk, just as on the book's host. Each change names its own level.
-Result<void> GatewayClient::log_in(GatewayConnection& connection) {
+Result<uint64_t> GatewayClient::log_in(GatewayConnection& connection) {
   const bool has_login = !url_.user.empty() || !url_.password.empty();
   std::string bytes;
   if (has_login)
@@ -202,15 +228,28 @@ Result<void> GatewayClient::log_in(GatewayConnection& connection) {
   encode_request(std::array<std::string, 4>{"CASBOOK.LEVEL", "memory", "TIMEOUT",
                                             std::to_string(attempt_timeout_.count())},
                  bytes);
+  encode_request(std::array<std::string, 1>{"CASBOOK.IDENTITY"}, bytes);
   std::vector<RespValue> replies;
-  auto exchanged = connection.exchange(bytes, 1 + has_login,
+  auto exchanged = connection.exchange(bytes, 2 + has_login,
                                        std::max(attempt_timeout_, kLoginTimeoutMin), replies);
   for (const RespValue& reply : replies) {
     if (reply.type != RespValue::Type::error) continue;
     const bool is_of_auth = has_login && &reply == replies.data();
-    return parse_gateway_error(is_of_auth ? describe_auth_error(reply.text) : reply.text).error;
+    const Error error =
+        parse_gateway_error(is_of_auth ? describe_auth_error(reply.text) : reply.text).error;
+    // Whatever keeps this gateway from its book, another may do, or this one later.
+    const bool has_no_book =
+        &reply == replies.data() + 1 + has_login && error.code != Code::io_error;
+    return has_no_book ? base::error_of(Code::io_error, error.message()) : error;
   }
-  return exchanged;
+  if (!exchanged && replies.empty() && !url_.has_tls && !url_.addresses[0].is_socket())
+    return base::error_of(exchanged.error().code,
+                          exchanged.error().detail + ". If the gateway uses TLS, write rediss://");
+  if (!exchanged) return exchanged.error();
+  return read_reply(replies.back(), [this](ReplyPart reply) {
+    resend_time_max_ = std::chrono::milliseconds(reply["window_ms"].number() / 2);
+    return reply["book"].number();
+  });
 }
 
 void GatewayClient::take_reply(Pending& pending, const GatewayAddress& from, RespValue reply,

@@ -6,6 +6,8 @@
 //     end is outcome_unknown.
 //  3. If a request of a pipeline is sent again, so are the later ones that were refused, because
 //     their refusal may have been its consequence.
+//  4. A change is not sent again after half the book's window, because it could then be paid twice.
+//  5. A gateway of another book, or of this one after a restore, gets no request.
 #pragma once
 
 #include <map>
@@ -32,6 +34,11 @@ class GatewayClient {
   Result<RespValue> call(const GatewayRequest& request);
   std::vector<Result<RespValue>> call_all(std::span<const GatewayRequest> requests);
 
+  // Uses only the gateways that give this `book` in reply to CASBOOK.IDENTITY.
+  void expect_book(uint64_t book) { expected_book_ = book; }
+  std::optional<uint64_t> expected_book() const { return expected_book_; }
+  bool has_met_other_book() const { return has_met_other_book_; }
+
   // Asks which group serves which slots.
   Result<void> load_groups();
   size_t group_count() const { return groups_.size(); }
@@ -53,12 +60,22 @@ class GatewayClient {
     std::string last_problem{};
   };
 
+  struct Link {
+    std::unique_ptr<GatewayConnection> connection;
+    uint64_t book = 0;
+  };
+
   Group& group_of(const GatewayRequest& request);
   GatewayAddress choose_address(const Pending& pending);
-  void send_round(std::span<Pending> all);
-  void send_pipeline(const GatewayAddress& address, std::span<Pending* const> pipeline);
+  void send_round(std::span<Pending> all, std::chrono::steady_clock::time_point first_sent);
+  void send_pipeline(const GatewayAddress& address, std::span<Pending* const> pipeline,
+                     std::chrono::steady_clock::time_point first_sent);
+  // Ends the requests in doubt, and returns false, if it is too late to send them again.
+  bool may_resend(std::span<Pending* const> pipeline,
+                  std::chrono::steady_clock::time_point first_sent);
   Result<GatewayConnection*> connect(const GatewayAddress& address);
-  Result<void> log_in(GatewayConnection& connection);
+  // Returns the identity of the gateway's book.
+  Result<uint64_t> log_in(GatewayConnection& connection);
   void take_reply(Pending& pending, const GatewayAddress& from, RespValue reply, bool& must_repeat);
   void take_redirect(Pending& pending, const GatewayAddress& from, std::string_view line);
   void note_problem(Pending& pending, const GatewayAddress& address, const std::string& problem);
@@ -71,7 +88,10 @@ class GatewayClient {
   const bool is_paying_;
   std::vector<Group> groups_;
   std::vector<uint8_t> groups_of_slots_;  // empty unless the deployment is sharded
-  std::map<std::string, std::unique_ptr<GatewayConnection>> connections_;
+  std::map<std::string, Link> connections_;
+  std::optional<uint64_t> expected_book_;
+  std::chrono::milliseconds resend_time_max_ = std::chrono::milliseconds::max();
+  bool has_met_other_book_ = false;
   bool has_reached_gateway_ = false;
   Result<void> failure_;
 };

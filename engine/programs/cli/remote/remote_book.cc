@@ -71,11 +71,13 @@ RemoteBook::RemoteBook(GatewayUrl url, Access access, const LevelOptions& level)
     : client_(std::move(url), level.timeout, access == Access::write), level_(level) {}
 
 Result<std::shared_ptr<RemoteBook>> RemoteBook::open(const std::string& url, Access access,
-                                                     const LevelOptions& level) {
+                                                     const LevelOptions& level,
+                                                     std::optional<uint64_t> expected_book) {
   auto parsed = parse_gateway_url(url);
   if (!parsed) return parsed.error();
   const bool is_socket = parsed->addresses[0].is_socket();
   std::shared_ptr<RemoteBook> book(new RemoteBook(std::move(*parsed), access, level));
+  if (expected_book) book->client_.expect_book(*expected_book);
   if (auto described = book->describe_book(); !described) return described.error();
   if (!book->is_sharded_) return book;
   if (is_socket)
@@ -88,6 +90,7 @@ Result<void> RemoteBook::describe_book() {
   const auto read = read_reply(client_.call({{"CASBOOK.BOOK"}}), [this](ReplyPart reply) {
     reached_level_ =
         level_.is_given() ? name_of_level(level_.required().level) : reply["level"].text(16);
+    if (!client_.expected_book()) client_.expect_book(reply["book"].number());
     is_sharded_ = reply["sharded"].flag();
     reads_all_ = reply["reads_all"].flag();
     request_bytes_max_ = static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30));
@@ -100,6 +103,12 @@ Result<void> RemoteBook::describe_book() {
     return true;
   });
   return read ? Result<void>() : read.error();
+}
+
+bool RemoteBook::has_been_replaced() {
+  const auto book = read_reply(client_.call({{"CASBOOK.BOOK"}}),
+                               [](ReplyPart reply) { return reply["book"].number(); });
+  return book ? *book != client_.expected_book() : client_.has_met_other_book();
 }
 
 void RemoteBook::adopt_ledgers(std::span<const LedgerInfo> ledgers) {

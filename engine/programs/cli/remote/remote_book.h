@@ -20,7 +20,8 @@ class RemoteBook final : public BookClient {
  public:
   // Logs in and reads the ledgers. Errors: bad_argument for the URL; those of GatewayClient.
   static Result<std::shared_ptr<RemoteBook>> open(const std::string& url, Access access,
-                                                  const LevelOptions& level);
+                                                  const LevelOptions& level,
+                                                  std::optional<uint64_t> expected_book = {});
 
   const Book* local() const override;
   Names names() override;
@@ -59,6 +60,8 @@ class RemoteBook final : public BookClient {
   AccountDirectory& directory() { return directory_; }
   bool is_sharded() const { return is_sharded_; }
   bool reads_all() const { return reads_all_; }
+  // Returns whether the gateways have begun to serve another book, as after a restore.
+  bool has_been_replaced();
   // Makes the ledger indexes of another client mean the same here.
   void adopt_ledgers(std::span<const LedgerInfo> ledgers);
   // Has find_account() ask again for the accounts that it has not found.

@@ -1,5 +1,6 @@
-// CASBOOK.BOOK, .LEDGERS and .SETTINGS. They name no account, so each group of a sharded deployment
-// answers from its own book.
+// CASBOOK.BOOK, .IDENTITY, .LEDGERS and .SETTINGS. They name no account, so each group of a sharded
+// deployment answers from its own book.
+#include "base/hash.h"
 #include "gateway/commands/query.h"
 #include "gateway/commands/routing.h"
 
@@ -30,10 +31,30 @@ Result<void> run_ledgers(Call& call) {
   return {};
 }
 
+// Returns a number that all gateways of one book share, until a restore. In a sharded deployment,
+// all groups share it.
+uint64_t identify_book(Call& call) {
+  if (const auto slots = slots_of(call.service)) return slots->head().cluster;
+  const auto incarnations = call.file->book().incarnations();
+  const uint64_t words[] = {call.file->core().mapping->geometry().hash_seed,
+                            incarnations.empty() ? 0 : incarnations.back().id};
+  return base::hash_bytes(words, sizeof words);
+}
+
+Result<void> run_identity(Call& call) {
+  call.wait_policy.level = Level::memory;
+  if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
+  const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
+  call.reply.map(2).text("book").text(std::to_string(identify_book(call)));
+  call.reply.text("window_ms").text(std::to_string(window_ms));
+  return {};
+}
+
 Result<void> run_book(Call& call) {
   Query query{call};
   if (auto begun = begin_reading_here(query, 1, level_options_and(), {}); !begun) return begun;
-  Reply& reply = call.reply.map(5);
+  Reply& reply = call.reply.map(6);
+  reply.text("book").text(std::to_string(identify_book(call)));
   reply.text("level").text(level_name(call.file->best_level()));
   reply.text("sharded").integer(slots_of(call.service).has_value());
   reply.text("reads_all").integer(call.user().has_everywhere(Right::read));
@@ -85,6 +106,7 @@ Result<void> run_settings(Call& call) {
 }
 
 constexpr Command kBookReadingCommands[] = {
+    {"casbook.identity", 1, run_identity},
     {"casbook.book", -1, run_book},
     {"casbook.ledgers", -1, run_ledgers},
     {"casbook.settings", -1, run_settings},

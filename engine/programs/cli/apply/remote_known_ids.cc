@@ -71,6 +71,7 @@ class RemoteKnownIds final : public KnownIds {
   Result<void> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
                              const std::function<void(const PaymentInfo&)>& visit) override {
     std::vector<std::string> words;
+    words.reserve(tags.size());
     for (const uint64_t tag : tags) words.push_back(std::to_string(tag));
     for (const std::string& list : book_.join_lists(words))
       if (auto read = read_tagged_pages(list, from, visit); !read) return read;
@@ -93,7 +94,7 @@ class RemoteKnownIds final : public KnownIds {
         }
         return read_next_position(page, cursor);
       });
-      if (!next) return next;
+      if (!next) return next.error();
       cursor = *next;
     } while (cursor != Position{});
     return oldest;

@@ -46,6 +46,7 @@ Result<std::unique_ptr<RemoteTurn>> RemoteTurn::take(const std::string& url,
   return turn;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
 RemoteTurn::~RemoteTurn() {
   renewer_ = {};
   // The lease counts each time that this owner has asked for it.

@@ -17,6 +17,7 @@ class RemoteTurn {
   // Waits for the turn. Errors: those of GatewayClient; no_permission.
   static Result<std::unique_ptr<RemoteTurn>> take(const std::string& url,
                                                   std::chrono::milliseconds timeout);
+  // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
   ~RemoteTurn();
 
   Position token() const { return token_; }

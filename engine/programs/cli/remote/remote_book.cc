@@ -173,7 +173,7 @@ Result<LedgerInfo> RemoteBook::find_ledger(std::string_view name) {
 }
 
 AccountReading RemoteBook::remember_account(const ReplyPart& reply) {
-  const AccountReading reading = directory_.read_account(reply);
+  AccountReading reading = directory_.read_account(reply);
   const int64_t index = reply["index"].integer(reads_all_ ? 0 : -1, UINT32_MAX - 1);
   known_accounts_[reading.info.account.index] = {reading, static_cast<uint32_t>(index)};
   return reading;
@@ -212,7 +212,7 @@ Result<Account> RemoteBook::find_account(const AccountId& id) {
   if (knows_all_accounts_ && !found_accounts_.contains(id.value.canonical().text()))
     return base::error_of(Code::account_missing, "account " + base::quoted(text));
   const auto read = read_account(id);
-  const Result<Account> found = read ? Result(read->info.account) : read.error();
+  Result<Account> found = read ? Result(read->info.account) : read.error();
   if (read || is_missing_or_hidden(read.error()))
     found_accounts_.emplace(text, found);
   else if (failure_)

@@ -24,7 +24,7 @@ uint32_t tag_of_user(std::string_view name);
 
 // Returns whether records may name users. Release 0.2 cannot read such a record, so the condition
 // is the same as for long IDs (long_ids.h). While it does not hold, payments are made without their
-// users. Errors: those of failure_of().
+// users. It fails as failure_of() does.
 Result<bool> admit_users(log::LogWriter& writer, const Tables& tables);
 
 }  // namespace casbook::book

@@ -36,7 +36,7 @@ struct AccountQuery {
   std::function<bool(const AccountInfo&)> takes;
 };
 
-// Sinks return whether to go on.
+// Sinks return whether to continue.
 struct AccountSink {
   std::function<void()> begin;
   std::function<bool(const AccountReading&)> add;  // all balances have one position
@@ -89,7 +89,7 @@ class BookClient {
   // Returns the ID's answer within the window, possibly without its record. Of a payment that the
   // user may not read, it has only the ID.
   virtual Result<PaymentInfo> lookup(const PaymentId& id) = 0;
-  // These two work like those of lookup::PaymentFinder.
+  // These two work as in lookup::PaymentFinder.
   virtual Result<lookup::FoundPayment> find_at(const PaymentId& id, Position position) = 0;
   virtual Result<lookup::FoundPayment> find_in_window(const PaymentId& id) = 0;
   virtual Result<lookup::PaymentReport> report_payment(const PaymentId& id, Position position,

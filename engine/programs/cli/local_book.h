@@ -7,7 +7,7 @@ namespace casbook::cli {
 
 class LocalBook final : public BookClient {
  public:
-  // Errors: those of Book::observe(), or of open_writer() for Access::write.
+  // Fails as Book::observe() does, or as open_writer() for Access::write.
   static Result<std::shared_ptr<LocalBook>> open(const std::string& name, const Common& common,
                                                  Access access, const LevelOptions& level = {});
 

@@ -33,7 +33,7 @@ struct Request {
             Amount units);
 };
 
-// Returns the payment with each of its postings replaced by that of `postings`.
+// Returns the payment with its postings replaced by `postings`.
 Payment with_postings(const Payment& sent, std::span<const Posting> postings);
 // Adds the lease that the request names to the guards of its payment.
 Request with_guard(const Book& book, Request request);

@@ -43,7 +43,7 @@ bool ForgottenPayments::has_gap() const {
 
 bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {
   if (id.value.own_time_ms() >= 0) return false;
-  // An ID that has left the window may be evicted at any moment. A refusal may be that of a late
+  // An ID that has left the window may be evicted at any moment. A refusal may belong to a late
   // duplicate, and the user would then send the row again under a new ID.
   const auto answer = impl_->timeline.core().ids.find(id);
   if (book::is_unreadable(answer)) return false;  // The book refuses it too.

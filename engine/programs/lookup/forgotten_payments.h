@@ -20,7 +20,7 @@ class ForgottenPayments {
 
   // Returns whether any ID has left the window.
   bool has_forgotten() const;
-  // Errors: those of reading the journal.
+  // Fails if the journal cannot be read.
   Result<void> open();
   // Returns whether the archive lacks records that may hold such payments.
   // Precondition, as for search(): open() has succeeded.
@@ -31,7 +31,7 @@ class ForgottenPayments {
   // Adds an ID to the next search.
   void add(const PaymentId& id);
   // Visits the executed payments of the records that have an added ID, until `visit` returns false.
-  // Errors: damaged, those of the disk.
+  // Errors: damaged, and read errors.
   Result<void> search(const std::function<bool(const PaymentInfo&)>& visit);
 
  private:

@@ -29,13 +29,13 @@ class KnownIds {
   // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
   // a sharded deployment.
   std::vector<uint64_t> hash_contents(const Payment& payment) const;
-  // Visits once every id that was answered before the call and does not expire during it. The time
+  // Visits once every id that had a result before the call and does not expire during it. The time
   // that this takes grows with the size of the table and of the runs on disk.
   // Errors: backpressure if a run cannot be read.
   Result<void> scan(const std::function<void(const KnownId&)>& visit) const;
   // Visits the executed payments from `from` on whose records this host has, or only those in the
   // ring if `from` is {} or the journal may not be read. It ends after the record in which
-  // `visit` returns false. Errors: damaged, those of the disk.
+  // `visit` returns false. Errors: damaged, and read errors.
   Result<void> read_payments(Position from,
                              const std::function<bool(const PaymentInfo&)>& visit) const;
 

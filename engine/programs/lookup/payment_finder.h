@@ -37,7 +37,7 @@ class PaymentFinder {
   Result<FoundPayment> find_at(const PaymentId& id, Position position);
   // Returns the use that a retry of the id is answered with. Errors: payment_missing.
   Result<FoundPayment> find_in_window(const PaymentId& id);
-  // Reports on the result of find_in_window() if `is_recent`, and otherwise on that of find_at().
+  // Reports on the payment from find_in_window() if `is_recent`, and otherwise from find_at().
   Result<PaymentReport> report(const PaymentId& id, Position position, bool is_recent);
 
  private:

@@ -10,7 +10,7 @@
 //        .. the name of the user, filled up with zeros
 //        .. of a hold its TTL, in ms
 //
-// The notes of a list are the number of its payments, and then those of each. If a payment has the
+// The notes of a list are the number of its payments, then the notes of each. If a payment has the
 // same user as the one before it, it has 15 for the number of those words, and omits them.
 #pragma once
 

@@ -229,7 +229,7 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   if (!book) return book.error();
   PlanOptions options = arguments.plan;
   if (const Book* const local = (*book)->local()) {
-    // A host that does not lead may have an empty book for now: that is no fault of the file.
+    // A host that does not lead may have an empty book for now. The file is not to blame.
     if (!leads_in_time(*local, arguments) && local->ledgers().empty())
       return other_host_leads(arguments, common);
     const auto core = BookAccess::core_of(*local);

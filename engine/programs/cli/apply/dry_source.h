@@ -17,7 +17,7 @@ class DrySource {
  public:
   virtual ~DrySource() = default;
 
-  // Returns an empty state for an index that is no account.
+  // Returns an empty state for an index that no account has.
   virtual book::AccountState read_account(uint32_t index) = 0;
   // The age stands still, so no hold of the file falls due.
   virtual int64_t age_ms() const = 0;

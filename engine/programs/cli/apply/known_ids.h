@@ -26,7 +26,7 @@ class KnownIds {
   virtual void prefetch(std::span<const PaymentId> ids) = 0;
   // Returns {} for an unused ID, and after a failure, which BookClient::check_answered() reports.
   virtual Position find_position(const PaymentId& id) = 0;
-  // These three work like those of lookup::KnownIds, but may leave out what is not wanted.
+  // These three work as in lookup::KnownIds, but may leave out what is not wanted.
   virtual std::vector<uint64_t> hash_contents(const Payment& payment) = 0;
   // Returns the position of the oldest of all IDs, or {} if there is none or none is wanted.
   virtual Result<Position> scan(const WantedIds& wanted,

@@ -14,7 +14,7 @@ namespace casbook::cli {
 
 class RemoteTurn {
  public:
-  // Waits for the turn. Errors: those of GatewayClient; no_permission.
+  // Waits for the turn. It fails as GatewayClient does, or with no_permission.
   static Result<std::unique_ptr<RemoteTurn>> take(const std::string& url,
                                                   std::chrono::milliseconds timeout);
   // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires

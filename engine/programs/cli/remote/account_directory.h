@@ -23,7 +23,7 @@ class AccountDirectory {
   // Precondition of these two: the index or handle is from this directory.
   const LedgerInfo& ledger(uint32_t index) const;
   const Entry& entry(Account account) const;
-  // Returns whether the account stands for those of the other groups.
+  // Returns whether the account stands for the accounts of the other groups.
   bool is_transit(Account account) const;
   // Replaces all ledgers. Precondition: each one's index is its place.
   void set_ledgers(std::span<const LedgerInfo> ledgers);

@@ -18,7 +18,7 @@ struct RemoteAnswer {
 
 class RemoteBook final : public BookClient {
  public:
-  // Logs in and reads the ledgers. Errors: bad_argument for the URL; those of GatewayClient.
+  // Logs in and reads the ledgers. Errors: bad_argument for the URL; any from GatewayClient.
   static Result<std::shared_ptr<RemoteBook>> open(const std::string& url, Access access,
                                                   const LevelOptions& level,
                                                   std::optional<uint64_t> expected_book = {});

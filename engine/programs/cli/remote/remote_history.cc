@@ -55,7 +55,7 @@ past::Movement read_movement(const ReplyPart& reply, const AccountReading& accou
   return movement;
 }
 
-// Requests the pages of a period, and passes each to `take`, which returns whether to go on. `take`
+// Requests the pages of a period, and passes each to `take`, which returns false to stop. `take`
 // prints, so `read` first makes a value of the whole page, and that is checked.
 template <class Read, class Take>
 Result<void> read_period(GatewayClient& client, GatewayRequest request, const AskedPeriod& period,

@@ -105,7 +105,7 @@ Result<GatewayRequest> RemoteBook::make_whole_refund(const Request& request) {
   if (debited && is_sharded_ && directory_.is_transit(*debited))
     return base::bad_argument(
         "a payment across groups cannot be refunded. Return the money with casbook pay");
-  // The gateway refuses an amount in another ledger than that of the original.
+  // The gateway refuses an amount that is not in the ledger of the original.
   const auto ledger = debited                          ? Result(directory_.ledger(debited->ledger))
                       : !request.amount_ledger.empty() ? find_ledger(request.amount_ledger)
                       : !ledgers_.empty()              ? Result(ledgers_.front())

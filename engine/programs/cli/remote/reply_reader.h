@@ -66,7 +66,7 @@ Position read_next_position(const ReplyPart& page, Position cursor);
 
 Error malformed_reply();
 
-// Returns what `read` makes of the reply. Errors: that of the reply; malformed_reply().
+// Returns what `read` makes of the reply. Errors: the reply's error; malformed_reply().
 template <class Read>
 auto read_reply(const Result<RespValue>& reply, Read read)
     -> Result<decltype(read(std::declval<ReplyPart>()))> {

@@ -20,7 +20,7 @@ struct KeyView : LeaseView {
 // Rounds up, so that setting it again shortens nothing. A free key has no end.
 std::chrono::milliseconds time_left(const LeaseView& view);
 
-// Precondition: the tag is 0, or odd as those of book::tag_of_user() are.
+// Precondition: the tag is 0, or odd, as book::tag_of_user() makes it.
 constexpr uint32_t tag_of_companions(uint32_t user_tag) { return user_tag & ~1u; }
 
 // As with LeaseStep, the first error fails the step. Precondition of the writes: the key was read.

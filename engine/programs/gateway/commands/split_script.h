@@ -20,7 +20,7 @@ class SplitScript {
  public:
   using RunCommand = std::function<Result<void>(Words, Reply&)>;
 
-  // Calls `script` with the function that its commands must use, which passes those of this step
+  // Calls `script` with the function that its commands must use, which passes this step's ones
   // to `run_command`. Errors: the script's own, and is_step_too_large() for any other command.
   Result<void> run(const std::function<Result<void>(const RunCommand&)>& script,
                    const RunCommand& run_command);
@@ -35,7 +35,7 @@ class SplitScript {
   Result<void> take_command(Words words, Reply& reply, const RunCommand& run_command);
   Stop judge_command(Words words);
 
-  std::vector<Reply> replies_;  // of the committed steps, followed by those of the last run
+  std::vector<Reply> replies_;  // of the committed steps, and then of the last run
   size_t committed_count_ = 0;
   uint32_t step_locks_max_ = 8;
 

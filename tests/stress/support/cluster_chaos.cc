@@ -181,9 +181,10 @@ void ClusterChaos::storm() {
 
 // On a disk that is full or stands still a daemon may end with an error.
 void ClusterChaos::end_daemon(uint32_t host) {
+  if (!run_.daemons().is_started(host)) return;  // An earlier blow has ended it.
   const Ended ended = run_.daemons().stop(host);
-  EXPECT_TRUE(ended.exit_code == 0 || disks_) << "after SIGTERM on host " << host << "\n"
-                                              << ended.err;
+  if (disks_) return;
+  EXPECT_EQ(ended.exit_code, 0) << "after SIGTERM on host " << host << "\n" << ended.err;
 }
 
 // --- the run

@@ -23,6 +23,8 @@ class ClusterDaemons {
   Ended stop(uint32_t host);
   void signal(uint32_t host, int number) const;
   bool is_running(uint32_t host) const;
+  // Returns false after kill() or stop(), but true for a daemon that has ended by itself.
+  bool is_started(uint32_t host) const { return daemons_[host - 1].process != nullptr; }
   // Its folder is empty from here on, and what it had in memory is gone; when it is started again
   // it waits to be added. Nobody else has its book open.
   void lose_disk(uint32_t host);

@@ -23,6 +23,7 @@
 #include <casbook/lease_step.h>
 #include <casbook/log.h>
 #include <casbook/payment.h>
+#include <casbook/payment_request.h>
 #include <casbook/remote_account.h>
 #include <casbook/result.h>
 #include <casbook/session.h>

@@ -20,6 +20,7 @@ struct HoldInfo {
   PaymentId id;
   Account account;
   HoldState state = HoldState::open;
+  // The amount is the most that can be captured in all, as of its last change.
   Amount amount = 0, captured = 0;
   uint32_t code = 0;
   int64_t placed_ms = 0, ended_ms = 0;  // dates; ended: 0 while it is open
@@ -27,6 +28,15 @@ struct HoldInfo {
   // Of an open hold that expires. Zero or less: it is due, and can no longer be captured.
   // A served book reports 1 ms until it is durable that the hold is due.
   std::optional<std::chrono::milliseconds> remaining{};
+
+  // Returns what the hold contributes to the held balance of its account.
+  Amount held() const { return state == HoldState::open ? amount - captured : 0; }
+};
+
+// What PaymentRequest::change_hold() changes. What is absent stays.
+struct HoldChange {
+  std::optional<Amount> amount{};                  // includes what was captured already
+  std::optional<std::chrono::milliseconds> ttl{};  // counts from the change
 };
 
 // Which payment Session::refund() gives back, and how much of it.

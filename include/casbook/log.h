@@ -35,6 +35,7 @@ enum class RecordKind : uint8_t {
   linked_payments = 24,
   linked_refusal = 25,
   forget_refunds = 26,
+  hold_change = 27,
   configure = 32,
   place_slots = 33,  // sharding: the slot map, or what a move brings besides money
   // The first commit after a restore, or after the recovery of a majority.

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include <casbook/lease.h>
@@ -103,12 +104,35 @@ struct Receipt {
   bool balances_known = false; // always for a first answer; later while the ring holds the record
   uint32_t balance_count = 0;  // one per posting
   std::array<Amount, kPaymentPostingsMax> available{};  // after the payment, per posting
+  // What a balancing payment has moved, which may be 0. It is absent for all other payments, and
+  // in a replay whose record could not be found.
+  std::optional<Amount> moved{};
 };
 
 // What was done under a payment id. A hold has one posting, a debit of what is available; its void
-// and its expiry have its id and one credit. The postings of all others balance.
-enum class PaymentKind : uint8_t { payment, capture, refund, hold, hold_void, hold_expiry };
+// and its expiry have one credit. They also have its id, unless the void was a PaymentRequest with an
+// id of its own. A change of a hold has one posting of the difference, which may be 0. The postings
+// of all others balance.
+enum class PaymentKind : uint8_t {
+  payment,
+  capture,
+  refund,
+  hold,
+  hold_void,
+  hold_expiry,
+  hold_change
+};
 CASBOOK_EXPORT const char* payment_kind_name(PaymentKind kind);
+
+// The side of a balancing payment whose account limits the amount.
+enum class BalancedSide : uint8_t { none, debit, credit };
+
+// What a hold, or its capture, change, void or expiry, has done to the hold and its account.
+struct HoldEffect {
+  Account account;
+  Amount held_change = 0;           // of what the account has held
+  Amount amount = 0, captured = 0;  // of the hold afterwards, as in HoldInfo
+};
 
 // What the book knows of a payment id inside the window.
 struct PaymentInfo {
@@ -124,14 +148,21 @@ struct PaymentInfo {
   uint32_t code = 0;
   std::array<uint64_t, 2> user_data{};
   PaymentKind kind = PaymentKind::payment;
-  PaymentId related{};              // the hold of a capture; the payment that a refund gives back
-  std::chrono::milliseconds ttl{};  // that a hold was placed with
+  PaymentId related{};              // as in PaymentTerms
+  std::chrono::milliseconds ttl{};  // that a hold was placed with, or changed to
   bool linked = false;              // one of a list: the others have the same position
   std::array<char, kReferenceBytesMax + 1> reference_bytes{};  // a zero ends them
   // The incarnation that made the payment (Book::incarnations()), or 0 if the payment was not
   // durable yet. Store it with the other fields if you keep this answer for a later refund.
   uint64_t incarnation = 0;
   std::array<char, kUserNameBytesMax + 1> user_bytes{};  // a zero ends them
+  // These three are as in PaymentTerms.
+  bool keeps_hold = false;
+  BalancedSide balanced = BalancedSide::none;
+  bool closes_account = false;
+  // The maximum of a balancing payment, or the new amount that a change of a hold has named.
+  Amount asked = 0;
+  HoldEffect hold{};  // of an executed payment that concerns a hold
 
   std::string_view reference() const { return reference_bytes.data(); }
   // Returns the name from Payment::user(), which is empty if none was recorded.

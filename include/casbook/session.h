@@ -14,6 +14,7 @@
 #include <casbook/lease.h>
 #include <casbook/lease_step.h>
 #include <casbook/payment.h>
+#include <casbook/payment_request.h>
 #include <casbook/settings.h>
 
 namespace casbook {
@@ -71,6 +72,9 @@ class CASBOOK_EXPORT Session {
   Result<void> change_account(Account account, const AccountChange& change);
   // Errors: account_missing, account_not_empty. Closing twice is no error.
   Result<void> close_account(Account account);
+  // Opens a closed account again, with the limits, code and freezing that it had. Reopening an open
+  // account is no error. Errors: account_missing.
+  Result<void> reopen_account(Account account);
 
   // Executes a payment, all or nothing, once per id. A receipt means that the money moved (now, or
   // under an earlier call with this id: `replayed`); every refusal is an Error.
@@ -97,7 +101,7 @@ class CASBOOK_EXPORT Session {
   // Prefetches the memory that `payment` will need. Call it a few payments ahead.
   void prefetch(const Payment& payment) const;
 
-  // The next four take a payment id, guards and limits as pay() does, with its errors and its
+  // The next six take a payment id, guards and limits as pay() does, with its errors and its
   // answers to a retry. A book of format 7 answers format_older, as to references and freezing.
 
   // Executes a list of payments, up to 64 postings in all, as a whole or not at all, at one
@@ -117,10 +121,18 @@ class CASBOOK_EXPORT Session {
   // A payment that has left the ring is fetched as by Book::find_payment(), unless the timeout is
   // 0.
   Result<Receipt> refund(const Refund& refund, const Payment& payment, Until until = {});
-  // Makes all of a hold available again; no error where it was voided before, or has expired.
+  // Executes any request, with the errors that <casbook/payment_request.h> lists for it. What
+  // release 0.2 did not have fails with format_older in a book that it may still read.
+  // The replay of a balancing payment fetches its amount as refund() fetches a payment.
+  Result<Receipt> submit(const PaymentRequest& request, Until until = {});
+  // As pay_linked(), for requests of any kind. A request cannot relate to another one of its list.
+  Result<std::vector<Receipt>> submit_linked(std::span<const PaymentRequest> requests,
+                                             Until until = {});
+  // Makes the rest of a hold available again; no error where it was voided before, or has expired.
   // `user` is recorded as by Payment::user(). Errors: hold_missing; hold_ended: it was captured.
   Result<HoldInfo> void_hold(const PaymentId& hold, Until until = {}, std::string_view user = {});
-  // Ends all holds that are due, and returns how many. A payer who needs their money does it too.
+  // Ends all holds that are due, and returns how many. A daemon does it within a second, and so
+  // does a payer who needs their money.
   Result<uint64_t> expire_holds();
   // Frees the room of what was refunded of payments before that position. From then on their
   // refunds are payment_too_old. Errors: bad_argument: it lies after the end of the log.

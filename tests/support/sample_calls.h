@@ -41,12 +41,18 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
                                    .wait = milliseconds(5),
                                    .value = "job"};
   add(api::PayCall{{paid}, true});
-  add(api::CompoundCall{PaymentKind::payment, {linked}});
-  add(api::CompoundCall{PaymentKind::hold, {held}, {}, milliseconds(60'000)});
-  add(api::CompoundCall{PaymentKind::capture, {captured}, payment_id("hold")});
-  add(api::CompoundCall{PaymentKind::refund, {refunded}, {}, {}, Refund{payment_id(1), 5}});
-  const Refund with_original{payment_id(1), 5, original};
-  add(api::CompoundCall{PaymentKind::refund, {refunded}, {}, {}, with_original});
+  const auto add_request = [&](const PaymentRequest& request) {
+    add(api::call_of(book::Compound::of_one(request.payment, request.terms)));
+  };
+  add(api::call_of(book::Compound::of_list(linked)));
+  add_request(PaymentRequest::hold(held[0], milliseconds(60'000)));
+  add_request(PaymentRequest::change_hold(payment_id("hold"), Payment(payment_id("raise")),
+                                          {50, milliseconds(90'000)}));
+  add_request(PaymentRequest::capture_part(payment_id("hold"), transfer("part")));
+  add_request(PaymentRequest::capture(payment_id("hold"), captured[0]));
+  add_request(PaymentRequest::refund({payment_id(1), 5}, refunded[0]));
+  add_request(PaymentRequest::refund({payment_id(1), 5, original}, refunded[0]));
+  add_request(PaymentRequest::sweep_and_close(transfer("sweep")));
   add(api::VoidCall{payment_id("hold")});
   add(api::ExpireHoldsCall{});
   add(api::ForgetRefundsCall{{2}});
@@ -54,6 +60,7 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add(api::OpenAccountCall{account_id("new"), {"EUR", {-5, 500}, 6, {7, 8}}});
   add(api::ChangeAccountCall{of.spare, {AccountLimits{-1, 100}, 2, Frozen::debits}});
   add(api::CloseAccountCall{of.spare});
+  add(api::ReopenAccountCall{of.spare});
   add(api::ConfigureCall{{{"app.colour", "red"}, {"app.size"}}, Position{}, 1000});
   add(api::AcquireCall{{"one"}, false, acquisition, of.holder});
   add(api::AcquireCall{{"two", "three"}, true, acquisition, of.holder});

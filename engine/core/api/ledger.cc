@@ -6,10 +6,27 @@
 
 namespace casbook {
 
+namespace {
+
+// Returns the payment for which the book has refused a refund, or else the refusal to give.
+Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, Error refusal,
+                                   Until until) {
+  if (!api::needs_history(core, id, refusal)) return refusal;
+  auto found = api::find_payment(core, id, {}, until.timeout);
+  if (found && found->record_held) return found;
+  if (found || found.error().code == Code::payment_missing) return refusal;
+  // Where the search has failed, payment_missing would deny a payment that may well exist.
+  const Code cause = found.error().code;
+  if (cause != Code::not_served && cause != Code::past_missing) refusal.code = Code::overrun;
+  refusal.detail += refusal.detail.empty() ? "" : ". ";
+  refusal.detail += "The history could not be searched: " + found.error().message();
+  return refusal;
+}
+
+}  // namespace
+
 Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until until,
                                             std::span<Receipt> receipts) {
-  Receipt only;
-  if (receipts.empty()) receipts = {&only, 1};
   const auto work = [&](Place& at) -> Result<Receipt> {
     book::Guard guards[book::kLinkedPaymentsMax * kGuardsMax];
     size_t count = 0;
@@ -29,49 +46,93 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     return at_level(until, &Receipt::position, [&] { return commit(work); });
   };
   return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) {
-    api::CompoundCall call{request.kind, {request.payments}, request.related, request.ttl};
-    if (request.refund) call.refund = *request.refund;
-    auto paid = forward(std::move(call), options);
+    auto paid = forward(api::call_of(request), options);
     if (paid) std::copy_n(paid->begin(), std::min(paid->size(), receipts.size()), receipts.begin());
     return api::first_answer(std::move(paid));
   });
 }
 
-Result<std::vector<Receipt>> Session::pay_linked(std::span<const Payment> payments, Until until) {
-  std::vector<Receipt> receipts(std::min<size_t>(payments.size(), book::kLinkedPaymentsMax));
-  const auto paid = impl_->pay_compound({PaymentKind::payment, payments}, until, receipts);
-  if (!paid) return paid.error();
+std::shared_ptr<api::Core> Session::Impl::core_for_history(Until until) const {
+  if (until.timeout.count() <= 0 || is_forked()) return nullptr;
+  auto core = forwards() ? book->share() : place->core;
+  return log::is_journaled(core->store) ? core : nullptr;
+}
+
+Result<void> Session::Impl::submit(book::Compound request, Until until,
+                                   std::span<Receipt> receipts) {
+  std::vector<PaymentTerms> completed;
+  // Progress: each further round has the original of one more refund.
+  for (;;) {
+    const Result<Receipt> answer = pay_compound(request, until, receipts);
+    if (answer) break;
+    const size_t index = answer.error().payment.value_or(0);
+    const PaymentTerms& terms = request.terms_of(index);
+    const bool lacks_original = terms.kind == PaymentKind::refund && !terms.original;
+    const auto core = lacks_original ? core_for_history(until) : nullptr;
+    if (!core) return answer.error();
+    const auto original = fetch_original(*core, terms.related, answer.error(), until);
+    if (!original) return original.error();
+    if (completed.empty()) completed.assign(request.terms.begin(), request.terms.end());
+    completed[index].original = *original;
+    request.terms = completed;
+  }
+  for (size_t p = 0; p < request.terms.size(); ++p) {
+    Receipt& receipt = receipts[p];
+    if (request.terms[p].balanced == BalancedSide::none || receipt.moved) continue;
+    const auto core = core_for_history(until);
+    if (!core) break;
+    const PaymentId& id = request.payments[p].id();
+    if (const auto found = api::find_payment(*core, id, receipt.position, until.timeout))
+      receipt.moved = book::moved_by(*found);
+  }
+  return {};
+}
+
+Result<std::vector<Receipt>> Session::Impl::submit_list(const book::Compound& list, Until until) {
+  std::vector<Receipt> receipts(std::min<size_t>(list.payments.size(), book::kLinkedPaymentsMax));
+  if (auto paid = submit(list, until, receipts); !paid) return paid.error();
   return receipts;
 }
 
+Result<std::vector<Receipt>> Session::pay_linked(std::span<const Payment> payments, Until until) {
+  return impl_->submit_list(book::Compound::of_list(payments), until);
+}
+
+Result<std::vector<Receipt>> Session::submit_linked(std::span<const PaymentRequest> requests,
+                                                    Until until) {
+  std::vector<Payment> payments;
+  std::vector<PaymentTerms> terms;
+  payments.reserve(requests.size());
+  terms.reserve(requests.size());
+  for (const PaymentRequest& request : requests) {
+    payments.push_back(request.payment);
+    terms.push_back(request.terms);
+  }
+  return impl_->submit_list(book::Compound::of_list(payments, terms), until);
+}
+
+Result<Receipt> Session::submit(const PaymentRequest& request, Until until) {
+  if (book::is_plain(request.terms)) return pay(request.payment, until.level, until.timeout);
+  return impl_->submit_one(request.payment, request.terms, until);
+}
+
+Result<Receipt> Session::Impl::submit_one(const Payment& payment, const PaymentTerms& terms,
+                                          Until until) {
+  Receipt receipt;
+  const auto paid = submit(book::Compound::of_one(payment, terms), until, {&receipt, 1});
+  return paid ? Result<Receipt>(receipt) : paid.error();
+}
+
 Result<Receipt> Session::hold(const Payment& payment, std::chrono::milliseconds ttl, Until until) {
-  return impl_->pay_compound({.kind = PaymentKind::hold, .payments = {&payment, 1}, .ttl = ttl},
-                             until);
+  return impl_->submit_one(payment, {.kind = PaymentKind::hold, .ttl = ttl}, until);
 }
 
 Result<Receipt> Session::capture(const PaymentId& hold, const Payment& payment, Until until) {
-  return impl_->pay_compound({PaymentKind::capture, {&payment, 1}, hold}, until);
+  return impl_->submit_one(payment, {PaymentKind::capture, hold}, until);
 }
 
 Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Until until) {
-  const auto attempt = [&](const Refund& asked) {
-    return impl_->pay_compound({PaymentKind::refund, {&payment, 1}, asked.of, {}, &asked}, until);
-  };
-  auto answer = attempt(refund);
-  if (answer || refund.original || until.timeout.count() <= 0) return answer;
-  const auto core = impl_->forwards() ? impl_->book->share() : impl_->place->core;
-  if (!api::needs_history(*core, refund.of, answer.error()) || !log::is_journaled(core->store))
-    return answer;
-  const auto found = api::find_payment(*core, refund.of, {}, until.timeout);
-  if (found && found->record_held) return attempt({refund.of, refund.amount, *found});
-  if (found || found.error().code == Code::payment_missing) return answer;
-  // Where the search has failed, payment_missing would deny a payment that may well exist.
-  const Code cause = found.error().code;
-  Error refusal = answer.error();
-  if (cause != Code::not_served && cause != Code::past_missing) refusal.code = Code::overrun;
-  refusal.detail += refusal.detail.empty() ? "" : ". ";
-  refusal.detail += "The history could not be searched: " + found.error().message();
-  return refusal;
+  return submit(PaymentRequest::refund(refund, payment), until);
 }
 
 Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until, std::string_view user) {

@@ -38,6 +38,7 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::linked_payments, commit::Kind::linked_payments) &&
               is_same(RecordKind::linked_refusal, commit::Kind::linked_refusal) &&
               is_same(RecordKind::forget_refunds, commit::Kind::forget_refunds) &&
+              is_same(RecordKind::hold_change, commit::Kind::hold_change) &&
               is_same(RecordKind::configure, commit::Kind::configure) &&
               is_same(RecordKind::place_slots, commit::Kind::place_slots) &&
               is_same(RecordKind::begin_incarnation, commit::Kind::begin_incarnation) &&
@@ -150,6 +151,8 @@ const char* record_kind_name(RecordKind kind) {
       return "linked_refusal";
     case RecordKind::forget_refunds:
       return "forget_refunds";
+    case RecordKind::hold_change:
+      return "hold_change";
     case RecordKind::place_slots:
       return "place_slots";
     case RecordKind::begin_incarnation:

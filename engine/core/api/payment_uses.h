@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/payment_kinds.h"
 
 namespace casbook::api {
 
@@ -19,8 +20,7 @@ inline std::optional<PaymentInfo> find_use(const LogRecord& record, const Paymen
   const auto payments =
       record.linked.empty() ? std::span(&record.payment, 1) : std::span(record.linked);
   for (const PaymentInfo& payment : payments)
-    if (payment.record_held && payment.id == id && payment.kind <= PaymentKind::hold)
-      return payment;
+    if (payment.record_held && payment.id == id && book::has_own_id(payment)) return payment;
   return std::nullopt;
 }
 
@@ -39,7 +39,7 @@ inline Result<PaymentInfo> expect_use(const Result<LogRecord>& record, const Pay
 // that another group refuses begins as one.
 inline bool has_paid(const LogRecord& record, const PaymentId& id) {
   const auto use = find_use(record, id);
-  return use && use->executed && use->kind < PaymentKind::hold;
+  return use && use->executed && book::is_transfer(use->kind);
 }
 
 // Returns whether this use may be the refused duplicate of an earlier payment. An id that carries

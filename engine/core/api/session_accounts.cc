@@ -61,4 +61,13 @@ Result<void> Session::close_account(Account account) {
       [&] { return api::CloseAccountCall{account}; });
 }
 
+Result<void> Session::reopen_account(Account account) {
+  const auto work = [&](Impl::Place& at) {
+    return at.core->accounts.reopen(at.writer, account, base::wall_clock_ms());
+  };
+  return impl_->here_or_forwarded(
+      api::kForwardTimeout, [&] { return impl_->commit(work); },
+      [&] { return api::ReopenAccountCall{account}; });
+}
+
 }  // namespace casbook

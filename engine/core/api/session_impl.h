@@ -101,9 +101,16 @@ struct Session::Impl {
   // Runs `work`, and waits for the position that its answer or its refusal shows.
   template <class Answer, class Work>
   Result<Answer> at_level(Until until, Position Answer::*shown, Work work);
-  // Returns the first receipt; of a list `receipts` gets them all.
+  // Returns the first receipt, and `receipts` gets them all.
   Result<Receipt> pay_compound(const book::Compound& request, Until until,
-                               std::span<Receipt> receipts = {});
+                               std::span<Receipt> receipts);
+  // The same, but asks the daemon for what the record ring has lost: the originals of refunds, and
+  // the amounts of balancing payments that are replayed.
+  Result<void> submit(book::Compound request, Until until, std::span<Receipt> receipts);
+  Result<Receipt> submit_one(const Payment& payment, const PaymentTerms& terms, Until until);
+  Result<std::vector<Receipt>> submit_list(const book::Compound& list, Until until);
+  // Returns null if the book has no history, or the caller has no time to wait for it.
+  std::shared_ptr<api::Core> core_for_history(Until until) const;
 
   Result<Grant> renew_here(const Lease& lease, std::chrono::milliseconds ttl);
   // Errors: forked, level_unavailable; those of arrive().

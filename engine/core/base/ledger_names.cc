@@ -6,8 +6,8 @@
 namespace casbook {
 
 const char* payment_kind_name(PaymentKind kind) {
-  constexpr const char* kNames[] = {"payment", "capture",   "refund",
-                                    "hold",    "hold_void", "hold_expiry"};
+  constexpr const char* kNames[] = {"payment",   "capture",     "refund",     "hold",
+                                    "hold_void", "hold_expiry", "hold_change"};
   const auto index = static_cast<size_t>(kind);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

@@ -7,29 +7,11 @@
 #include <casbook/payment.h>
 
 #include "book/layout.h"
+#include "book/payment_kinds.h"
+#include "book/posting_sums.h"
 #include "book/user_names.h"
 
 namespace casbook::book {
-
-__extension__ using WideAmount = __int128;
-
-inline std::span<const Posting> postings_of(const Payment& payment) {
-  return {payment.postings().data(), std::min(payment.posting_count(), kPostingsMax)};
-}
-inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
-  return {payment.postings.data(), std::min(payment.posting_count, kPostingsMax)};
-}
-
-inline WideAmount signed_amount(const Posting& posting) {
-  return posting.side == Side::credit ? WideAmount{posting.amount} : -WideAmount{posting.amount};
-}
-// Returns the credits of an account less its debits.
-inline WideAmount net_of(std::span<const Posting> postings, uint32_t account) {
-  WideAmount net = 0;
-  for (const Posting& posting : postings)
-    if (posting.account.index == account) net += signed_amount(posting);
-  return net;
-}
 
 // Judges each posting and not their net: no money passes through a frozen account.
 inline bool is_frozen_for(const Payment& payment, uint32_t account, uint64_t traits) {

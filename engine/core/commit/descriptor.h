@@ -86,6 +86,7 @@ enum class Kind : uint8_t {
   linked_payments = 24,
   linked_refusal = 25,
   forget_refunds = 26,
+  hold_change = 27,
   configure = 32,
   place_slots = 33,  // a change of the table of slots, or what a move brings beside money
   begin_incarnation = 34,

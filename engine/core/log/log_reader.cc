@@ -144,6 +144,29 @@ bool fetch_payment_words(const commit::Store& store, uint64_t lsn, commit::Payme
          commit::take_checksum(payment.words) && commit::has_places(store.paid_cells(), payment);
 }
 
+std::optional<Kind> peek_kind(const commit::Store& store, uint64_t lsn) {
+  commit::LogSlot& slot = store.slot(lsn);
+  // [claim] LSN, content, LSN.
+  const bool is_claimed = slot.lo.load_acquire() == lsn;
+  const uint64_t content = slot.hi.load_relaxed();
+  base::acquire_fence();  // [claim]
+  if (!is_claimed || slot.lo.load_relaxed() != lsn) return std::nullopt;
+  if (commit::is_reference(content) && commit::is_payment(content)) return Kind::payment;
+  commit::IndexSlot& index = store.index(lsn);
+  // [record] Acquire, place between two looks at the LSN.
+  const bool is_indexed = index.lo.load_acquire() == lsn;
+  const uint64_t where = index.hi.load_relaxed();
+  base::acquire_fence();  // [record]
+  if (!is_indexed || index.lo.load_relaxed() != lsn) return std::nullopt;
+  uint64_t words_max = 0;
+  const base::AtomicU64* const words = find_record_words(store, where, words_max);
+  if (!words) return std::nullopt;
+  const auto kind = static_cast<Kind>(words[1].load_relaxed() >> 32 & 0xff);
+  // [floor] Fence: the bytes before the floor.
+  base::acquire_fence();
+  return is_above_floor(store, lsn) ? std::optional(kind) : std::nullopt;
+}
+
 void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
   constexpr uint64_t kAhead = 6;
   // Relaxed: a stale reference fetches lines in vain.

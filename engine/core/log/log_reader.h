@@ -2,6 +2,8 @@
 // mapping can be a reader; a stopped reader delays nobody and may be told `overrun`.
 #pragma once
 
+#include <optional>
+
 #include "commit/store.h"
 #include "log/record.h"
 
@@ -17,6 +19,10 @@ Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& rec
 // Asks for the cache lines of a payment record some way behind `lsn`, for a reader that goes on in
 // order.
 void prefetch_next_records(const commit::Store& store, uint64_t lsn);
+
+// Returns the kind of a record if that is cheap to tell, for a reader that skips most kinds. Where it
+// returns nothing, fetch() has to decide.
+std::optional<Kind> peek_kind(const commit::Store& store, uint64_t lsn);
 
 // One past the last commit: every LSN below was claimed before this returned.
 uint64_t log_end(const commit::Store& store);

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/ordinal.h"
+#include "book/posting_sums.h"
 #include "cli/lease_name.h"
 #include "cli/order.h"
 
@@ -86,30 +87,9 @@ Result<Receipt> Sender::void_hold(const PaymentId& id) {
 }
 
 Result<Receipt> Sender::dispatch(const Request& request) {
-  switch (request.kind) {
-    case PaymentKind::payment:
-      return session_.pay(request.payment, until_.level, until_.timeout);
-    case PaymentKind::capture:
-      return session_.capture(request.related, request.payment, until_);
-    case PaymentKind::refund:
-      return refund(request);
-    case PaymentKind::hold:
-      return session_.hold(request.payment, request.ttl, until_);
-    case PaymentKind::hold_void:
-    case PaymentKind::hold_expiry:
-      break;
-  }
-  return void_hold(request.payment.id());
-}
-
-Payment with_postings(const Payment& sent, std::span<const Posting> postings) {
-  CASBOOK_ASSERT(sent.posting_count() <= postings.size());
-  Payment payment(sent.id());
-  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
-  payment.reference(sent.reference());
-  for (uint32_t i = 0; i < sent.posting_count(); ++i) payment.add(postings[i]);
-  for (uint32_t i = 0; i < sent.guard_count(); ++i) payment.guard(sent.guards()[i]);
-  return payment;
+  if (!request.has_own_id()) return void_hold(request.payment.id());
+  if (request.kind == PaymentKind::refund) return refund(request);
+  return session_.submit({request.payment, request.terms()}, until_);
 }
 
 Request with_guard(const Book& book, Request request) {
@@ -126,7 +106,7 @@ Request with_remote_accounts(const Book& book, Request request) {
   auto postings = sent.postings();
   for (const AbsentAccount& account : request.absent)
     postings[account.posting].account = remote_account(account.id);
-  request.payment = with_postings(sent, postings);
+  request.payment = book::with_postings(sent, std::span(postings).first(sent.posting_count()));
   return request;
 }
 

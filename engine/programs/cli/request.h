@@ -5,6 +5,7 @@
 
 #include "api/ring_history.h"
 #include "base/error.h"
+#include "book/payment_kinds.h"
 #include "lookup/payment_finder.h"
 
 namespace casbook::cli {
@@ -19,22 +20,28 @@ struct AbsentAccount {
 struct Request {
   Payment payment;
   PaymentKind kind = PaymentKind::payment;
-  PaymentId related{};              // the hold of a capture, the payment of a refund
-  std::chrono::milliseconds ttl{};  // of a hold
-  std::optional<Amount> amount{};   // of a refund without postings
+  PaymentId related{};  // this one and the next two are as in PaymentTerms
+  std::chrono::milliseconds ttl{};
+  std::optional<Amount> amount{};
   std::vector<AbsentAccount> absent{};
   Position related_at{};  // chooses among several payments with the ID `related`
   std::string lease{};    // that guards the payment with `token`, if it is not empty
   Position token{};
   std::string amount_ledger{};  // of `amount`, if the user has named it
+  // These three are as in PaymentTerms.
+  bool keeps_hold = false;
+  BalancedSide balanced = BalancedSide::none;
+  bool closes_account = false;
 
+  PaymentTerms terms() const {
+    return {kind, related, ttl, amount, {}, keeps_hold, balanced, closes_account};
+  }
+  bool has_own_id() const { return book::has_own_id(kind, related); }
   // Adds a posting. `found` is the result of looking up `id`.
   void post(const AccountId& id, const Result<Account>& found, const LedgerInfo& ledger, Side side,
             Amount units);
 };
 
-// Returns the payment with its postings replaced by `postings`.
-Payment with_postings(const Payment& sent, std::span<const Posting> postings);
 // Adds the lease that the request names to the guards of its payment.
 Request with_guard(const Book& book, Request request);
 

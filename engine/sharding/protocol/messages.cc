@@ -50,7 +50,8 @@ CASBOOK_FIELDS(Decision, of.code, of.group)
 CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
 CASBOOK_GROWN_FIELDS(MovedHold, 10, of.id, of.account, of.state, of.amount, of.captured,
-                     of.remaining_ms, of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag)
+                     of.remaining_ms, of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag,
+                     of.captured_in_parts)
 CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
 CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)

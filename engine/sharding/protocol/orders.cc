@@ -37,6 +37,10 @@ Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order) {
     return base::bad_argument(
         "the accounts are in different groups, and only a payment with one debit and one credit "
         "can cross groups. Give accounts that must share a group the same {tag}");
+  if (order.relation.flags != 0)
+    return base::bad_argument(
+        "the accounts are in different groups, and a balancing payment cannot cross groups. Give "
+        "accounts that must share a group the same {tag}");
   if (auto sound = book::check_postings(payment); !sound) return sound.error();
   const auto debit = static_cast<uint32_t>(payment.postings()[0].side);
   const api::Core& core = session.core();
@@ -59,8 +63,9 @@ Result<uint32_t> begin_crossing(PinnedSession& session, const Order& order) {
   const AccountId& payee_id = order.accounts[debit ^ 1];
   const book::Payee payee{payee_id, session.slots().state(slot_of(payee_id)).group,
                           order.content()};
-  const book::Compound request{
-      .kind = PaymentKind::hold, .payments = {&hold, 1}, .ttl = kHoldForever, .payee = &payee};
+  const PaymentTerms terms{.kind = PaymentKind::hold, .ttl = kHoldForever};
+  book::Compound request = book::Compound::of_one(hold, terms);
+  request.payee = &payee;
   if (auto sound = book::check_compound(request); !sound) return sound.error();
   Receipt receipt;
   const auto held = session.payer().pay(request, {guards, hold.guard_count()}, {&receipt, 1});

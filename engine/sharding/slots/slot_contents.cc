@@ -110,17 +110,19 @@ void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
 MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
   const HoldInfo hold =
       HoldTable(store_, tables_, &writer_.executor()).describe(cell, age_.now_ms());
+  const Amount parts = cell.is_open() ? hold.captured : 0;
   return {.id = hold.id.value,
           .account = accounts_.id_at(cell.account()),
           .state = hold.state,
-          .amount = hold.amount,
-          .captured = hold.captured,
+          .amount = hold.amount - parts,
+          .captured = hold.captured - parts,
           .remaining_ms = hold.remaining.value_or(kHoldForever).count(),
           .placed_ms = hold.placed_ms,
           .ended_ms = hold.ended_ms,
           .code = hold.code,
           .content = cell.image.value[kHoldContent],
-          .user_tag = cell.user_tag()};
+          .user_tag = cell.user_tag(),
+          .captured_in_parts = parts};
 }
 
 bool SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const {

@@ -35,6 +35,8 @@ struct MovedHold {
   uint32_t code = 0;
   uint64_t content = 0;
   uint32_t user_tag = 0;
+  // Of an open hold. It is in neither `amount` nor `captured`, so that release 0.2 holds the rest.
+  Amount captured_in_parts = 0;
 };
 
 struct MovedId {

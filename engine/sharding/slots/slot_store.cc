@@ -5,10 +5,31 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/transit.h"
 
 namespace casbook::book {
+
+namespace {
+
+PaymentId slot_move_id() { return *PaymentId::parse("casbook:slot-move"); }
+
+std::chrono::milliseconds ttl_of(const MovedHold& moved) {
+  return std::chrono::milliseconds(std::max<int64_t>(moved.remaining_ms, -1));
+}
+
+// A record has no TTL of less than 1 ms.
+std::chrono::milliseconds noted_ttl_of(const MovedHold& moved) {
+  return std::max(ttl_of(moved), std::chrono::milliseconds(1));
+}
+
+HoldEffect effect_of(Account account, const MovedHold& moved, Amount held_before) {
+  return {account, moved.amount - held_before, moved.amount + moved.captured_in_parts,
+          moved.captured_in_parts};
+}
+
+}  // namespace
 
 Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Planned>()>& plan) {
   // A slot may bring more ids than the tables have room for, so the daemon gets time to spill.
@@ -113,17 +134,22 @@ Result<SlotStore::Planned> SlotStore::plan_money(Account account, WideAmount tot
   set_.set(unit, kAvailable, hot.version, static_cast<uint64_t>(before + gain),
            hot.value[kAvailable]);
   add_to_transit(set_, tables_, *transit, -gain);
-  Payment payment(*PaymentId::parse("casbook:slot-move"));
+  Payment payment(slot_move_id());
   payment.debit(gain > 0 ? *transit : account, std::abs(gain));
   payment.credit(gain > 0 ? account : *transit, std::abs(gain));
-  describe_payment(set_, payment);
+  describe_payment(set_, commit::Kind::payment, payment);
   return Planned::more;
 }
 
 Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
   const auto account = accounts_.find({moved.account});
   if (!account) return account.error();
-  if (moved.amount <= 0) return base::bad_argument("amount: expected 1 to 2^63-1");
+  if (moved.amount <= 0 || moved.captured_in_parts < 0 ||
+      moved.captured_in_parts > INT64_MAX - moved.amount)
+    return base::bad_argument("amount: expected 1 to 2^63-1");
+  if (moved.captured_in_parts != 0)
+    if (auto admitted = admit_long_ids(writer_, tables_, "partial captures"); !admitted)
+      return admitted.error();
   const HoldKey key = HoldKey::of_hold({moved.id});
   const bool is_open = moved.state == HoldState::open;
   HoldCell home;
@@ -135,7 +161,7 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
                             "both groups have an open hold " + base::quoted(moved.id.text()));
     const bool is_same = cell->image.value[kHoldContent] == moved.content &&
                          cell->image.value[kHoldPlacedMs] == static_cast<uint64_t>(moved.placed_ms);
-    return is_open && is_same ? Planned::nothing : plan_return(*cell);
+    return is_open && is_same ? plan_changed_hold(*account, *cell, moved) : plan_return(*cell);
   }
   if (cell->index == 0) cell = holds_.take_cell(set_, key, home);
   if (!cell) return cell.error();
@@ -151,28 +177,60 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
   return is_open ? plan_open_hold(*account, *cell, moved) : Planned::last;
 }
 
-Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const HoldCell& cell,
-                                                     const MovedHold& moved) {
+Result<void> SlotStore::plan_held(Account account, Amount change) {
   const Unit unit = tables_.account(account.index);
   const auto hot = commit::read_cell<2>(store_, writer_.executor(), unit);
   Amount available = 0, held = 0;
-  if (__builtin_sub_overflow(static_cast<Amount>(hot.value[kAvailable]), moved.amount,
-                             &available) ||
-      __builtin_add_overflow(static_cast<Amount>(hot.value[kHeld]), moved.amount, &held))
+  if (__builtin_sub_overflow(static_cast<Amount>(hot.value[kAvailable]), change, &available) ||
+      __builtin_add_overflow(static_cast<Amount>(hot.value[kHeld]), change, &held))
     return Code::amount_overflow;
   set_.set(unit, kAvailable, hot.version, static_cast<uint64_t>(available), hot.value[kAvailable]);
   set_.set(unit, kHeld, hot.version, static_cast<uint64_t>(held), hot.value[kHeld]);
+  return {};
+}
+
+Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const HoldCell& cell,
+                                                     const MovedHold& moved) {
+  if (auto planned = plan_held(account, moved.amount); !planned) return planned.error();
   Payment payment({moved.id});
   payment.debit(account, moved.amount).code(moved.code);
-  const std::chrono::milliseconds ttl(std::max<int64_t>(moved.remaining_ms, -1));
-  holds_.add_open(set_, cell, {payment, ttl, moved.content, moved.placed_ms, 0, moved.user_tag});
-  describe_payment(set_, payment, PaymentKind::hold);
-  set_.note(static_cast<uint64_t>(std::max<int64_t>(ttl.count(), 1)));
+  holds_.add_open(set_, cell,
+                  {payment, ttl_of(moved), moved.content, moved.placed_ms, 0, moved.user_tag,
+                   moved.captured_in_parts});
+  const PaymentTerms terms{.kind = PaymentKind::hold, .ttl = noted_ttl_of(moved)};
+  describe_payment(set_, commit::Kind::hold, payment, {terms, effect_of(account, moved, 0)});
+  return Planned::last;
+}
+
+// The hold was copied before, and its group may have changed it or captured a part since.
+Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const HoldCell& cell,
+                                                        const MovedHold& moved) {
+  // Each copy of an unchanged hold ends later by the time that it was under way.
+  constexpr int64_t kDueToleranceMs = 1000;
+  const HoldEffect effect = effect_of(account, moved, cell.held());
+  const auto due_ms = static_cast<int64_t>(holds_.due_after(ttl_of(moved)));
+  const bool keeps_due =
+      (moved.remaining_ms <= 0 && holds_.is_due(cell)) ||
+      std::abs(due_ms - static_cast<int64_t>(cell.image.value[kHoldDue])) <= kDueToleranceMs;
+  const bool keeps_amounts = effect.amount == cell.amount() && effect.captured == cell.captured();
+  if (keeps_amounts && keeps_due) return Planned::nothing;
+  HoldCell after = cell;
+  after.image.value[kHoldAmount] = static_cast<uint64_t>(effect.amount);
+  after.image.value[kHoldCaptured] = static_cast<uint64_t>(effect.captured);
+  holds_.add_update(set_, cell, after, ttl_of(moved));
+  if (keeps_amounts) return Planned::last;
+  if (auto admitted = admit_long_ids(writer_, tables_, "changes of holds"); !admitted)
+    return admitted.error();
+  if (auto planned = plan_held(account, effect.held_change); !planned) return planned.error();
+  Payment payment(slot_move_id());
+  payment.add(posting_of(effect));
+  const PaymentTerms terms{PaymentKind::hold_change, {moved.id}, noted_ttl_of(moved)};
+  describe_payment(set_, commit::Kind::hold_change, payment, {terms, effect, effect.amount});
   return Planned::last;
 }
 
 Result<SlotStore::Planned> SlotStore::plan_return(const HoldCell& hold) {
-  if (!can_take(store_, tables_, {hold.account(), 0}, hold.amount())) return Code::amount_overflow;
+  if (!can_take(store_, tables_, {hold.account(), 0}, hold.held())) return Code::amount_overflow;
   holds_.add_return(set_, hold, HoldState::voided);
   holds_.put(set_, hold, kHoldInfo,
              kSpentState);  // "voided" would be untrue, should the slot come back

@@ -40,6 +40,9 @@ class SlotStore {
   Result<Planned> plan_money(Account account, WideAmount total);
   Result<Planned> plan_hold(const MovedHold& moved);
   Result<Planned> plan_open_hold(Account account, const HoldCell& cell, const MovedHold& moved);
+  Result<Planned> plan_changed_hold(Account account, const HoldCell& cell, const MovedHold& moved);
+  // Moves money between what the account has available and what it has held.
+  Result<void> plan_held(Account account, Amount change);
   Result<Planned> plan_return(const HoldCell& hold);
   Result<Planned> plan_id(const MovedId& moved);
 

@@ -39,6 +39,7 @@ class RecordEntries {
   Result<void> take(const log::Record& record) {
     if (record.kind == log::Kind::move_horizon || record.kind == log::Kind::forget_refunds)
       return {};
+    bool has_spent_cell = false;
     for (std::span rest(record.changes, record.change_count); !rest.empty();) {
       const commit::Unit unit = rest.front().unit();
       size_t count = 1;
@@ -50,7 +51,11 @@ class RecordEntries {
       if (unit < tables_.hold(0) || unit >= tables_.hold(tables_.hold_cells())) continue;
       const HoldCell cell{HoldCell::kOnDisk, read_written(changes, record.position.value)};
       if (auto taken = take_cell(record, cell); !taken) return taken;
+      has_spent_cell |= cell.state() == book::kSpentState;
     }
+    for (const PaymentInfo& payment : book::read_payments(tables_, record))
+      if (payment.executed && book::concerns_hold(payment) && payment.kind != PaymentKind::hold)
+        take_hold_step(payment, has_spent_cell);
     return {};
   }
 
@@ -75,10 +80,10 @@ class RecordEntries {
     const auto is_written = [&](uint32_t word) { return cell.image.word_version[word] != 0; };
     if (cell.state() == book::kRefundsState) {
       refunded_positions_[cell.image.value[book::kHoldKey + 1]] = cell.image.value[book::kHoldKey];
-    } else if (cell.is_open() && is_written(book::kHoldAmount)) {
+    } else if (cell.is_open() && is_written(book::kHoldContent)) {
       open_holds_[book::hash_spilled_cell(HoldKey::of(cell), hash_seed_)] = cell.image;
-    } else if (cell.is_spillable() && !is_written(book::kHoldAmount)) {
-      if (!complete_hold(record, cell)) return {};
+    } else if (cell.is_spillable() && !is_written(book::kHoldContent)) {
+      return {};  // take_hold_step() has the rest of the cell
     } else if (!is_written(book::kHoldInfo)) {
       if (auto completed = complete_sums(record, cell); !completed) return completed;
     }
@@ -86,27 +91,29 @@ class RecordEntries {
     return {};
   }
 
-  // Returns false if the hold was placed before the gap.
-  bool complete_hold(const log::Record& record, HoldCell& cell) {
-    const auto payments = book::read_payments(tables_, record);
-    if (payments.empty()) return false;
-    const PaymentInfo& end = payments.front();
-    const HoldKey key = HoldKey::of_hold(end.kind == PaymentKind::capture ? end.related : end.id);
-    const auto placed = open_holds_.extract(book::hash_spilled_cell(key, hash_seed_));
-    if (!placed) return false;
-    for (uint32_t word = 0; word < book::kReach; ++word) {
-      if (cell.image.word_version[word] != 0) continue;
-      cell.image.value[word] = placed.mapped().value[word];
-      cell.image.word_version[word] = placed.mapped().word_version[word];
-    }
-    return true;
+  // Does nothing if the hold was placed before the gap. A hold whose cell is spent leaves no entry.
+  void take_hold_step(const PaymentInfo& step, bool is_spent) {
+    const HoldKey key = HoldKey::of_hold(book::hold_id_of(step));
+    const auto open = open_holds_.find(book::hash_spilled_cell(key, hash_seed_));
+    if (open == open_holds_.end()) return;
+    commit::CellImage& image = open->second;
+    image.value[book::kHoldAmount] = static_cast<uint64_t>(step.hold.amount);
+    image.value[book::kHoldCaptured] = static_cast<uint64_t>(step.hold.captured);
+    const HoldState state = book::hold_state_after(step);
+    if (state == HoldState::open) return;
+    image.value[book::kHoldInfo] = book::with_state(image.value[book::kHoldInfo], state);
+    image.word_version[book::kHoldInfo] = step.position.value;
+    image.value[book::kHoldEndedMs] = static_cast<uint64_t>(step.time_ms);
+    if (!is_spent) add(book::encode_spilled_cell({HoldCell::kOnDisk, image}, hash_seed_));
+    open_holds_.erase(open);
   }
 
   // Release 0.2 wrote the key of refunded sums only with a payment's first refund.
   Result<void> complete_sums(const log::Record& record, HoldCell& cell) {
     if (cell.last_change() == 0) return {};
     const auto payments = book::read_payments(tables_, record);
-    if (payments.empty() || payments.front().kind != PaymentKind::refund) return {};
+    if (payments.empty() || payments.front().kind != PaymentKind::refund || payments.front().linked)
+      return {};
     const uint64_t id_hash = HoldKey::of_refunds({.id = payments.front().related}).words[1];
     const auto position = refunded_positions_.find(id_hash);
     if (position == refunded_positions_.end())

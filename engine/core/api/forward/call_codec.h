@@ -6,6 +6,7 @@
 #pragma once
 
 #include <concepts>
+#include <cstring>
 
 #include <casbook/book.h>
 #include <casbook/session.h>
@@ -36,7 +37,10 @@ void fields(auto& io, MaybeConst<Posting> auto& of) { io(of.account, of.side, of
 void fields(auto& io, MaybeConst<Lease> auto& of) { io(of.place, of.token); }
 void fields(auto& io, MaybeConst<arena::HolderName> auto& of) { io(of.word, of.incarnation); }
 void fields(auto& io, MaybeConst<SettingChange> auto& of) { io(of.key, of.value); }
-void fields(auto& io, MaybeConst<Refund> auto& of) { io(of.of, of.amount, of.original); }
+void fields(auto& io, MaybeConst<PaymentTerms> auto& of) {
+  io(of.kind, of.related, of.ttl, of.amount, of.original);
+  io(of.keeps_hold, of.balanced, of.closes_account);
+}
 void fields(auto& io, MaybeConst<RevokeOptions> auto& of) { io(of.grace, of.token); }
 void fields(auto& io, MaybeConst<Revoked> auto& of) { io(of.asked, of.taken, of.position); }
 void fields(auto& io, MaybeConst<LeaseStatus> auto& of) { io(of.state, of.lease, of.remaining); }
@@ -47,11 +51,13 @@ void fields(auto& io, MaybeConst<Error> auto& of) {
 void fields(auto& io, MaybeConst<Receipt> auto& of) {
   io(of.position, of.time_ms, of.replayed, of.balances_known);
   io.first_of(of.available, of.balance_count);
+  io(of.moved);
 }
 void fields(auto& io, MaybeConst<PaymentInfo> auto& of) {
   io(of.id, of.executed, of.refusal, of.position, of.time_ms, of.record_held);
   io.first_of(of.postings, of.posting_count);
   io(of.available, of.code, of.user_data, of.kind, of.related, of.ttl, of.linked, of.incarnation);
+  io(of.reference_bytes, of.keeps_hold, of.balanced, of.closes_account, of.asked);
 }
 void fields(auto& io, MaybeConst<HoldInfo> auto& of) {
   io(of.id, of.account, of.state, of.amount, of.captured, of.code, of.placed_ms, of.ended_ms);
@@ -128,6 +134,10 @@ class CallWriter {
   template <class T>
   void put(const std::vector<T>& items) {
     put_all(std::span<const T>(items));
+  }
+  template <size_t kSize>
+  void put(const std::array<char, kSize>& text) {
+    put_text({text.data(), strnlen(text.data(), kSize - 1)});
   }
   void put(const std::string& text) { put_text(text); }
   void put(const PaymentList& payments) { put_all(payments.items); }
@@ -217,6 +227,11 @@ class CallReader {
   void get(std::vector<Result<T>>& items) {
     items.assign(get_number(kItemsMax), T{});
     for (Result<T>& item : items) get(item);
+  }
+  template <size_t kSize>
+  void get(std::array<char, kSize>& text) {
+    text = {};
+    get_text().copy(text.data(), kSize - 1);
   }
   void get(std::string& text) { text = get_text(); }
   void get(PaymentList& payments);

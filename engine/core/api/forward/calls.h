@@ -6,6 +6,7 @@
 
 #include "api/forward/call_codec.h"
 #include "base/error.h"
+#include "book/pay/compound.h"
 
 namespace casbook::api {
 
@@ -23,16 +24,19 @@ struct PayCall {
   CASBOOK_CALL_FIELDS(of.payments, of.keeps_order)
 };
 
-// A linked list, a hold, a capture or a refund, as in book::Compound.
+// A linked list, or one request that is no plain payment, as in book::Compound.
 struct CompoundCall {
   using Answer = std::vector<Receipt>;
-  PaymentKind kind = PaymentKind::payment;
   PaymentList payments;
-  PaymentId related{};
-  std::chrono::milliseconds ttl{};
-  std::optional<Refund> refund{};
-  CASBOOK_CALL_FIELDS(of.kind, of.payments, of.related, of.ttl, of.refund)
+  std::vector<PaymentTerms> terms;
+  bool is_list = false;
+  CASBOOK_CALL_FIELDS(of.payments, of.terms, of.is_list)
 };
+
+// The call refers to the request's payments.
+inline CompoundCall call_of(const book::Compound& request) {
+  return {{request.payments}, {request.terms.begin(), request.terms.end()}, request.is_list};
+}
 
 struct VoidCall {
   using Answer = HoldInfo;
@@ -74,6 +78,12 @@ struct ChangeAccountCall {
 };
 
 struct CloseAccountCall {
+  using Answer = void;
+  Account account;
+  CASBOOK_CALL_FIELDS(of.account)
+};
+
+struct ReopenAccountCall {
   using Answer = void;
   Account account;
   CASBOOK_CALL_FIELDS(of.account)
@@ -185,7 +195,7 @@ using AnyCall =
     std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
                  OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
                  ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall, DowngradeCall,
-                 PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall>;
+                 PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall, ReopenAccountCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

@@ -74,21 +74,18 @@ class CallExecution {
 
   Result<CompoundCall::Answer> operator()(const CompoundCall& call) {
     const auto payments = call.payments.items;
-    if (call.kind == PaymentKind::payment) return session_.pay_linked(payments);
-    Result<Receipt> receipt = base::error_of(Code::damaged, "a forwarded payment is malformed");
-    if (payments.size() != 1) return receipt.error();
-    if (call.kind == PaymentKind::hold) receipt = session_.hold(payments[0], call.ttl);
-    if (call.kind == PaymentKind::capture) receipt = session_.capture(call.related, payments[0]);
+    if ((!call.is_list && payments.size() != 1) ||
+        (!call.terms.empty() && call.terms.size() != payments.size()))
+      return base::error_of(Code::damaged, "a forwarded payment is malformed");
     // The caller searches the history on its own host.
-    if (call.kind == PaymentKind::refund && call.refund)
-      receipt = session_.refund(*call.refund, payments[0], {.timeout = {}});
-    return receipt ? Result(CompoundCall::Answer{*receipt}) : receipt.error();
+    return impl_.submit_list({payments, call.terms, call.is_list}, {.timeout = {}});
   }
 
   auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
   auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
   auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
   auto operator()(const CloseAccountCall& call) { return session_.close_account(call.account); }
+  auto operator()(const ReopenAccountCall& call) { return session_.reopen_account(call.account); }
   auto operator()(const PermitsCall& call) { return session_.set_permits(call.name, call.permits); }
   auto operator()(const OpenLedgerCall& call) {
     return session_.open_ledger(call.name, call.scale);

@@ -402,6 +402,15 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
 }
 
 Result<void> Accounts::close(log::LogWriter& writer, Account account, int64_t now_ms) const {
+  return set_closed(writer, account, true, now_ms);
+}
+
+Result<void> Accounts::reopen(log::LogWriter& writer, Account account, int64_t now_ms) const {
+  return set_closed(writer, account, false, now_ms);
+}
+
+Result<void> Accounts::set_closed(log::LogWriter& writer, Account account, bool is_closed,
+                                  int64_t now_ms) const {
   if (account.index >= tables_.account_count()) return Code::account_missing;
   // Progress: a conflict means that a payment on this account committed.
   for (;;) {
@@ -412,12 +421,13 @@ Result<void> Accounts::close(log::LogWriter& writer, Account account, int64_t no
     SlotCheck slots(store_, tables_);
     slots.begin();
     if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
-    if (traits & kClosed) return {};
-    if (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0) return Code::account_not_empty;
+    if (((traits & kClosed) != 0) == is_closed) return {};
+    if (is_closed && (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0))
+      return Code::account_not_empty;
     WriteSet set;
     slots.add_to(set);
-    set.describe(Kind::close_account, now_ms);
-    set.set(tables_.account(account.index), kTraits, hot.version, traits | kClosed, traits);
+    set.describe(is_closed ? Kind::close_account : Kind::change_account, now_ms);
+    set.set(tables_.account(account.index), kTraits, hot.version, traits ^ kClosed, traits);
     const auto result = writer.commit(set);
     if (result.outcome == Outcome::committed) return {};
     if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);

@@ -41,8 +41,12 @@ class Accounts {
                       int64_t now_ms) const;
   // account_not_empty unless available and held are zero. Closing twice is no error.
   Result<void> close(log::LogWriter& writer, Account account, int64_t now_ms) const;
+  // Reopening an open account is no error.
+  Result<void> reopen(log::LogWriter& writer, Account account, int64_t now_ms) const;
 
  private:
+  Result<void> set_closed(log::LogWriter& writer, Account account, bool is_closed,
+                          int64_t now_ms) const;
   struct Place;
   // Finds the account that has the id in any of its forms; of several that release 0.1 opened, the
   // one whose text was sent. UINT64_MAX: none.

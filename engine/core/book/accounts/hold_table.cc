@@ -133,15 +133,18 @@ HoldCell HoldTable::read_link(uint32_t account, uint32_t index) const {
   HoldCell profile{};
   read_unit(tables_.profile(account), profile.image);
   profile.image.value[kHoldLinks] = profile.image.value[kHolds];
-  profile.image.word_version[kHoldAmount] = 0;
+  profile.image.word_version[kHoldContent] = 0;
   return profile;
 }
 
 bool HoldTable::visit_open(uint32_t account, const Visit& visit) const {
-  const auto placed = [](const HoldCell& cell) { return cell.image.word_version[kHoldAmount]; };
-  uint64_t visited = 0;  // position of the last one
+  // The holds that were visited last: they have one position, so one commit has placed them.
+  uint64_t position = 0;
+  uint32_t cells[kLinkedPostingsMax];
+  size_t cell_count = 0;
   HoldCell at = read_link(account, 0);
-  // Progress: positions ascend along the ring, and it is begun anew only after a commit on it.
+  // Progress: each hold has one predecessor, and the walk starts over only after a commit on the
+  // ring.
   while (at.newer() != 0) {
     const HoldCell next = read(at.newer());
     if (read_link(account, at.index).image.version != at.image.version) {
@@ -149,11 +152,15 @@ bool HoldTable::visit_open(uint32_t account, const Visit& visit) const {
       continue;
     }
     if (!next.is_open() || next.account() != account || next.older() != at.index ||
-        placed(next) <= placed(at))
+        next.placed() < at.placed())
       return false;
     at = next;
-    if (placed(at) <= visited) continue;
-    visited = placed(at);
+    if (at.placed() < position) continue;
+    if (at.placed() > position) cell_count = 0;
+    position = at.placed();
+    if (std::count(cells, cells + cell_count, at.index) != 0) continue;
+    if (cell_count == std::size(cells)) return false;
+    cells[cell_count++] = at.index;
     if (!visit(at)) break;
   }
   return true;
@@ -184,11 +191,11 @@ HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
                 .account = {cell.account(), static_cast<uint32_t>(traits & kLedgerMask)},
                 .state = static_cast<HoldState>(cell.state()),
                 .amount = cell.amount(),
-                .captured = number(kHoldCaptured),
+                .captured = cell.captured(),
                 .code = cell.code(),
                 .placed_ms = number(kHoldPlacedMs),
                 .ended_ms = number(kHoldEndedMs),
-                .placed = {image.word_version[kHoldAmount]},
+                .placed = {cell.placed()},
                 .ended = {cell.is_open() ? 0 : image.word_version[kHoldInfo]}};
   if (cell.is_open() && image.value[kHoldDue] < kNeverDue)
     info.remaining = std::chrono::milliseconds(number(kHoldDue) - age_ms);

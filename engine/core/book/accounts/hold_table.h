@@ -19,12 +19,12 @@ namespace casbook::book {
 enum HoldWord : uint32_t {
   // state | id kind << 8 | id bytes << 16 | payee's group << 24 | account << 32; 0 = never used
   kHoldInfo = 0,
-  kHoldAmount = 1,  // its version is the position at which the hold was placed
+  kHoldAmount = 1,  // includes what was captured
   kHoldLinks = 2,   // older << 32 | newer: cells of this table; 0 = the profile
   kHoldDue = 3,     // age in ms; kNeverDue
   kHoldCaptured = 4,
-  kHoldContent = 5,
-  kHoldCode = 6,  // code | tag_of_user() << 32
+  kHoldContent = 5,  // its version is the position at which the hold was placed
+  kHoldCode = 6,     // code | tag_of_user() << 32
   kHoldPlacedMs = 7,
   kHoldEndedMs = 8,
   kHoldKey = 9,  // 5 words: the id as it was sent, or its digest
@@ -67,6 +67,10 @@ inline uint64_t hold_info(HoldState state, const ExternalId& id, uint32_t accoun
          uint64_t{id.size()} << 16 | payee_group << 24 | uint64_t{account} << 32;
 }
 
+inline uint64_t with_state(uint64_t info, HoldState state) {
+  return info >> 8 << 8 | static_cast<uint64_t>(state);
+}
+
 // One cell as it was read.
 struct HoldCell {
   static constexpr uint32_t kOnDisk = UINT32_MAX;
@@ -92,6 +96,11 @@ struct HoldCell {
   uint32_t code() const { return static_cast<uint32_t>(image.value[kHoldCode]); }
   uint32_t user_tag() const { return static_cast<uint32_t>(image.value[kHoldCode] >> 32); }
   Amount amount() const { return static_cast<Amount>(image.value[kHoldAmount]); }
+  Amount captured() const { return static_cast<Amount>(image.value[kHoldCaptured]); }
+  // Returns what an open hold contributes to the held balance of its account.
+  Amount held() const { return amount() - captured(); }
+  // The holds of one linked list share this position.
+  uint64_t placed() const { return image.word_version[kHoldContent]; }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
   uint32_t newer() const { return static_cast<uint32_t>(image.value[kHoldLinks]); }
   // Of a long ID this is the digest. HoldTable::id_of() returns its text.

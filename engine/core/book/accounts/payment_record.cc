@@ -50,6 +50,37 @@ void note_padded(commit::WriteSet& set, std::string_view text, uint32_t count) {
 bool is_related(PaymentKind kind) {
   return kind == PaymentKind::capture || kind == PaymentKind::refund;
 }
+bool has_ttl(PaymentKind kind) {
+  return kind == PaymentKind::hold || kind == PaymentKind::hold_change;
+}
+
+constexpr uint64_t kKindInTerms = 7;
+constexpr uint32_t kTermsWords = 5, kBalancedShift = 11;
+enum TermsFlag : uint64_t { kHasRelated = 1 << 8, kKeepsHold = 1 << 9, kClosesAccount = 1 << 10 };
+
+uint64_t flags_of(const PaymentTerms& terms) {
+  return (terms.keeps_hold ? kKeepsHold : uint64_t{0}) |
+         (terms.closes_account ? kClosesAccount : uint64_t{0}) |
+         static_cast<uint64_t>(terms.balanced) << kBalancedShift;
+}
+
+// The changes of a record do not tell what was captured of a hold before.
+bool is_noted_with_terms(const Payment& payment, const NoteContext& context) {
+  const HoldEffect& hold = context.hold;
+  const WideAmount captured_now = context.terms.kind == PaymentKind::capture
+                                      ? -net_of(postings_of(payment), hold.account.index)
+                                      : 0;
+  return needs_terms(context.terms, context.is_in_list) || hold.captured > captured_now;
+}
+
+void note_terms(commit::WriteSet& set, const NoteContext& context) {
+  const PaymentTerms& terms = context.terms;
+  const HoldEffect& hold = context.hold;
+  set.note(static_cast<uint64_t>(terms.kind) | (is_given(terms.related) ? kHasRelated : uint64_t{0}) |
+           flags_of(terms) | uint64_t{hold.account.index} << 32);
+  for (const Amount amount : {hold.held_change, hold.amount, hold.captured, context.asked})
+    set.note(static_cast<uint64_t>(amount));
+}
 
 // Takes the payments of a record one after the other. Its notes are input.
 class PaymentReader {
@@ -62,7 +93,8 @@ class PaymentReader {
     is_refused_ = kind == Kind::refusal || kind == Kind::linked_refusal;
     left_ = is_list_ ? take()
                      : kind == Kind::payment || kind == Kind::refusal || kind == Kind::hold ||
-                           kind == Kind::hold_void || kind == Kind::hold_expiry;
+                           kind == Kind::hold_void || kind == Kind::hold_expiry ||
+ kind == Kind::hold_change;
   }
 
   bool is_list() const { return is_list_; }
@@ -91,10 +123,15 @@ class PaymentReader {
       posting.amount = static_cast<Amount>(take());
       if (posting.account.index >= tables_.account_count()) return false;
     }
-    if (is_related(info.kind)) info.related = take_id(take());
+    if ((head >> 20 & 7) == kKindInTerms) {
+      if (!take_terms(info)) return false;
+    } else {
+      if (is_related(info.kind)) info.related = take_id(take());
+      if (info.executed && concerns_hold(info)) derive_hold_effect(info);
+    }
     if (head & kNoteHasReference) take_reference(info);
     if (!take_user(commit::count_noted_user_words(head), info)) return false;
-    if (info.kind == PaymentKind::hold) info.ttl = std::chrono::milliseconds(take());
+    if (has_ttl(info.kind)) info.ttl = std::chrono::milliseconds(take());
     const bool is_whole = left_ == 0 ? at_ == record_.note_count : at_ < record_.note_count;
     return is_whole && add_available(info);
   }
@@ -115,6 +152,37 @@ class PaymentReader {
     for (uint32_t i = 0; i < count_id_words(size); ++i) words[i] = take();
     const auto id = PaymentId::parse({reinterpret_cast<const char*>(words), size});
     return id && id->value.size() == size ? *id : PaymentId{};
+  }
+
+  bool take_terms(PaymentInfo& info) {
+    const uint64_t word = take();
+    info.kind = static_cast<PaymentKind>(word & 0xff);
+    info.keeps_hold = word & kKeepsHold;
+    info.closes_account = word & kClosesAccount;
+    info.balanced = static_cast<BalancedSide>(word >> kBalancedShift & 3);
+    HoldEffect& hold = info.hold;
+    hold.account.index = static_cast<uint32_t>(word >> 32);
+    for (Amount* amount : {&hold.held_change, &hold.amount, &hold.captured, &info.asked})
+      *amount = static_cast<Amount>(take());
+    if (word & kHasRelated) info.related = take_id(take());
+    const bool lacks_account =
+        info.executed && concerns_hold(info) && hold.account.index >= tables_.account_count();
+    return info.kind <= PaymentKind::hold_change && info.balanced <= BalancedSide::credit &&
+           !lacks_account;
+  }
+
+  void derive_hold_effect(PaymentInfo& info) const {
+    for (const Posting& posting : postings_of(info)) {
+      const uint32_t account = posting.account.index;
+      const log::Change* const held = find_change(record_, tables_.account(account), kHeld);
+      if (!held || held->new_value == held->old_value) continue;
+      const uint64_t change = held->new_value - held->old_value;
+      info.hold = {.account = posting.account,
+                   .held_change = static_cast<Amount>(change),
+                   .amount = static_cast<Amount>(info.kind == PaymentKind::hold ? change : -change)};
+      if (info.kind == PaymentKind::capture)
+        info.hold.captured = static_cast<Amount>(-net_of(postings_of(info), account));
+    }
   }
 
   void take_reference(PaymentInfo& info) {
@@ -138,9 +206,11 @@ class PaymentReader {
 
   // In a list it is what the account had before, and the postings so far.
   bool add_available(PaymentInfo& info) {
-    if (so_far_ + info.posting_count > kLinkedPostingsMax) return false;
+    if (so_far_ + info.posting_count >= std::size(moves_)) return false;
     for (const Posting& posting : postings_of(info))
       moves_[so_far_++] = {posting.account.index, static_cast<uint64_t>(signed_amount(posting))};
+    if (info.kind == PaymentKind::capture)
+      moves_[so_far_++] = {info.hold.account.index, -static_cast<uint64_t>(info.hold.held_change)};
     for (uint32_t i = 0; i < info.posting_count; ++i) {
       const uint32_t account = info.postings[i].account.index;
       const log::Change* const change = find_change(record_, tables_.account(account), kAvailable);
@@ -163,7 +233,7 @@ class PaymentReader {
   uint64_t left_;
   uint32_t at_ = 0, so_far_ = 0;
   uint64_t user_[commit::kUserWordsMax] = {};  // the last one that was read
-  Move moves_[kLinkedPostingsMax];
+  Move moves_[2 * kLinkedPostingsMax];  // one for each posting, and one more for each capture
 };
 
 }  // namespace
@@ -193,39 +263,71 @@ void PaymentContent::hash_words(const Payment& payment) {
     hash_ = base::hash_bytes(text.data(), text.size(), hash_);
 }
 
-void PaymentContent::relate(PaymentKind kind, const PaymentId& related, int64_t term) {
-  if (kind == PaymentKind::payment) return;
-  const ExternalId id = related.value.canonical();
-  uint64_t words[8] = {static_cast<uint64_t>(kind), static_cast<uint64_t>(term), id_head(id)};
-  std::copy(id.words().begin(), id.words().end(), words + 3);
+Relation relation_of(const PaymentTerms& terms) {
+  const int64_t ttl_ms = terms.ttl.count();
+  return {.kind = terms.kind,
+          .related = terms.related,
+          .term = terms.kind == PaymentKind::hold ? ttl_ms : terms.amount.value_or(0),
+          .flags = flags_of(terms),
+          .new_ttl_ms = terms.kind == PaymentKind::hold_change ? ttl_ms : 0};
+}
+
+void PaymentContent::relate(const Relation& relation) {
+  if (relation.kind != PaymentKind::payment) {
+    const ExternalId id = relation.related.value.canonical();
+    uint64_t words[8] = {static_cast<uint64_t>(relation.kind), static_cast<uint64_t>(relation.term),
+                         id_head(id)};
+    std::copy(id.words().begin(), id.words().end(), words + 3);
+    hash_ = base::hash_bytes(words, sizeof words, hash_);
+  }
+  if (relation.flags == 0 && relation.new_ttl_ms == 0) return;
+  const uint64_t words[] = {relation.flags, static_cast<uint64_t>(relation.new_ttl_ms)};
   hash_ = base::hash_bytes(words, sizeof words, hash_);
+}
+
+bool needs_terms(const PaymentTerms& terms, bool is_in_list) {
+  if (flags_of(terms) != 0 || (is_in_list && terms.kind != PaymentKind::payment)) return true;
+  return !is_related(terms.kind) && is_given(terms.related);
 }
 
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
                   uint8_t answer, const NoteContext& context) {
+  const PaymentTerms& terms = context.terms;
   const ExternalId& id = payment.id().value;
   const std::string_view reference = payment.reference();
   const uint32_t user_words = count_own_user_words(payment, context.previous);
   const uint64_t user_bits = repeats_user(payment, context.previous) ? kUserAsBefore : user_words;
+  const bool has_terms = is_noted_with_terms(payment, context);
   set.note(id_head(id) | user_bits << commit::kNoteUserShift |
-           uint64_t{payment.posting_count()} << 16 | static_cast<uint64_t>(context.kind) << 20 |
+           uint64_t{payment.posting_count()} << 16 |
+           (has_terms ? kKindInTerms : static_cast<uint64_t>(terms.kind)) << 20 |
            (reference.empty() ? 0 : kNoteHasReference) | uint64_t{answer} << 24 |
            uint64_t{payment.code()} << 32);
   note_id_words(set, id);
   set.note(content.words());
-  if (is_related(context.kind)) {
-    CASBOOK_ASSERT(context.related != nullptr);
-    set.note(id_head(context.related->value));
-    note_id_words(set, context.related->value);
+  if (has_terms) note_terms(set, context);
+  CASBOOK_ASSERT(is_given(terms.related) || !is_related(terms.kind));
+  if (is_given(terms.related)) {
+    set.note(id_head(terms.related.value));
+    note_id_words(set, terms.related.value);
   }
   note_padded(set, reference, count_reference_words(reference.size()));
   note_padded(set, payment.user(), user_words);
+  if (has_ttl(terms.kind)) set.note(static_cast<uint64_t>(terms.ttl.count()));
 }
 
-uint32_t count_note_words(const Payment& payment, const Payment* previous) {
+uint32_t count_note_words(const Payment& payment, const PaymentTerms& terms,
+                          const Payment* previous) {
+  const uint32_t related_words =
+      is_given(terms.related) ? 1 + count_id_words(terms.related.value.size()) : 0;
   return 3 + count_id_words(payment.id().value.size()) + 2 * payment.posting_count() +
+         (needs_terms(terms, true) ? kTermsWords : 0) + related_words +
          count_reference_words(payment.reference().size()) +
-         count_own_user_words(payment, previous);
+         count_own_user_words(payment, previous) + has_ttl(terms.kind);
+}
+
+bool has_noted_terms(const log::Record& record) {
+  return record.note_count != 0 && (record.notes[0] >> 20 & 7) == kKindInTerms;
 }
 
 const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word) {
@@ -271,10 +373,15 @@ std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record&
 
 std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded) {
   const Payment& payment = sent.payment;
-  if (sent.kind != recorded.kind)
+  const PaymentTerms& terms = sent.terms;
+  if (terms.kind != recorded.kind)
     return std::string("kind: it was a ") + payment_kind_name(recorded.kind);
-  if (!(sent.related == recorded.related))
-    return sent.kind == PaymentKind::capture ? "hold" : "refunded payment";
+  if (!(terms.related == recorded.related))
+    return terms.kind == PaymentKind::refund ? "refunded payment" : "hold";
+  if (terms.keeps_hold != recorded.keeps_hold) return "whether the rest stays held";
+  if (terms.balanced != recorded.balanced) return "balancing";
+  if (terms.closes_account != recorded.closes_account) return "whether the account is closed";
+  const bool is_balancing = terms.balanced != BalancedSide::none;
   // A refund may be sent without any.
   if (payment.posting_count() != 0 && payment.posting_count() != recorded.posting_count)
     return "number of postings";
@@ -284,12 +391,12 @@ std::string first_difference(const SentPayment& sent, const PaymentInfo& recorde
     const std::string which = " of " + base::name_posting(i);
     if (a.account.index != b.account.index) return "account" + which;
     if (a.side != b.side) return "side" + which;
-    if (a.amount != b.amount) return "amount" + which;
+    if (a.amount != (is_balancing ? recorded.asked : b.amount)) return "amount" + which;
   }
   if (payment.code() != recorded.code) return "code";
   if (payment.user_data() != recorded.user_data) return "user data";
   if (payment.reference() != recorded.reference()) return "reference";
-  return sent.kind == PaymentKind::hold ? "ttl" : "amount";
+  return terms.ttl != recorded.ttl ? "ttl" : "amount";
 }
 
 }  // namespace casbook::book

@@ -5,10 +5,20 @@
 //        1  id words: 2, or 5 for an id of more than 16 bytes; for one of more than 40 its whole
 //        text
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
-//        .. of a capture and a refund the related id: kind | bytes << 8, and its words
+//        .. if the head has 7 for the kind, five words of terms:
+//             PaymentKind | has a related id << 8 | keeps the hold << 9 | closes << 10 |
+//               BalancedSide << 11 | the hold's account << 32
+//             the change of what that account has held
+//             the hold's amount afterwards, and what was captured of it
+//             PaymentInfo::asked
+//        .. of a capture and a refund, or as the terms say, the related id:
+//           kind | bytes << 8, and its words
 //        .. the reference, with 1 to 8 zeros that fill its last word
 //        .. the name of the user, filled up with zeros
-//        .. of a hold its TTL, in ms
+//        .. of a hold and of its change the TTL, in ms
+//
+// Only what release 0.2 cannot do has terms. Without them, the effect on a hold follows from the
+// record's changes.
 //
 // The notes of a list are the number of its payments, then the notes of each. If a payment has the
 // same user as the one before it, it has 15 for the number of those words, and omits them.
@@ -26,14 +36,25 @@
 
 namespace casbook::book {
 
+// What else makes a payment the same, as PaymentContent::relate() takes it.
+struct Relation {
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};
+  int64_t term = 0;  // the TTL of a hold, or the amount of a refund or a change
+  // These two are 0 for all that release 0.2 could do.
+  uint64_t flags = 0;
+  int64_t new_ttl_ms = 0;
+};
+Relation relation_of(const PaymentTerms& terms);
+
 // What makes a payment the same payment: postings in order, code, user data, reference.
 class PaymentContent {
  public:
   void take(const Payment& payment);  // hashes it too
   // For the hash alone: with a name in place of each posting's account.
   void take(const Payment& payment, std::span<const uint64_t> names);
-  // Adds what is no plain payment to the hash. `term`: the TTL of a hold, the amount of a refund.
-  void relate(PaymentKind kind, const PaymentId& related, int64_t term);
+  // Adds what is no plain payment to the hash.
+  void relate(const Relation& relation);
 
   uint64_t hash() const { return hash_; }  // XXH3
   std::span<const uint64_t> words() const { return {words_, count_}; }
@@ -47,14 +68,19 @@ class PaymentContent {
 };
 
 struct NoteContext {
-  PaymentKind kind = PaymentKind::payment;
-  const PaymentId* related = nullptr;  // required for a capture and a refund
-  const Payment* previous = nullptr;   // in a list
+  const PaymentTerms& terms = kPlainTerms;
+  HoldEffect hold{};
+  Amount asked = 0;
+  bool is_in_list = false;
+  const Payment* previous = nullptr;  // in that list
 };
+// Returns whether release 0.2 lacks such a request, so that its record needs the words of terms.
+bool needs_terms(const PaymentTerms& terms, bool is_in_list);
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
                   uint8_t answer, const NoteContext& context = {});
-// Returns how many words that takes for a plain payment.
-uint32_t count_note_words(const Payment& payment, const Payment* previous);
+// Returns how many words that takes in a list.
+uint32_t count_note_words(const Payment& payment, const PaymentTerms& terms,
+                          const Payment* previous);
 
 // Fills everything that the record knows. False: not the record of one payment or hold.
 bool read_payment_record(const Tables& tables, const log::Record& record, PaymentInfo& info);
@@ -63,6 +89,8 @@ bool find_payment(const Tables& tables, const log::Record& record, const Payment
                   PaymentInfo& info);
 // Returns all that any record has, in order.
 std::vector<PaymentInfo> read_payments(const Tables& tables, const log::Record& record);
+// Returns whether the record of one payment has the words of terms.
+bool has_noted_terms(const log::Record& record);
 // Returns null where the record does not write that word.
 const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word);
 
@@ -75,8 +103,7 @@ std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record&
 struct SentPayment {
   const Payment& payment;
   uint64_t content;
-  PaymentKind kind = PaymentKind::payment;
-  PaymentId related{};
+  const PaymentTerms& terms = kPlainTerms;
 };
 // The first field in which two payments differ: "posting 2: amount", "code", "user data".
 std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded);

@@ -137,6 +137,8 @@ void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& 
       posting.account.ledger = static_cast<uint32_t>(
           commit::peek_word(store, tables.account(posting.account.index), kTraits).value &
           kLedgerMask);
+  for (const Posting& posting : postings_of(payment))
+    if (posting.account.index == payment.hold.account.index) payment.hold.account = posting.account;
 }
 
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
@@ -179,7 +181,6 @@ void append_history(const Tables& tables, const log::Record& record, Account acc
   const Unit unit = tables.account(account.index);
   const log::Change* const available = find_change(record, unit, kAvailable);
   if (!available) return;
-  const log::Change* const held = find_change(record, unit, kHeld);
   uint64_t before = available->old_value;
   for (const PaymentInfo& payment : read_payments(tables, record)) {
     uint32_t i = 0;
@@ -187,7 +188,7 @@ void append_history(const Tables& tables, const log::Record& record, Account acc
     if (i == payment.posting_count) continue;
     const auto after = static_cast<uint64_t>(payment.available[i]);
     lines.push_back({payment, static_cast<Amount>(after - before), payment.available[i],
-                     held ? static_cast<Amount>(held->new_value - held->old_value) : 0});
+                     held_change_of(payment, account.index)});
     before = after;
   }
 }

@@ -34,10 +34,11 @@ uint64_t placed_content(const Payment& payment, std::span<const uint64_t> names,
                         const Relation& relation) {
   PaymentContent content;
   content.take(payment, names);
-  content.relate(relation.kind, relation.related, relation.term);
+  content.relate(relation);
   const auto postings = postings_of(payment);
   const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
-  const uint64_t slot = debit == postings.end() ? 0 : names[debit - postings.begin()] >> kPrintBits;
+  const size_t first = debit == postings.end() ? 0 : debit - postings.begin();
+  const uint64_t slot = postings.empty() ? 0 : names[first] >> kPrintBits;
   return slot << kContentSlotShift | (content.hash() & kContentHashMask);
 }
 

@@ -26,13 +26,7 @@ constexpr uint32_t slot_in_traits(uint64_t traits) {
   return (traits >> (kNameShift + kPrintBits)) % kSlotCount;
 }
 
-// What else makes a payment the same: PaymentContent::relate().
-struct Relation {
-  PaymentKind kind = PaymentKind::payment;
-  PaymentId related{};
-  int64_t term = 0;
-};
-// `names` are those of its postings. Without a debit the slot is 0.
+// `names` are those of its postings. Without a debit the slot is the first posting's, or else 0.
 uint64_t placed_content(const Payment& payment, std::span<const uint64_t> names,
                         const Relation& relation);
 uint64_t placed_content(const commit::Store& store, const Tables& tables, const Payment& payment,

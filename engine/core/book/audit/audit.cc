@@ -1,6 +1,7 @@
 // The audit: conservation at one position, and the chain of the records in the ring.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include "base/hash.h"
@@ -68,16 +69,29 @@ class Chain {
   std::unordered_map<Unit, uint64_t> versions_;
 };
 
-// Whether a list has moved each account by the postings of all its payments.
-bool is_whole_list(const Tables& tables, const log::Record& record) {
-  std::map<Unit, uint64_t> rest;
-  for (const PaymentInfo& payment : read_payments(tables, record))
-    for (const Posting& posting : postings_of(payment))
-      rest[tables.account(posting.account.index)] += static_cast<uint64_t>(signed_amount(posting));
+// Whether a record has moved each account, available and held, as all its payments say.
+bool matches_payments(const Tables& tables, const log::Record& record) {
+  std::map<std::pair<Unit, uint32_t>, uint64_t> rest;
+  for (const PaymentInfo& payment : read_payments(tables, record)) {
+    std::set<uint32_t> accounts;
+    for (const Posting& posting : postings_of(payment)) accounts.insert(posting.account.index);
+    for (const uint32_t account : accounts) {
+      const Unit unit = tables.account(account);
+      rest[{unit, kAvailable}] += static_cast<uint64_t>(available_change_of(payment, account));
+      rest[{unit, kHeld}] += static_cast<uint64_t>(held_change_of(payment, account));
+    }
+  }
   for (const log::Change& change : std::span(record.changes, record.change_count))
-    if (change.writes() && tables.account_of(change.unit()) != UINT64_MAX)
-      rest[change.unit()] -= change.new_value - change.old_value;
+    if (change.writes() && tables.account_of(change.unit()) != UINT64_MAX && change.word() <= kHeld)
+      rest[{change.unit(), change.word()}] -= change.new_value - change.old_value;
   return std::all_of(rest.begin(), rest.end(), [](const auto& line) { return line.second == 0; });
+}
+
+// Payments of the short path have one form, from which both their notes and their changes are made.
+bool may_have_terms(const log::Record& record) {
+  if (record.kind == log::Kind::payment) return has_noted_terms(record);
+  return record.kind >= log::Kind::hold && record.kind <= log::Kind::hold_change &&
+         record.kind != log::Kind::linked_refusal;
 }
 
 // The chain of the records [from, to), as far as they are sound. False: one was overwritten.
@@ -93,7 +107,7 @@ bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport&
     }
     if (result != log::Fetch::got) return false;
     chain.follow(record);
-    if (record.kind == log::Kind::linked_payments && !is_whole_list(Tables(store), record) &&
+    if (may_have_terms(record) && !matches_payments(Tables(store), record) &&
         report.problems.size() < kProblemsMax)
       report.problems.push_back("record " + std::to_string(record.position.value) +
                                 ": its changes do not match its payments");

@@ -13,11 +13,16 @@
 
 namespace casbook::book {
 
+// Other features that release 0.2 cannot read have the same condition. Errors name them by `what`.
+constexpr const char* kLongIds = "payment IDs of more than 40 bytes";
+
 // Writes nothing. Errors: format_older.
-Result<void> check_long_ids(const commit::Store& store, const Tables& tables);
+Result<void> check_long_ids(const commit::Store& store, const Tables& tables,
+                            const char* what = kLongIds);
 
 // As check_long_ids(), and then commits the note unless the book has it. The note is one ordinary
 // commit, and has no other crash windows. Further errors: those of failure_of().
-Result<void> admit_long_ids(log::LogWriter& writer, const Tables& tables);
+Result<void> admit_long_ids(log::LogWriter& writer, const Tables& tables,
+                            const char* what = kLongIds);
 
 }  // namespace casbook::book

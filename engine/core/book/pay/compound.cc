@@ -1,8 +1,10 @@
 #include "book/pay/compound.h"
 
 #include "base/error.h"
+#include "book/accounts/hold_table.h"
 #include "book/accounts/payment_record.h"
 #include "book/ids/id_form.h"
+#include "book/ids/long_ids.h"
 #include "book/remote_handle.h"
 
 namespace casbook::book {
@@ -16,42 +18,140 @@ constexpr std::chrono::milliseconds kHoldTtlMax = std::chrono::hours(24) * 36'52
 // Up to two of them pay for the name of the first user, so that a retry by another user fits too.
 constexpr uint32_t kSpareEntries = 20;
 
-Result<void> check_payment(const Compound& request, const Payment& payment) {
-  if (const char* defect = defect_beside_postings(payment)) return bad_argument(defect);
+// A new cell may need all its words written, and its home's reach.
+constexpr size_t kNewCellEntries = kHoldWords;
+// The links of two neighbours, and what the account has held.
+constexpr size_t kHoldRingEntries = 3;
+
+Result<void> check_amount(Amount amount) {
+  return amount > 0 ? Result<void>() : bad_argument("amount: expected 1 to 2^63-1 minor units");
+}
+
+Result<void> check_ttl(std::chrono::milliseconds ttl) {
+  if (ttl.count() >= 1 && (ttl <= kHoldTtlMax || ttl == kHoldForever)) return {};
+  return bad_argument("ttl: expected 1 ms to 100 years, or no expiry");
+}
+
+// Returns the name of a term that the request's kind does not have, or null.
+const char* find_stray_term(const PaymentTerms& terms) {
+  const PaymentKind kind = terms.kind;
+  const bool is_change = kind == PaymentKind::hold_change;
+  if (is_given(terms.related) && kind != PaymentKind::refund && !is_step_of_hold(kind))
+    return "related ID";
+  if (terms.ttl.count() != 0 && kind != PaymentKind::hold && !is_change) return "ttl";
+  if (terms.amount && kind != PaymentKind::refund && !is_change) return "amount";
+  if (terms.original && kind != PaymentKind::refund) return "original";
+  if (terms.keeps_hold && kind != PaymentKind::capture) return "keeping the hold";
+  if (terms.balanced != BalancedSide::none && kind != PaymentKind::payment) return "balancing";
+  return nullptr;
+}
+
+Result<void> check_terms(const Payment& payment, const PaymentTerms& terms) {
+  if (terms.kind == PaymentKind::hold_expiry || terms.kind > PaymentKind::hold_change)
+    return bad_argument("kind: expected payment, hold, capture, hold_change, hold_void or refund");
+  const std::string kind = payment_kind_name(terms.kind);
+  if (const char* stray = find_stray_term(terms))
+    return bad_argument(std::string(stray) + ": expected none in a " + kind);
+  if (terms.balanced > BalancedSide::credit)
+    return bad_argument("balancing: expected the side debit or credit");
+  if (terms.closes_account && terms.balanced == BalancedSide::none)
+    return bad_argument("closing: only a balancing payment can close an account");
+  if (terms.kind == PaymentKind::refund && !is_given(terms.related))
+    return bad_argument("refund: the ID of the payment to refund is missing");
+  if (is_step_of_hold(terms.kind) && !is_given(terms.related))
+    return bad_argument("the ID of the hold is missing");
+  if (terms.related == payment.id())
+    return bad_argument("a " + kind + " needs a payment ID of its own");
+  return {};
+}
+
+Result<void> check_hold(const Payment& payment, const PaymentTerms& terms) {
   const Posting& first = payment.postings()[0];
-  if (request.kind == PaymentKind::hold) {
-    if (payment.posting_count() != 1 || first.side != Side::debit)
-      return bad_argument("postings of a hold: expected one debit");
-    if (first.amount <= 0) return bad_argument("amount: expected 1 to 2^63-1 minor units");
-    if (request.ttl.count() < 1 || (request.ttl > kHoldTtlMax && request.ttl != kHoldForever))
-      return bad_argument("ttl: expected 1 ms to 100 years, or no expiry");
-    return {};
+  if (payment.posting_count() != 1 || first.side != Side::debit)
+    return bad_argument("postings of a hold: expected one debit");
+  if (auto sound = check_amount(first.amount); !sound) return sound;
+  return check_ttl(terms.ttl);
+}
+
+Result<void> check_change_or_void(const Payment& payment, const PaymentTerms& terms) {
+  if (payment.posting_count() != 0)
+    return bad_argument("postings: expected none in the change or void of a hold");
+  if (terms.kind == PaymentKind::hold_void) return {};
+  const bool has_ttl = terms.ttl.count() != 0;
+  if (!terms.amount && !has_ttl)
+    return bad_argument("change of a hold: expected an amount, a ttl or both");
+  if (auto sound = check_amount(terms.amount.value_or(1)); !sound) return sound;
+  return has_ttl ? check_ttl(terms.ttl) : Result<void>();
+}
+
+Result<void> check_refund(const Payment& payment, const PaymentTerms& terms) {
+  if (payment.posting_count() == 0) return check_amount(terms.amount.value_or(1));
+  if (terms.amount) return bad_argument("refund: expected an amount or postings, not both");
+  return check_postings(payment);
+}
+
+Result<void> check_balancing(const Payment& payment) {
+  const Posting& first = payment.postings()[0];
+  const Posting& second = payment.postings()[1];
+  if (payment.posting_count() != 2 || first.side == second.side ||
+      (first.account == second.account && first.account.index != Account{}.index))
+    return bad_argument(
+        "postings of a balancing payment: expected one debit and one credit, of two accounts");
+  return check_postings(payment);
+}
+
+Result<void> check_payment(const Payment& payment, const PaymentTerms& terms) {
+  if (const char* defect = defect_beside_postings(payment)) return bad_argument(defect);
+  if (is_plain(terms)) return check_postings(payment);
+  if (auto sound = check_terms(payment, terms); !sound) return sound;
+  switch (terms.kind) {
+    case PaymentKind::payment:
+      return check_balancing(payment);
+    case PaymentKind::hold:
+      return check_hold(payment, terms);
+    case PaymentKind::capture:
+      return check_postings(payment);
+    case PaymentKind::refund:
+      return check_refund(payment, terms);
+    default:
+      return check_change_or_void(payment, terms);
   }
-  if (!request.is_list() && request.related.value.kind() == ExternalId::Kind::none)
-    return bad_argument(request.refund ? "refund: the ID of the payment to refund is missing"
-                                       : "the ID of the hold is missing");
-  if (request.related == payment.id())
-    return bad_argument(std::string("a ") + payment_kind_name(request.kind) +
-                        " needs a payment ID of its own");
-  if (request.refund && request.refund->amount) {
-    if (payment.posting_count() != 0)
-      return bad_argument("refund: expected an amount or postings, not both");
-    if (*request.refund->amount <= 0)
-      return bad_argument("amount: expected 1 to 2^63-1 minor units");
+}
+
+Result<void> check_against_others(const Compound& request, size_t index) {
+  for (size_t other = 0; other < request.payments.size(); ++other) {
+    const PaymentId& id = request.payments[other].id();
+    if (other < index && id == request.payments[index].id())
+      return bad_argument("the same payment ID occurs twice among the linked payments");
+    if (is_given(request.terms_of(index).related) && id == request.terms_of(index).related)
+      return bad_argument(
+          "a list cannot capture, change, void or refund one of its own holds or payments");
   }
-  return request.refund && payment.posting_count() == 0 ? Result<void>() : check_postings(payment);
+  return {};
+}
+
+// Returns the most postings that the book may add to the payment.
+uint32_t count_added_postings(const Payment& payment, const PaymentTerms& terms) {
+  if (payment.posting_count() != 0) return 0;
+  if (terms.kind != PaymentKind::refund) return 1;
+  return terms.amount ? 2 : kPaymentPostingsMax;
 }
 
 // Counts by the request alone, so that a list is taken or refused whatever the book holds.
-Result<void> check_size(std::span<const Payment> payments) {
+Result<void> check_size(const Compound& request) {
+  const auto payments = request.payments;
   uint64_t leases[kLinkedPaymentsMax * kGuardsMax];
-  size_t postings = 0, lease_count = 0, entries = kSpareEntries, notes = 1;
-  for (const Payment& payment : payments) {
+  size_t postings = 0, lease_count = 0, notes = 1;
+  size_t entries = kSpareEntries + count_table_entries(request);
+  for (size_t p = 0; p < payments.size(); ++p) {
+    const Payment& payment = payments[p];
+    const PaymentTerms& terms = request.terms_of(p);
     IdForm form;
     form.take(payment.id().value);
-    postings += payment.posting_count();
-    entries += 2 + (form.is_long() ? 2 : 1) * kIdEntryWords;
-    notes += count_note_words(payment, &payment == payments.data() ? nullptr : &payment - 1);
+    const uint32_t added = count_added_postings(payment, terms);
+    postings += payment.posting_count() + added;
+    entries += 2 + (form.is_long() ? 2 : 1) * kIdEntryWords + terms.closes_account;
+    notes += count_note_words(payment, terms, p == 0 ? nullptr : &payments[p - 1]) + 2 * added;
     for (const Lease& lease : std::span(payment.guards()).first(payment.guard_count()))
       if (std::count(leases, leases + lease_count, lease.place) == 0)
         leases[lease_count++] = lease.place;
@@ -99,15 +199,40 @@ Result<void> check_single(const Payment& payment) {
   return sound;
 }
 
-Relation relation_of(const Compound& request) {
-  return {request.kind, request.related,
-          request.refund ? request.refund->amount.value_or(0) : request.ttl.count()};
+bool is_plain(const PaymentTerms& terms) {
+  return terms.kind == PaymentKind::payment && terms.balanced == BalancedSide::none &&
+         !terms.closes_account && !find_stray_term(terms);
+}
+
+const char* find_later_feature(const Compound& request) {
+  for (const PaymentTerms& terms : request.terms) {
+    if (!needs_terms(terms, request.is_list)) continue;
+    if (terms.balanced != BalancedSide::none) return "balancing payments";
+    if (terms.keeps_hold) return "partial captures";
+    if (terms.kind == PaymentKind::hold_change) return "changes of holds";
+    return request.is_list ? "holds and refunds in linked lists" : "voids with their own IDs";
+  }
+  const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
+  return std::ranges::any_of(request.payments, has_long_id) ? kLongIds : nullptr;
+}
+
+size_t count_table_entries(const Compound& request) {
+  constexpr size_t kChangedWords = 5, kRefundFloorEntries = 1;
+  size_t entries = 0;
+  for (size_t p = 0; p < request.terms.size(); ++p) {
+    const PaymentKind kind = request.terms[p].kind;
+    const uint32_t id_cells = count_id_text_cells(request.payments[p].id().value.size());
+    if (kind == PaymentKind::hold) entries += (1 + id_cells) * kNewCellEntries + kHoldRingEntries;
+    if (kind == PaymentKind::refund) entries += kNewCellEntries + kRefundFloorEntries;
+    if (is_step_of_hold(kind)) entries += kChangedWords + kHoldRingEntries;
+  }
+  return entries;
 }
 
 uint64_t content_of(const Compound& request, size_t payment) {
   PaymentContent content;
   content.take(request.payments[payment]);
-  content.relate(request.kind, request.related, relation_of(request).term);
+  content.relate(relation_of(request.terms_of(payment)));
   return content.hash();
 }
 
@@ -115,15 +240,14 @@ Result<void> check_compound(const Compound& request) {
   const auto payments = request.payments;
   if (payments.empty() || payments.size() > kLinkedPaymentsMax)
     return bad_argument("payments: expected 1 to 32, with at most 64 postings");
+  CASBOOK_ASSERT(request.terms.empty() || request.terms.size() == payments.size());
+  CASBOOK_ASSERT(request.is_list || payments.size() == 1);
   for (size_t p = 0; p < payments.size(); ++p) {
-    if (auto sound = check_payment(request, payments[p]); !sound)
-      return request.at_payment(sound.error(), p);
-    for (const Payment& earlier : payments.first(p))
-      if (earlier.id() == payments[p].id())
-        return request.at_payment(
-            bad_argument("the same payment ID occurs twice among the linked payments"), p);
+    auto sound = check_payment(payments[p], request.terms_of(p));
+    if (sound) sound = check_against_others(request, p);
+    if (!sound) return request.at_payment(sound.error(), p);
   }
-  return request.is_list() ? check_size(payments) : Result<void>();
+  return request.is_list ? check_size(request) : Result<void>();
 }
 
 }  // namespace casbook::book

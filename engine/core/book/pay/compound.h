@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include <casbook/hold.h>
+#include <casbook/payment_request.h>
 
 #include "book/accounts/slot_check.h"
 
@@ -20,17 +20,25 @@ struct Payee {
 };
 
 struct Compound {
-  PaymentKind kind;                   // payment: a list
-  std::span<const Payment> payments;  // of any other kind one
-  PaymentId related{};                // as PaymentInfo::related
-  std::chrono::milliseconds ttl{};    // of a hold
-  const Refund* refund = nullptr;
+  std::span<const Payment> payments;    // only a list has more than one
+  std::span<const PaymentTerms> terms;  // one for each payment, or none if all are plain
+  bool is_list = false;
   const Payee* payee = nullptr;
 
-  bool is_list() const { return kind == PaymentKind::payment; }
+  static Compound of_one(const Payment& payment, const PaymentTerms& terms) {
+    return {{&payment, 1}, {&terms, 1}};
+  }
+  static Compound of_list(std::span<const Payment> payments,
+                          std::span<const PaymentTerms> terms = {}) {
+    return {payments, terms, true};
+  }
+
+  const PaymentTerms& terms_of(size_t index) const {
+    return terms.empty() ? kPlainTerms : terms[index];
+  }
   // Names the payment in a refusal, where there are several.
   Error at_payment(Error refusal, size_t index) const {
-    if (is_list()) refusal.payment = static_cast<uint32_t>(index);
+    if (is_list) refusal.payment = static_cast<uint32_t>(index);
     return refusal;
   }
 };
@@ -42,7 +50,12 @@ Result<void> check_postings(const Payment& payment);
 // Checks a payment that is sent by itself. Errors: bad_argument.
 Result<void> check_single(const Payment& payment);
 
-Relation relation_of(const Compound& request);
+// Returns whether Session::pay() does the same.
+bool is_plain(const PaymentTerms& terms);
+// Returns a name for what the request needs of a book that release 0.2 cannot read, or null.
+const char* find_later_feature(const Compound& request);
+// Returns the most entries that the request's holds and refunds can add to its commit.
+size_t count_table_entries(const Compound& request);
 // Returns the hash by which a retry of that payment of the request is recognised.
 uint64_t content_of(const Compound& request, size_t payment);
 

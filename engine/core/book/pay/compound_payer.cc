@@ -11,6 +11,25 @@ namespace casbook::book {
 using commit::Kind;
 using commit::Outcome;
 
+namespace {
+
+Kind record_kind_of(const Compound& request, bool is_refused) {
+  if (request.is_list) return is_refused ? Kind::linked_refusal : Kind::linked_payments;
+  if (is_refused) return Kind::refusal;
+  switch (request.terms_of(0).kind) {
+    case PaymentKind::hold:
+      return Kind::hold;
+    case PaymentKind::hold_change:
+      return Kind::hold_change;
+    case PaymentKind::hold_void:
+      return Kind::hold_void;
+    default:
+      return Kind::payment;
+  }
+}
+
+}  // namespace
+
 void CompoundPayer::Attempt::refuse(Error error) {
   if (!refusal || error.code < refusal->code) refusal = std::move(error);
 }
@@ -18,9 +37,8 @@ void CompoundPayer::Attempt::refuse(Error error) {
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
-  const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
-  if (std::ranges::any_of(request.payments, has_long_id))
-    if (auto admitted = admit_long_ids(writer_, tables_); !admitted) return admitted;
+  if (const char* feature = find_later_feature(request))
+    if (auto admitted = admit_long_ids(writer_, tables_, feature); !admitted) return admitted;
   const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
   if (std::ranges::any_of(request.payments, has_user)) {
     const auto is_admitted = admit_users(writer_, tables_);
@@ -31,7 +49,7 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
   balances_.clear();
   // Progress: each further attempt follows another commit on a cell of this one.
   for (;;) {
-    Attempt now{request, guards, receipts, request.payments, base::wall_clock_ms()};
+    Attempt now{request, guards, receipts, base::wall_clock_ms()};
     const auto step = attempt(now);
     if (!step) return step.error();
     if (*step == Step::answered) return {};
@@ -49,19 +67,15 @@ Result<void> CompoundPayer::pay_without_users(Compound request, std::span<const 
 // The ids are read last: where the same request commits meanwhile, what it has changed is then no
 // reason to refuse this one.
 Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
-  const auto goes_on = [](const Result<Step>& step) { return step && *step == Step::go_on; };
   // [gate] Before everything but bad arguments.
   if (!(store_.control().gate.load_acquire() & 1)) return store_.closed_code();
   ids_.keep_age(writer_, now.date_ms);
   slots_.begin();
+  if (auto planned = plan_.make(now.request, *this); !planned) now.refuse(planned.error());
   choose_contents(now);
-  if (now.request.kind == PaymentKind::hold)
-    if (auto step = read_hold(now); !goes_on(step)) return step;
-  if (now.request.kind == PaymentKind::capture)
-    if (auto step = read_captured(now); !goes_on(step)) return step;
-  if (now.request.kind == PaymentKind::refund)
-    if (auto read = read_refunded(now); !read) now.refuse(read.error());
-  if (now.request.refund) choose_contents(now);  // by now it has its postings
+  const Result<bool> was_placed = has_placed_hold(now);
+  if (!was_placed) return was_placed.error();
+  if (*was_placed) return replay(now);
   judge(now);
   // A book that has joined a cluster meanwhile may have named the accounts before they were read.
   if (!slots_.is_member() && SlotTable(store_).head().is_member()) return Step::again;
@@ -69,14 +83,14 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   slots_.add_to(set_);
   add_notes(now);
   if (!now.refusal) add_guards(set_, now.guards);
-  if (auto step = add_ids(now); !goes_on(step)) return step;
+  if (auto step = add_ids(now); !step || *step != Step::go_on) return step;
+  if (now.refusal && now.refusal->code != Code::account_not_empty) return *now.refusal;
+  const Result<bool> was_due =
+      expire_needed_hold(plan_.payments(), now.verdict,
+                         [&](uint32_t index) { return holds_.expire_first_due(index); });
+  if (!was_due) return was_due.error();
+  if (*was_due) return Step::again;
   if (now.refusal) return *now.refusal;
-  if (now.verdict.code == Code::insufficient_available) {
-    const Posting& debit = now.payments[now.verdict.payment].postings()[now.verdict.posting];
-    const auto was_due = holds_.expire_first_due(debit.account.index);
-    if (!was_due) return was_due.error();
-    if (*was_due) return Step::again;
-  }
   return commit(now);
 }
 
@@ -86,75 +100,70 @@ void CompoundPayer::choose_contents(const Attempt& now) {
   for (size_t p = 0; p < request.payments.size(); ++p) {
     uint64_t& kept = kept_contents_[p] = request.payee ? request.payee->content : contents_[p];
     if (!slots_.is_placed() || request.payee) continue;
-    kept = placed_content(store_, tables_, request.payments[p], relation_of(request));
-    if (request.refund && now.payments[p].posting_count() <= kPostingsMax)
-      kept = (kept & kContentHashMask) |
-             (placed_content(store_, tables_, now.payments[p]) & ~kContentHashMask);
+    kept = placed_content(store_, tables_, request.payments[p], relation_of(request.terms_of(p)));
+    if (const std::optional<Payment>& made = plan_.payments()[p].made)
+      kept =
+          (kept & kContentHashMask) | (placed_content(store_, tables_, *made) & ~kContentHashMask);
   }
 }
 
 // The table answers for a hold that it has, also when its id has long left the window.
-Result<CompoundPayer::Step> CompoundPayer::read_hold(Attempt& now) {
-  const Payment& payment = now.payments[0];
-  now.held = change_of_hold(payment);
-  const auto found = holds_.table().recall(HoldKey::of_hold(payment.id()), now.home);
-  if (!found) return found.error();
-  if (found->index == 0) return Step::go_on;
-  IdAnswer answer = answer_of_hold(*found);
-  if (is_same_older_hold(slots_.head(), *found, payment, kept_contents_[0]))
-    answer.content = contents_[0];
-  return replay_one(now, 0, answer);
-}
-
-Result<CompoundPayer::Step> CompoundPayer::read_captured(Attempt& now) {
-  const auto found = holds_.table().recall(HoldKey::of_hold(now.request.related));
-  if (!found) return found.error();
-  const HoldCell& hold = now.cell = *found;
-  // By a commit, so that the answer stays whatever another session's clock says.
-  if (hold.index != 0 && holds_.is_due(hold)) {
-    const auto ended = holds_.try_end(hold, HoldState::expired);
-    return ended ? Result<Step>(Step::again) : ended.error();
+Result<bool> CompoundPayer::has_placed_hold(const Attempt& now) {
+  const Compound& request = now.request;
+  for (size_t p = 0; p < request.terms.size(); ++p) {
+    if (request.terms[p].kind != PaymentKind::hold) continue;
+    homes_.resize(std::max(homes_.size(), p + 1));
+    const auto found = holds_.table().recall(HoldKey::of_hold(request.payments[p].id()), homes_[p]);
+    if (!found) return found.error();
+    if (found->index != 0) return true;
   }
-  const auto released = judge_capture(hold, now.request.related, now.payments[0]);
-  if (released)
-    now.held = *released;
-  else
-    now.refuse(released.error());
-  return Step::go_on;
+  return false;
 }
 
-Result<void> CompoundPayer::read_refunded(Attempt& now) {
-  const Refund& refund = *now.request.refund;
-  const auto original = find_original(store_, tables_, ids_, refund);
-  if (!original) return original.error();
+Result<HoldCell> CompoundPayer::read_hold(const PaymentId& id) {
+  // Progress: another round follows a commit on the account's holds, this one's or another's.
+  for (;;) {
+    auto found = holds_.table().recall(HoldKey::of_hold(id));
+    if (!found || found->index == 0 || !holds_.is_due(*found)) return found;
+    // By a commit, so that the answer stays whatever another session's clock says.
+    if (auto ended = holds_.try_end(*found, HoldState::expired); !ended) return ended.error();
+  }
+}
+
+uint32_t CompoundPayer::read_ledger(uint32_t account) {
+  if (account >= tables_.account_count()) return 0;
+  return commit::peek_word(store_, tables_.account(account), kTraits).value & kLedgerMask;
+}
+
+Result<PaymentInfo> CompoundPayer::read_original(const Refund& refund) {
+  return find_original(store_, tables_, ids_, refund);
+}
+
+Result<void> CompoundPayer::read_refunds(PlannedRefunds& refunds) {
   // Before the sums, whose cell another key may take as soon as the floor has passed the payment.
   const HoldCell head = holds_.table().read(0);
-  if (original->position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
-  refund_.floor_version = head.image.version;
-  refund_.key = HoldKey::of_refunds(*original);
-  const auto sums = holds_.table().recall(refund_.key, now.home);
+  if (refunds.original.position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
+  if (&refunds == plan_.refunds().data()) floor_version_ = head.image.version;
+  const auto sums = holds_.table().recall(HoldKey::of_refunds(refunds.original), refunds.home);
   if (!sums) return sums.error();
-  refund_.sums = refunded_in(*sums);
+  refunds.sums = refunded_in(*sums);
   // Sums from the disk get a new cell. That commit writes the home, as it was read before them.
-  if (sums->index != HoldCell::kOnDisk) now.cell = *sums;
-  refund_.payment = now.payments[0];
-  if (auto added = add_refund(*original, refund, refund_.payment, refund_.sums); !added)
-    return added;
-  now.payments = {&refund_.payment, 1};
+  if (sums->index != HoldCell::kOnDisk) refunds.cell = *sums;
   return {};
 }
 
 void CompoundPayer::judge(Attempt& now) {
-  if (!now.refusal) now.verdict = balances_.judge(now.payments, now.held);
+  const auto payments = plan_.payments();
+  if (!now.refusal) now.verdict = balances_.judge(payments);
   if (const Verdict& verdict = now.verdict; verdict.code != Code{} && !is_recorded(verdict.code))
     now.refuse(now.request.at_payment(
-        at_posting({.code = verdict.code}, now.payments[verdict.payment], verdict.posting),
+        at_posting({.code = verdict.code}, payments[verdict.payment].payment(), verdict.posting),
         verdict.payment));
   auto guards = now.guards;
-  for (size_t p = 0; p < now.payments.size(); ++p) {
-    if (auto admitted = slots_.admit(now.payments[p]); !admitted)
+  for (size_t p = 0; p < payments.size(); ++p) {
+    if (auto admitted = slots_.admit(payments[p].payment()); !admitted)
       now.refuse(now.request.at_payment(admitted.error(), p));
-    const uint32_t count = now.payments[p].guard_count();
+    const uint32_t count = payments[p].sent->guard_count();
     if (const Code code = check_guards(writer_, guards.first(count)); code != Code{})
       now.refuse(now.request.at_payment({.code = code}, p));
     guards = guards.subspan(count);
@@ -164,39 +173,39 @@ void CompoundPayer::judge(Attempt& now) {
 void CompoundPayer::add_notes(const Attempt& now) {
   const Compound& request = now.request;
   const bool is_refused = now.verdict.code != Code{};
-  if (request.is_list()) {
-    set_.describe(is_refused ? Kind::linked_refusal : Kind::linked_payments, now.date_ms);
-    set_.note(now.payments.size());
-  } else {
-    const Kind done = request.kind == PaymentKind::hold ? Kind::hold : Kind::payment;
-    set_.describe(is_refused ? Kind::refusal : done, now.date_ms);
-  }
-  for (size_t p = 0; p < now.payments.size(); ++p) {
+  set_.describe(record_kind_of(request, is_refused), now.date_ms);
+  if (request.is_list) set_.note(request.payments.size());
+  for (size_t p = 0; p < request.payments.size(); ++p) {
+    const PlannedPayment& planned = plan_.payments()[p];
     PaymentContent content;
-    content.take(now.payments[p]);
-    note_payment(set_, now.payments[p], content, now.answer_of(p),
-                 {request.kind, &request.related, p == 0 ? nullptr : &now.payments[p - 1]});
+    content.take(planned.payment());
+    note_payment(set_, planned.payment(), content, now.answer_of(p),
+                 {.terms = *planned.terms,
+                  .hold = is_refused ? HoldEffect{} : planned.hold,
+                  .asked = planned.asked(),
+                  .is_in_list = request.is_list,
+                  .previous = p == 0 ? nullptr : &request.payments[p - 1]});
   }
-  if (request.kind == PaymentKind::hold) set_.note(static_cast<uint64_t>(request.ttl.count()));
 }
 
 Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
-  for (size_t p = 0; p < now.payments.size(); ++p) {
+  const size_t reserved = balances_.entries() + count_table_entries(now.request);
+  for (size_t p = 0; p < now.request.payments.size(); ++p) {
     PaymentIds::Key key;
-    ids_.make_key(now.payments[p].id(), key);
+    ids_.make_key(now.request.payments[p].id(), key);
     id_set_.clear();
     IdPlan plan = ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_);
-    older_.plan(now.payments[p].id(), key, now.date_ms, plan);
+    older_.plan(now.request.payments[p].id(), key, now.date_ms, plan);
     if (plan.kind == IdPlan::Kind::raced) return Step::again;
     if (plan.kind == IdPlan::Kind::found) return replay(now);
-    if (slots_.is_placed() && holds_.table().has_crossing(now.payments[p].id()))
+    if (slots_.is_placed() && holds_.table().has_crossing(now.request.payments[p].id()))
       return now.request.at_payment(still_crossing(), p);
     slots_.judge_date(key, plan);
     if (plan.kind == IdPlan::Kind::fresh) {
       const bool is_crossing = now.request.payee && now.answer_of(p) == 0;
       ids_.insert(id_set_, is_crossing ? kCrossing : now.answer_of(p), kept_contents_[p],
                   now.date_ms);
-      if (set_.has_room(id_set_.entries().size() + balances_.entries(), 0)) {
+      if (set_.has_room(id_set_.entries().size() + reserved, 0)) {
         set_.merge(id_set_);
         continue;
       }
@@ -210,47 +219,69 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
   return Step::go_on;
 }
 
-Result<void> CompoundPayer::add_table(const Attempt& now) {
-  const Payment& payment = now.payments[0];
-  if (now.request.kind == PaymentKind::capture) {
-    holds_.add_end(set_, now.cell, HoldState::captured, now.date_ms);
-    holds_.put(set_, now.cell, kHoldCaptured,
-               static_cast<uint64_t>(-net_of(postings_of(payment), now.cell.account())));
-    return {};
-  }
-  const bool is_hold = now.request.kind == PaymentKind::hold, is_new = now.cell.index == 0;
-  const HoldKey key = is_hold ? HoldKey::of_hold(payment.id()) : refund_.key;
-  const Room room = now.request.payee ? Room::of_crossings : Room::all;
-  const Result<HoldCell> cell = is_new ? holds_.take_cell(set_, key, now.home, room) : now.cell;
+Result<void> CompoundPayer::add_refunds(const PlannedRefunds& refunds) {
+  const HoldKey key = HoldKey::of_refunds(refunds.original);
+  const Result<HoldCell> cell =
+      refunds.cell.index == 0 ? holds_.take_cell(set_, key, refunds.home) : refunds.cell;
   if (!cell) return cell.error();
-  if (is_hold) {
-    const Payee* const payee = now.request.payee;
-    holds_.add_open(set_, *cell,
-                    {payment, now.request.ttl, kept_contents_[0], now.date_ms,
-                     payee ? payee->group : 0, payee ? 0 : tag_of_user(payment.user())});
-    if (auto added = holds_.add_id_text(set_, payment.id(), room); !added) return added;
-    return payee ? add_order(holds_, set_, payment, payee->account) : Result<void>();
-  }
   // Also if they are unchanged: a run can then be rebuilt from this record alone.
   holds_.put(set_, *cell, kHoldInfo, kRefundsState);
   for (uint32_t i = 0; i < 2; ++i) holds_.put(set_, *cell, kHoldKey + i, key.words[i]);
-  for (uint32_t i = 0; i < refund_.sums.size(); ++i)
-    if (refund_.sums[i] != 0)
-      holds_.put(set_, *cell, kRefunded + i, static_cast<uint64_t>(refund_.sums[i]));
-  set_.guard(tables_.hold(0), refund_.floor_version);
+  for (uint32_t i = 0; i < refunds.sums.size(); ++i)
+    if (refunds.sums[i] != 0)
+      holds_.put(set_, *cell, kRefunded + i, static_cast<uint64_t>(refunds.sums[i]));
   return {};
+}
+
+Result<void> CompoundPayer::add_hold(const Attempt& now, size_t payment) {
+  const Payment& hold = now.request.payments[payment];
+  const Payee* const payee = now.request.payee;
+  const Room room = payee ? Room::of_crossings : Room::all;
+  const auto cell = holds_.take_cell(set_, HoldKey::of_hold(hold.id()), homes_[payment], room);
+  if (!cell) return cell.error();
+  holds_.add_open(set_, *cell,
+                  {hold, now.request.terms[payment].ttl, kept_contents_[payment], now.date_ms,
+                   payee ? payee->group : 0, payee ? 0 : tag_of_user(hold.user())});
+  if (auto added = holds_.add_id_text(set_, hold.id(), room); !added) return added;
+  return payee ? add_order(holds_, set_, hold, payee->account) : Result<void>();
+}
+
+// The cells that were found are written first. One whose sums are on disk too counts as free, and
+// must not be taken for another key of this commit.
+Result<void> CompoundPayer::add_table(const Attempt& now) {
+  for (const PlannedHold& hold : plan_.holds())
+    holds_.add_update(set_, hold.read, hold.after,
+                      hold.ttl.count() != 0 ? std::optional(hold.ttl) : std::nullopt);
+  for (const bool is_found : {true, false})
+    for (const PlannedRefunds& refunds : plan_.refunds())
+      if ((refunds.cell.index != 0) == is_found)
+        if (auto added = add_refunds(refunds); !added) return added;
+  if (!plan_.refunds().empty()) set_.guard(tables_.hold(0), floor_version_);
+  for (size_t p = 0; p < now.request.terms.size(); ++p)
+    if (now.request.terms[p].kind == PaymentKind::hold)
+      if (auto added = add_hold(now, p); !added) return now.request.at_payment(added.error(), p);
+  return {};
+}
+
+// The amounts of a refusal follow from these cells, or from there being none.
+void CompoundPayer::guard_table() {
+  const auto guard = [this](const HoldCell& cell) {
+    set_.guard(tables_.hold(cell.index), cell.image.version);
+  };
+  for (const PlannedHold& hold : plan_.holds()) guard(hold.read);
+  for (const PlannedRefunds& refunds : plan_.refunds())
+    guard(refunds.cell.index != 0 ? refunds.cell : refunds.home);
+  for (size_t p = 0; p < plan_.payments().size(); ++p)
+    if (plan_.payments()[p].terms->kind == PaymentKind::hold) guard(homes_[p]);
 }
 
 Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
   const Verdict& verdict = now.verdict;
   if (verdict.code != Code{}) {
     balances_.add_refusal(set_, verdict.code);
-    // The amounts that it is refused for follow from that cell, or from there being none.
-    if (const HoldCell& read = now.cell.index != 0 ? now.cell : now.home; read.index != 0)
-      set_.guard(tables_.hold(read.index), read.image.version);
+    guard_table();
   } else {
-    if (!now.request.is_list())
-      if (auto added = add_table(now); !added) return added.error();
+    if (auto added = add_table(now); !added) return added.error();
     balances_.add_changes(set_);
   }
   base::fault_point(base::FaultPoint::payment_planned);
@@ -260,18 +291,30 @@ Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
   base::fault_point(base::FaultPoint::payment_committed);
   log::count_payments(set_, store_.session(writer_.session()));
   if (verdict.code == Code{}) {
-    balances_.fill(now.payments, set_, result, now.receipts);
+    balances_.fill(plan_.payments(), set_, result, now.receipts);
     return Step::answered;
   }
   const Error refusal{
       .code = verdict.code, .position = result.position, .time_ms = now.date_ms, .recorded = true};
-  return now.request.at_payment(at_posting(refusal, now.payments[verdict.payment], verdict.posting),
-                                verdict.payment);
+  return now.request.at_payment(
+      at_posting(refusal, plan_.payments()[verdict.payment].payment(), verdict.posting),
+      verdict.payment);
 }
 
 // Prefers the answer of the payment's own slot: a payer of another slot may have used the id too.
 std::optional<IdAnswer> CompoundPayer::find_answer(const Attempt& now, size_t payment) const {
-  const PaymentId& id = now.payments[payment].id();
+  const Payment& sent = now.request.payments[payment];
+  const PaymentId& id = sent.id();
+  if (now.request.terms_of(payment).kind == PaymentKind::hold) {
+    const auto hold = holds_.table().recall(HoldKey::of_hold(id));
+    if (!hold) return IdAnswer{.code = kUnreadable};
+    if (hold->index != 0) {
+      IdAnswer answer = answer_of_hold(*hold);
+      if (is_same_older_hold(slots_.head(), *hold, sent, kept_contents_[payment]))
+        answer.content = contents_[payment];
+      return answer;
+    }
+  }
   const auto found = ids_.find(id);
   if (!found) return found;
   PaymentIds::Key key;
@@ -282,7 +325,7 @@ std::optional<IdAnswer> CompoundPayer::find_answer(const Attempt& now, size_t pa
 // One id was found. All are looked up again: the list may have committed after the first was read.
 Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
   std::optional<IdAnswer> room[kLinkedPaymentsMax];
-  const std::span answers(room, now.payments.size());
+  const std::span answers(room, now.request.payments.size());
   for (size_t p = 0; p < answers.size(); ++p) answers[p] = find_answer(now, p);
   if (std::ranges::none_of(answers, &std::optional<IdAnswer>::has_value))
     return Step::again;  // evicted meanwhile
@@ -292,7 +335,8 @@ Result<CompoundPayer::Step> CompoundPayer::replay(const Attempt& now) const {
     if (now.refusal && is_slot_refusal(*now.refusal)) return *now.refusal;
     const IdAnswer& known = *answers[*together.error().payment];
     for (size_t p = 0; p < answers.size(); ++p)
-      if (auto comparable = slots_.check_comparable(now.payments[p], known); !comparable)
+      if (auto comparable = slots_.check_comparable(plan_.payments()[p].payment(), known);
+          !comparable)
         return now.request.at_payment(comparable.error(), p);
     return together.error();
   }
@@ -312,8 +356,7 @@ Result<CompoundPayer::Step> CompoundPayer::replay_one(const Attempt& now, size_t
   PaymentIds::Key key;
   ids_.make_key(request.payments[payment].id(), key);
   const auto receipt = answer_again(
-      store_, tables_,
-      {request.payments[payment], contents_[payment], request.kind, request.related},
+      store_, tables_, {request.payments[payment], contents_[payment], request.terms_of(payment)},
       slots_.recognise(ids_, key, answer, contents_[payment], kept_contents_[payment]));
   if (!receipt) return request.at_payment(receipt.error(), payment);
   now.receipts[payment] = *receipt;

@@ -1,4 +1,5 @@
-// Executes compound requests: lists, holds, captures, refunds. One commit each, with the order of
+// Executes compound requests: lists, holds and their steps, refunds, and balancing payments. One
+// commit each, with the order of
 // precedence of pay.h.
 //
 // LINEARIZATION POINT: the claim of that commit. Crash windows: those of a payment.
@@ -7,11 +8,12 @@
 #include "book/pay/compound.h"
 #include "book/pay/holds.h"
 #include "book/pay/pay.h"
+#include "book/pay/request_plan.h"
 #include "book/pay/running_balances.h"
 
 namespace casbook::book {
 
-class CompoundPayer {
+class CompoundPayer final : PlanSource {
  public:
   CompoundPayer(log::LogWriter& writer, const Tables& tables)
       : writer_(writer),
@@ -35,10 +37,7 @@ class CompoundPayer {
     const Compound& request;
     std::span<const Guard> guards;
     std::span<Receipt> receipts;
-    std::span<const Payment> payments;  // as they are made: a refund has its postings
     int64_t date_ms = 0;
-    HeldChange held{};
-    HoldCell cell{}, home{};  // of the hold, or of the refunded sums
     Verdict verdict{};
     // The first in order of precedence that is not recorded. The answers of the ids come before it.
     std::optional<Error> refusal{};
@@ -53,17 +52,23 @@ class CompoundPayer {
                                  std::span<Receipt> receipts);
   Result<Step> attempt(Attempt& now);
   void choose_contents(const Attempt& now);
-  Result<Step> read_hold(Attempt& now);
-  Result<Step> read_captured(Attempt& now);
-  Result<void> read_refunded(Attempt& now);
+  Result<bool> has_placed_hold(const Attempt& now);
   void judge(Attempt& now);
   Result<Step> add_ids(Attempt& now);
+  Result<void> add_refunds(const PlannedRefunds& refunds);
+  Result<void> add_hold(const Attempt& now, size_t payment);
   Result<void> add_table(const Attempt& now);
+  void guard_table();
   void add_notes(const Attempt& now);
   Result<Step> commit(const Attempt& now);
   std::optional<IdAnswer> find_answer(const Attempt& now, size_t payment) const;
   Result<Step> replay(const Attempt& now) const;
   Result<Step> replay_one(const Attempt& now, size_t payment, const IdAnswer& answer) const;
+
+  Result<HoldCell> read_hold(const PaymentId& id) override;
+  uint32_t read_ledger(uint32_t account) override;
+  Result<PaymentInfo> read_original(const Refund& refund) override;
+  Result<void> read_refunds(PlannedRefunds& refunds) override;
 
   log::LogWriter& writer_;
   const commit::Store& store_;
@@ -75,13 +80,10 @@ class CompoundPayer {
   SlotCheck slots_;
   uint64_t contents_[kLinkedPaymentsMax];
   uint64_t kept_contents_[kLinkedPaymentsMax];  // under the ids: the same, or placed
-  // Of the refund that is planned.
-  struct {
-    Payment payment{PaymentId{}};
-    HoldKey key;
-    std::array<Amount, kPaymentPostingsMax> sums;  // with this one
-    uint64_t floor_version;
-  } refund_;
+  RequestPlan plan_;
+  std::vector<HoldCell> homes_;  // of the holds to be placed, by payment
+  uint64_t floor_version_ =
+      0;  // of the cell with the refund floor, before the first sums were read
   commit::WriteSet set_, id_set_;
 };
 

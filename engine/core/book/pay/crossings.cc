@@ -176,7 +176,8 @@ Result<void> Crossings::add_capture(const HoldCell& hold, const Credit& credit) 
   set_.add(tables_.account(payer.index), kAvailable, 0, INT64_MIN, INT64_MAX);
   set_.add(tables_.account(payer.index), kHeld, -credit.amount, 0, INT64_MAX);
   add_to_transit(set_, tables_, *transit, credit.amount);
-  describe_payment(set_, payment_of(credit, payer, *transit), PaymentKind::capture);
+  const PaymentTerms terms{PaymentKind::capture, {credit.id}};
+  describe_payment(set_, commit::Kind::payment, payment_of(credit, payer, *transit), {terms});
   holds_.add_end(set_, hold, HoldState::captured, static_cast<int64_t>(set_.time_ms()));
   return {};
 }
@@ -225,7 +226,8 @@ Result<Decision> Crossings::judge_credit(const Credit& credit) {
   if (!transit) return transit.error();
   const Payment payment = payment_of(credit, *transit, *payee);
   balances_.clear();
-  const Code code = balances_.judge({&payment, 1}, {}).code;
+  PlannedPayment planned(payment, kPlainTerms);
+  const Code code = balances_.judge({&planned, 1}).code;
   const auto owed = commit::peek_word(store_, tables_.account(transit->index), kAvailable).value;
   if (code == Code::amount_overflow ||
       WideAmount{static_cast<Amount>(owed)} - credit.amount < kTransitMin)

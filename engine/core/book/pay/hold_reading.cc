@@ -83,25 +83,9 @@ Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Table
     return holds;
   }
   table.visit_all(add);
-  std::sort(holds.begin(), holds.end(),
-            [](const HoldInfo& a, const HoldInfo& b) { return a.placed < b.placed; });
+  std::stable_sort(holds.begin(), holds.end(),
+                   [](const HoldInfo& a, const HoldInfo& b) { return a.placed < b.placed; });
   return holds;
-}
-
-bool has_hold_due_since_tick(const commit::Store& store, const Tables& tables, uint32_t first,
-                             uint32_t count) {
-  const HoldTable table(store, tables);
-  const Age age(store, tables);
-  const int64_t ticked_ms = age.ticked_ms();
-  const int64_t age_ms = age.peek_ms();
-  const uint64_t end = std::min<uint64_t>(uint64_t{first} + count, table.count());
-  for (uint32_t index = std::max(first, 1u); index < end; ++index) {
-    // Relaxed: a hint, which saves reading the cell. A stale value is noticed by the next search.
-    const auto due_ms =
-        static_cast<int64_t>(store.cell(tables.hold(index)).word(kHoldDue).lo.load_relaxed());
-    if (due_ms > ticked_ms && due_ms <= age_ms && table.read(index).is_due(age_ms)) return true;
-  }
-  return false;
 }
 
 HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
@@ -139,7 +123,7 @@ Result<void> audit_holds(const commit::Store& store, const Tables& tables, const
   bool is_used = false;
   HoldTable(store, tables).visit_all([&](const HoldCell&) { return !(is_used = true); });
   if (is_used && book.position.value != 0) {
-    constexpr uint32_t kWords = kHoldAmount + 1;
+    constexpr uint32_t kWords = kHoldCaptured + 1;
     const log::UnitRange range{tables.hold(0), tables.hold_cells(), commit::units_of(kHoldWords)};
     const auto taken = log::take_snapshot_at(store, range, kWords, book.position);
     if (!taken) return taken.error();
@@ -147,7 +131,10 @@ Result<void> audit_holds(const commit::Store& store, const Tables& tables, const
     for (uint64_t i = 1; i < range.count; ++i) {
       std::copy_n(&taken->values[i * kWords], kWords, cell.image.value);
       if (!cell.is_open()) continue;
-      unexplained[cell.account()] -= cell.amount();
+      unexplained[cell.account()] -= cell.held();
+      if ((cell.captured() < 0 || cell.held() <= 0) && report.problems.size() < kProblemsMax)
+        report.problems.push_back("hold cell " + std::to_string(i) +
+                                  " is open, but nothing of its amount is left to capture");
       ++report.holds;
     }
   }

@@ -14,11 +14,6 @@ Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, con
 Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,
                                          std::optional<Account> account);
 
-// Returns whether one of `count` cells from `first` on has a hold that fell due after the last
-// tick.
-bool has_hold_due_since_tick(const commit::Store& store, const Tables& tables, uint32_t first,
-                             uint32_t count);
-
 struct HoldCounts {
   uint64_t open = 0, used = 0;
 };

@@ -77,7 +77,8 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
   const uint32_t newest = relink(set, account, 0, Link::older, cell.index);
   relink(set, account, newest, Link::newer, cell.index);
   put(set, cell, kHoldInfo, hold_info(HoldState::open, id, account, hold.payee_group));
-  put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount));
+  put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount + hold.captured));
+  if (hold.captured != 0) put(set, cell, kHoldCaptured, static_cast<uint64_t>(hold.captured));
   put(set, cell, kHoldLinks, uint64_t{newest} << 32);
   put(set, cell, kHoldDue, due_after(hold.ttl));
   put(set, cell, kHoldContent, hold.content);
@@ -108,10 +109,24 @@ Result<void> Holds::add_id_text(WriteSet& set, const PaymentId& id, Room room) {
   return {};
 }
 
+void Holds::add_update(WriteSet& set, const HoldCell& hold, const HoldCell& after,
+                       std::optional<std::chrono::milliseconds> ttl) const {
+  CASBOOK_ASSERT(hold.is_open());
+  // Release 0.2 takes the version of the amount for the position at which the hold was placed.
+  // Any other word makes the commit depend on the cell just as well.
+  put(set, hold, kHoldCaptured, after.image.value[kHoldCaptured]);
+  if (after.amount() != hold.amount()) put(set, hold, kHoldAmount, after.image.value[kHoldAmount]);
+  if (ttl) put(set, hold, kHoldDue, due_after(*ttl));
+  if (!after.is_open())
+    add_end(set, hold, static_cast<HoldState>(after.state()), static_cast<int64_t>(set.time_ms()));
+}
+
 void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const {
-  relink(set, hold.account(), hold.older(), Link::newer, hold.newer());
-  relink(set, hold.account(), hold.newer(), Link::older, hold.older());
-  put(set, hold, kHoldInfo, hold.image.value[kHoldInfo] >> 8 << 8 | static_cast<uint64_t>(state));
+  HoldCell linked = hold;  // The same commit may have ended a neighbour.
+  commit::overlay(set, tables_.hold(hold.index), linked.image);
+  relink(set, hold.account(), linked.older(), Link::newer, linked.newer());
+  relink(set, hold.account(), linked.newer(), Link::older, linked.older());
+  put(set, hold, kHoldInfo, with_state(hold.image.value[kHoldInfo], state));
   put(set, hold, kHoldEndedMs, static_cast<uint64_t>(date_ms));
 }
 
@@ -121,16 +136,17 @@ void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state,
   const int64_t date_ms = base::wall_clock_ms();
   const bool is_void = state == HoldState::voided;
   set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
-  set.add(tables_.account(hold.account()), kAvailable, hold.amount(), INT64_MIN, INT64_MAX);
-  set.add(tables_.account(hold.account()), kHeld, -hold.amount(), 0, INT64_MAX);
+  set.add(tables_.account(hold.account()), kAvailable, hold.held(), INT64_MIN, INT64_MAX);
+  set.add(tables_.account(hold.account()), kHeld, -hold.held(), 0, INT64_MAX);
   add_end(set, hold, state, date_ms);
   Payment back(table_.id_of(hold));
-  back.credit({hold.account(), 0}, hold.amount());
+  const HoldEffect effect = effect_of_return(hold);
+  back.add(posting_of(effect));
   back.code(hold.code()).user(user);
   PaymentContent content;
   content.take(back);
-  note_payment(set, back, content, 0,
-               {is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry});
+  const PaymentTerms terms{is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry};
+  note_payment(set, back, content, 0, {terms, effect});
 }
 
 Result<void> Holds::check_return(const HoldCell& hold) const {
@@ -143,7 +159,7 @@ Result<void> Holds::check_return(const HoldCell& hold) const {
 }
 
 Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_view user) {
-  if (hold.account() >= tables_.account_count() || hold.amount() <= 0) return Code::damaged;
+  if (hold.account() >= tables_.account_count() || hold.held() <= 0) return Code::damaged;
   SlotCheck slots(writer_.store(), tables_);
   slots.begin();
   if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();
@@ -208,30 +224,28 @@ Result<bool> Holds::expire_first_due(uint32_t account) {
   return ended ? Result<bool>(true) : ended;
 }
 
+Result<bool> Holds::expire_if_due(uint32_t cell, int64_t age_ms) {
+  // Progress: as in void_hold().
+  for (HoldCell hold = table_.read(cell); hold.is_due(age_ms); hold = table_.read(cell)) {
+    Result<bool> ended = try_end(hold, HoldState::expired);
+    if (!ended || *ended) return ended;
+  }
+  return false;
+}
+
 Result<uint64_t> Holds::expire_all_due() {
   const int64_t age_ms = age_.now_ms();
   uint64_t count = 0;
-  Result<bool> ended = false;
-  std::optional<Error> stuck;
-  table_.visit_all([&](HoldCell hold) {
-    for (; hold.is_due(age_ms); hold = table_.read(hold.index)) {  // as in void_hold()
-      ended = try_end(hold, HoldState::expired);
-      if (!ended && is_slot_refusal(ended.error())) {
-        ended = false;  // the group that serves the account expires it
-        break;
-      }
-      if (!ended && ended.error().code == Code::amount_overflow) {
-        stuck = ended.error();
-        ended = false;
-        break;
-      }
-      if (!ended) return false;
-      count += *ended;
-    }
-    return true;
+  std::optional<Error> failure;
+  table_.visit_all([&](const HoldCell& hold) {
+    if (!hold.is_due(age_ms)) return true;
+    const Result<bool> ended = expire_if_due(hold.index, age_ms);
+    count += ended && *ended;
+    if (ended || is_slot_refusal(ended.error())) return true;  // The account's group expires it.
+    failure = ended.error();
+    return failure->code == Code::amount_overflow;
   });
-  if (!ended) return ended.error();
-  if (stuck) return *stuck;
+  if (failure) return *failure;
   return count;
 }
 

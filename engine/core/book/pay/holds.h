@@ -1,8 +1,9 @@
 // Changing the table of holds: what a payment's commit adds for a hold, and void and expiry.
 //
-// LINEARIZATION POINT of each: the claim of its one commit. Capture, void and expiry write the
-// hold's kHoldInfo at the version at which they read it open, so one of them wins.
-// Crash windows: those of any commit, between payment_planned and payment_committed.
+// LINEARIZATION POINT of each: the claim of its one commit. Capture, change, void and expiry write
+// the hold's cell at the version at which they read it open, so one of them wins, and the others
+// are judged again. Crash windows: those of any commit, between payment_planned and
+// payment_committed.
 #pragma once
 
 #include "book/ids/age.h"
@@ -18,6 +19,7 @@ struct NewHold {
   int64_t date_ms;
   uint32_t payee_group = 0;  // of a payment across groups
   uint32_t user_tag = 0;
+  Amount captured = 0;  // in the group that it comes from; the payment's debit is the rest
 };
 
 // Payments to other groups leave an eighth of the table. Else two groups that are full of them had
@@ -34,8 +36,10 @@ class Holds {
 
   const HoldTable& table() const { return table_; }
   bool is_due(const HoldCell& hold) const { return hold.is_due(age_.now_ms()); }
+  // Returns the kHoldDue of a hold whose TTL begins now.
+  uint64_t due_after(std::chrono::milliseconds ttl) const;
 
-  // These six add to `set` and commit nothing of it.
+  // These seven add to `set` and commit nothing of it.
   void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
   // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
   // is taken. Errors: book_full.
@@ -45,6 +49,9 @@ class Holds {
   // Stores the text of a long ID. Precondition: the hold's kHoldInfo is in the set.
   // Errors: book_full.
   Result<void> add_id_text(commit::WriteSet& set, const PaymentId& id, Room room = Room::all);
+  // Writes the amount, the captured sum and the state of `after`. A `ttl` restarts the hold's time.
+  void add_update(commit::WriteSet& set, const HoldCell& hold, const HoldCell& after,
+                  std::optional<std::chrono::milliseconds> ttl) const;
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
   // Ends it, gives its money back, and describes the commit.
   void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state,
@@ -57,6 +64,9 @@ class Holds {
   Result<bool> try_end(const HoldCell& hold, HoldState state, std::string_view user = {});
   // Tries to expire the oldest hold of an account that is due; false: there is none.
   Result<bool> expire_first_due(uint32_t account);
+  // Ends the hold in a cell if it is due at that age, and returns whether this call did.
+  // Errors: as try_end().
+  Result<bool> expire_if_due(uint32_t cell, int64_t age_ms);
   // A hold that fails judge_return() is skipped. Its error is returned after all others have ended.
   Result<uint64_t> expire_all_due();
   Result<void> forget_refunds(Position before);
@@ -64,7 +74,6 @@ class Holds {
  private:
   bool is_taken_in(const commit::WriteSet& set, const HoldCell& cell) const;
   Result<void> check_return(const HoldCell& hold) const;
-  uint64_t due_after(std::chrono::milliseconds ttl) const;
   enum class Link { older, newer };
   // Sets one link of a member of an account's ring, and returns what it was.
   uint32_t relink(commit::WriteSet& set, uint32_t account, uint32_t index, Link link,

@@ -17,8 +17,9 @@ Error hold_ended(const HoldCell& hold) {
 
 Error hold_is_crossing() {
   return base::bad_argument(
-      "this hold belongs to a payment across groups. It ends automatically, and cannot be captured "
-      "or voided");
+      "this hold belongs to a payment across groups. It ends automatically, and cannot be "
+      "captured, "
+      "changed or voided");
 }
 
 }  // namespace
@@ -37,8 +38,20 @@ Amount add_held_bound(commit::WriteSet& set, Unit account, Amount available_afte
   return static_cast<Amount>(INT64_MAX - held_max);
 }
 
-WideAmount step_of(const Payment& payment, uint32_t account, const HeldChange& hold) {
-  return net_of(postings_of(payment), account) + (account == hold.account ? hold.released : 0);
+uint32_t PlannedPayment::balanced_posting() const {
+  CASBOOK_ASSERT(is_balancing() && sent->posting_count() == 2);
+  const Side side = terms->balanced == BalancedSide::debit ? Side::debit : Side::credit;
+  return sent->postings()[0].side == side ? 0 : 1;
+}
+
+WideAmount PlannedPayment::step_of(uint32_t account) const {
+  const bool is_captured = terms->kind == PaymentKind::capture && account == hold.account.index;
+  return net_of(postings_of(payment()), account) - (is_captured ? hold.held_change : 0);
+}
+
+Amount PlannedPayment::asked() const {
+  if (is_balancing()) return sent->postings()[0].amount;
+  return terms->kind == PaymentKind::hold_change ? terms->amount.value_or(0) : 0;
 }
 
 bool is_first_of_account(const Payment& payment, uint32_t posting) {
@@ -48,13 +61,39 @@ bool is_first_of_account(const Payment& payment, uint32_t posting) {
   });
 }
 
-Code RunningAccount::advance(uint32_t account, const Payment& payment, const HeldChange& hold) {
-  const WideAmount step = step_of(payment, account, hold);
+void RunningAccount::balance(PlannedPayment& planned) {
+  const WideAmount now = available + moved;
+  const WideAmount room = planned.terms->balanced == BalancedSide::debit
+                              ? now - std::max<Amount>(min, 0)
+                              : std::min<Amount>(max, 0) - now;
+  Posting postings[] = {planned.sent->postings()[0], planned.sent->postings()[1]};
+  for (Posting& posting : postings)
+    posting.amount = static_cast<Amount>(std::clamp<WideAmount>(room, 0, posting.amount));
+  planned.made = with_postings(*planned.sent, postings);
+  is_balanced = true;
+}
+
+Code RunningAccount::close() {
+  CASBOOK_ASSERT(is_balanced && !is_closing);
+  if (available + moved != 0 || held + held_moved != 0) return Code::account_not_empty;
+  is_closing = true;
+  return {};
+}
+
+Code RunningAccount::advance(uint32_t account, const PlannedPayment& planned) {
+  const WideAmount step = planned.step_of(account);
+  const bool is_of_hold =
+      planned.terms->kind != PaymentKind::payment && account == planned.hold.account.index;
   moved += step;
-  const HeldChange own = account == hold.account ? hold : HeldChange{};
-  const AccountMove move{
-      .account = account, .step = step, .moved = moved, .held = own.held, .released = own.released};
-  if (const Code code = judge_move(*this, payment, move); code != Code{}) return code;
+  held_moved += is_of_hold ? planned.hold.held_change : 0;
+  has_hold_step |= is_of_hold;
+  if (is_closing) return Code::account_closed;
+  const AccountMove move{.account = account,
+                         .step = step,
+                         .moved = moved,
+                         .held = held_moved,
+                         .is_bound = !is_of_hold || planned.hold.held_change > 0};
+  if (const Code code = judge_move(*this, planned.payment(), move); code != Code{}) return code;
   if (base::mutated(base::Mutant::list_bounds_of_last)) least = INT64_MIN;
   least = std::max(least, (move.is_debit() ? min : INT64_MIN) - moved);
   most = std::min(most, (move.is_credit() ? max : INT64_MAX) - moved);
@@ -83,14 +122,13 @@ Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> an
 
 IdAnswer answer_of_hold(const HoldCell& hold) {
   return {.time_ms = static_cast<int64_t>(hold.image.value[kHoldPlacedMs]),
-          .position = hold.image.word_version[kHoldAmount],
+          .position = hold.placed(),
           .content = hold.image.value[kHoldContent]};
 }
 
 bool is_same_older_hold(const SlotHead& slots, const HoldCell& hold, const Payment& payment,
                         uint64_t placed_content) {
-  const bool has_moved_here =
-      slots.is_placed() && hold.image.word_version[kHoldAmount] > slots.placed;
+  const bool has_moved_here = slots.is_placed() && hold.placed() > slots.placed;
   const bool is_older =
       slot_in_content(hold.image.value[kHoldContent]) != slot_in_content(placed_content);
   const Posting& debit = payment.postings()[0];
@@ -98,25 +136,47 @@ bool is_same_older_hold(const SlotHead& slots, const HoldCell& hold, const Payme
          hold.amount() == debit.amount && hold.code() == payment.code();
 }
 
-HeldChange change_of_hold(const Payment& hold) {
-  CASBOOK_ASSERT(hold.posting_count() == 1);
-  return {.account = hold.postings()[0].account.index, .held = hold.postings()[0].amount};
-}
-
-Result<HeldChange> judge_capture(const HoldCell& hold, const PaymentId& id,
-                                 const Payment& payment) {
+Result<void> expect_open(const HoldCell& hold, const PaymentId& id) {
   if (hold.index == 0) return hold_missing(id);
   if (!hold.is_open()) return hold_ended(hold);
   if (hold.payee_group() != 0) return hold_is_crossing();
-  const WideAmount captured = -net_of(postings_of(payment), hold.account());
+  return {};
+}
+
+Result<HoldEffect> judge_capture(const HoldCell& hold, const Payment& payment, bool keeps_hold) {
+  CASBOOK_ASSERT(hold.is_open());
+  const WideAmount debited = -net_of(postings_of(payment), hold.account());
   // With a credit, more than is held could pass through an account that is frozen.
-  if (captured <= 0 || is_frozen_for(payment, hold.account(), kCreditsFrozen))
+  if (debited <= 0 || is_frozen_for(payment, hold.account(), kCreditsFrozen))
     return base::bad_argument(
         "a capture must debit the account of the hold, and must not credit it");
-  if (captured > hold.amount())
+  if (debited > hold.held())
     return base::error_of(Code::hold_exceeded,
-                          std::to_string(hold.amount()) + " minor units are held");
-  return HeldChange{.account = hold.account(), .released = hold.amount()};
+                          std::to_string(hold.held()) + " minor units are held");
+  const auto captured = static_cast<Amount>(debited);
+  return HoldEffect{.account = {hold.account(), 0},
+                    .held_change = keeps_hold ? -captured : -hold.held(),
+                    .amount = hold.amount(),
+                    .captured = hold.captured() + captured};
+}
+
+Result<HoldEffect> judge_change(const HoldCell& hold, std::optional<Amount> amount) {
+  CASBOOK_ASSERT(hold.is_open());
+  const Amount after = amount.value_or(hold.amount());
+  if (after <= hold.captured())
+    return base::error_of(Code::hold_exceeded,
+                          std::to_string(hold.captured()) + " minor units are captured");
+  return HoldEffect{{hold.account(), 0}, after - hold.amount(), after, hold.captured()};
+}
+
+HoldEffect effect_of_return(const HoldCell& hold) {
+  return {{hold.account(), 0}, -hold.held(), hold.amount(), hold.captured()};
+}
+
+Posting posting_of(const HoldEffect& effect) {
+  const bool is_return = effect.held_change < 0;
+  return {effect.account, is_return ? Side::credit : Side::debit,
+          is_return ? -effect.held_change : effect.held_change};
 }
 
 Result<void> judge_void(const HoldCell& hold, const PaymentId& id) {
@@ -127,7 +187,7 @@ Result<void> judge_void(const HoldCell& hold, const PaymentId& id) {
 }
 
 Result<void> judge_return(const HoldCell& hold, Amount available) {
-  const WideAmount excess = WideAmount{available} + hold.amount() - INT64_MAX;
+  const WideAmount excess = WideAmount{available} + hold.held() - INT64_MAX;
   if (excess <= 0) return {};
   return base::error_of(Code::amount_overflow,
                         "the money of hold " + base::quoted(hold.id().value.text()) +

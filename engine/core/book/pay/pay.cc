@@ -449,6 +449,7 @@ Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
   receipt.balances_known = held;
   receipt.balance_count = held ? info.posting_count : 0;
   if (held) receipt.available = info.available;
+  if (held) receipt.moved = moved_by(info);
   return receipt;
 }
 

@@ -43,11 +43,18 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   Payment again(given.id);
   again.code(given.code).user_data(given.user_data[0], given.user_data[1]);
   again.reference(given.reference());
-  for (const Posting& posting : postings_of(given)) again.add(posting);
+  for (Posting posting : postings_of(given)) {
+    // The book keeps only the maximum of a balancing payment under its id.
+    if (given.balanced != BalancedSide::none && posting.amount > given.asked)
+      return not_made_here();
+    if (given.balanced != BalancedSide::none) posting.amount = given.asked;
+    again.add(posting);
+  }
+  const Relation relation = relation_of(terms_of(given));
   PaymentContent content;
   content.take(again);
-  content.relate(given.kind, given.related, 0);
-  const uint64_t placed = placed_content(store, Tables(store), again, {given.kind, given.related});
+  content.relate(relation);
+  const uint64_t placed = placed_content(store, Tables(store), again, relation);
   const auto answer = ids.find(refund.of);
   if (is_unreadable(answer)) return spill_unreadable();
   // A copy that came after the window and was refused says nothing about the payment itself.

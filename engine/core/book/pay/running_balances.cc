@@ -34,27 +34,37 @@ void RunningBalances::read(Leg& leg) const {
   leg.max = leg.traits & kHasMax ? limit(kMaxAvailable) : INT64_MAX;
 }
 
-Verdict RunningBalances::judge(std::span<const Payment> payments, const HeldChange& hold) {
-  hold_ = hold;
+Verdict RunningBalances::judge(std::span<PlannedPayment> payments) {
   count_ = 0;
   const Verdict verdict =
-      judge_in_turn(payments, hold, [this](uint32_t account) -> Leg& { return leg_of(account); });
-  if (verdict.code != Code{})
-    refused_ = &leg_of(payments[verdict.payment].postings()[verdict.posting].account.index);
+      judge_in_turn(payments, [this](uint32_t account) -> Leg& { return leg_of(account); });
+  if (verdict.code == Code{}) return verdict;
+  refused_ = &leg_of(payments[verdict.payment].payment().postings()[verdict.posting].account.index);
   return verdict;
 }
 
-void RunningBalances::add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const {
+uint32_t RunningBalances::entries() const {
+  uint32_t entries = 0;
+  for (const Leg& leg : std::span(legs_, count_)) entries += leg.entries();
+  return entries;
+}
+
+// The bound of a credit needs the word of what is held, which a step of a hold may write.
+bool RunningBalances::Leg::may_be_added() const {
+  if (is_balanced && !base::mutated(base::Mutant::balancing_at_any_version)) return false;
+  return is_busy && !is_closing && !(moved_peak && has_hold_step);
+}
+
+void RunningBalances::add_busy(commit::WriteSet& set, const Leg& leg) const {
   const Unit unit = tables_.account(leg.account);
   WideAmount most = leg.most;
   if (leg.moved_peak) {
-    CASBOOK_ASSERT(held == 0);  // neither a hold nor a capture credits the held account
     const auto peak = static_cast<Amount>(leg.available + *leg.moved_peak);
     most = std::min(most, add_held_bound(set, unit, peak, leg.held) - *leg.moved_peak);
   }
   set.add(unit, kAvailable, static_cast<Amount>(leg.moved),
           static_cast<Amount>(leg.least + leg.moved), static_cast<Amount>(most + leg.moved));
-  if (held != 0) set.add(unit, kHeld, held, 0, INT64_MAX);
+  if (leg.held_moved != 0) set.add(unit, kHeld, static_cast<Amount>(leg.held_moved), 0, INT64_MAX);
   set.check(unit, kTraits, leg.traits_version);
 }
 
@@ -62,23 +72,27 @@ void RunningBalances::add_changes(commit::WriteSet& set) const {
   uint32_t left = entries();
   for (const Leg& leg : std::span(legs_, count_)) {
     const Unit unit = tables_.account(leg.account);
-    const Amount held = leg.account == hold_.account ? hold_.held - hold_.released : 0;
     const auto put = [&](uint32_t word, Amount before, WideAmount change) {
       set.set(unit, word, leg.version, static_cast<uint64_t>(before + change),
               static_cast<uint64_t>(before));
     };
-    if (leg.is_busy && set.has_room(left + (leg.moved_peak ? 2 : 1), 0)) {
-      add_busy(set, leg, held);
+    if (leg.may_be_added() && set.has_room(left + (leg.moved_peak ? 2 : 1), 0)) {
+      add_busy(set, leg);
     } else {
       put(kAvailable, leg.available, leg.moved);
-      if (held != 0) put(kHeld, leg.held, held);
+      if (leg.held_moved != 0) put(kHeld, leg.held, leg.held_moved);
+      if (leg.is_closing) set.set(unit, kTraits, leg.version, leg.traits | kClosed, leg.traits);
     }
-    --left;
+    left -= leg.entries();
   }
 }
 
+// The refused account is named more often than any other: see refused_posting().
 void RunningBalances::add_refusal(commit::WriteSet& set, Code code) const {
+  for (const Leg& leg : std::span(legs_, count_))
+    if (leg.is_balanced) set.guard(tables_.account(leg.account), leg.version);
   const Unit unit = tables_.account(refused_->account);
+  if (refused_->is_balanced) return set.guard(unit, refused_->version);
   const auto moved = static_cast<Amount>(refused_->moved);
   if (code == Code::insufficient_available)
     set.deny(unit, kAvailable, moved, refused_->min, INT64_MAX);
@@ -86,7 +100,7 @@ void RunningBalances::add_refusal(commit::WriteSet& set, Code code) const {
   set.check(unit, kTraits, refused_->traits_version);
 }
 
-void RunningBalances::fill(std::span<const Payment> payments, const commit::WriteSet& set,
+void RunningBalances::fill(std::span<const PlannedPayment> payments, const commit::WriteSet& set,
                            const commit::CommitResult& result, std::span<Receipt> receipts) {
   for (Leg& leg : std::span(legs_, count_)) {
     const commit::EntryValue& entry = set.entries_of(tables_.account(leg.account)).front();
@@ -95,14 +109,16 @@ void RunningBalances::fill(std::span<const Payment> payments, const commit::Writ
     leg.available = static_cast<Amount>(writer_.agreed_value(result, index));
   }
   for (size_t p = 0; p < payments.size(); ++p) {
+    const Payment& payment = payments[p].payment();
     Receipt& receipt = receipts[p] = {.position = {result.position},
                                       .time_ms = static_cast<int64_t>(set.time_ms()),
                                       .balances_known = true,
-                                      .balance_count = payments[p].posting_count()};
+                                      .balance_count = payment.posting_count()};
+    if (payments[p].is_balancing()) receipt.moved = payment.postings()[0].amount;
     for (uint32_t i = 0; i < receipt.balance_count; ++i) {
-      Leg& leg = leg_of(payments[p].postings()[i].account.index);
-      if (is_first_of_account(payments[p], i))
-        leg.available += static_cast<Amount>(step_of(payments[p], leg.account, hold_));
+      Leg& leg = leg_of(payment.postings()[i].account.index);
+      if (is_first_of_account(payment, i))
+        leg.available += static_cast<Amount>(payments[p].step_of(leg.account));
       receipt.available[i] = leg.available;
     }
   }

@@ -2,7 +2,8 @@
 //
 // An account is written at the version that was read. One that has changed between two attempts is
 // busy: its money is added at any version, within the bounds that keep every step of the commit
-// inside its limits. So payments of others do not starve a long list.
+// inside its limits. So payments of others do not starve a long list. The account on the balanced
+// side of a payment is never busy, because the amount is right only for the version that was read.
 #pragma once
 
 #include "book/accounts/payment_record.h"
@@ -19,14 +20,14 @@ class RunningBalances {
   // Forgets which accounts were busy.
   void clear() { known_ = 0; }
   // Reads the accounts, and judges the payments up to the first that is refused.
-  Verdict judge(std::span<const Payment> payments, const HeldChange& hold);
+  Verdict judge(std::span<PlannedPayment> payments);
   // Returns how many entries the next two add at least.
-  uint32_t entries() const { return count_ + 1; }
+  uint32_t entries() const;
   void add_changes(commit::WriteSet& set) const;
   // Adds what makes the commit fail unless the refusal is true at its position.
   void add_refusal(commit::WriteSet& set, Code code) const;
   // Fills in what was available after each payment, once `set` is committed.
-  void fill(std::span<const Payment> payments, const commit::WriteSet& set,
+  void fill(std::span<const PlannedPayment> payments, const commit::WriteSet& set,
             const commit::CommitResult& result, std::span<Receipt> receipts);
 
  private:
@@ -34,14 +35,16 @@ class RunningBalances {
     uint32_t account = 0;
     bool is_busy = false;
     uint64_t version = 0, traits_version = 0;
+
+    uint32_t entries() const { return 1 + (held_moved != 0) + is_closing; }
+    bool may_be_added() const;
   };
   Leg& leg_of(uint32_t account);
   void read(Leg& leg) const;
-  void add_busy(commit::WriteSet& set, const Leg& leg, Amount held) const;
+  void add_busy(commit::WriteSet& set, const Leg& leg) const;
 
   log::LogWriter& writer_;
   const Tables& tables_;
-  HeldChange hold_;
   Leg legs_[kLinkedPostingsMax];
   uint32_t count_ = 0, known_ = 0;  // read in this attempt; in any of this request
   const Leg* refused_ = nullptr;

@@ -32,12 +32,12 @@ bool can_take(const commit::Store& store, const Tables& tables, Account transit,
   return !__builtin_add_overflow(static_cast<Amount>(now), change, &after);
 }
 
-void describe_payment(commit::WriteSet& set, const Payment& payment, PaymentKind kind) {
+void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
+                      const NoteContext& context) {
   PaymentContent content;
   content.take(payment);
-  set.describe(kind == PaymentKind::hold ? commit::Kind::hold : commit::Kind::payment,
-               base::wall_clock_ms());
-  note_payment(set, payment, content, 0, {kind, &payment.id()});
+  set.describe(kind, base::wall_clock_ms());
+  note_payment(set, payment, content, 0, context);
 }
 
 }  // namespace casbook::book

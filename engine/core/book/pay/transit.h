@@ -23,7 +23,7 @@ void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit
 bool can_take(const commit::Store& store, const Tables& tables, Account transit, Amount change);
 
 // Describes a commit as this payment, which gets no entry among the ids.
-void describe_payment(commit::WriteSet& set, const Payment& payment,
-                      PaymentKind kind = PaymentKind::payment);
+void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
+                      const NoteContext& context = {});
 
 }  // namespace casbook::book

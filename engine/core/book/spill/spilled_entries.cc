@@ -42,7 +42,7 @@ SpillWords encode_spilled_cell(const HoldCell& cell, uint64_t hash_seed) {
   const auto ended_ms = static_cast<int64_t>(cell.is_hold() ? cell.image.value[kHoldEndedMs] : 0);
   SpillWords words{pack_answer(ended_ms, 0, head, 0), cell.last_change(),
                    hash_spilled_cell(HoldKey::of(cell), hash_seed),
-                   cell.image.word_version[kHoldAmount]};
+                   cell.is_hold() ? cell.placed() : cell.image.word_version[kRefunded]};
   std::copy_n(cell.image.value, SpillEntry::kSpilledCellWords, words.begin() + 4);
   return words;
 }
@@ -61,7 +61,7 @@ HoldCell cell_of(const SpillEntry& entry) {
   HoldCell cell{.index = HoldCell::kOnDisk};
   std::ranges::copy(entry.words().subspan(4), cell.image.value);
   cell.image.word_version[kHoldInfo] = entry.position();
-  cell.image.word_version[kHoldAmount] = entry.words()[3];
+  cell.image.word_version[cell.is_hold() ? kHoldContent : kRefunded] = entry.words()[3];
   return cell;
 }
 

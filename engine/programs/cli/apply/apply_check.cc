@@ -48,27 +48,27 @@ class Forecaster {
       return {};
     }
     (*is_new ? forecast_.summary.executed : forecast_.summary.replayed) += rows;
-    for (const Request& request : requests_)
-      for (const Posting& posting :
-           std::span(request.payment.postings()).first(request.payment.posting_count()))
-        if (*is_new && posting.side == Side::credit)
-          forecast_.to_pay[posting.account.ledger] += posting.amount;
     return {};
+  }
+
+  void count_credits() {
+    for (const book::PlannedPayment& planned : dry_.made())
+      for (const Posting& posting : book::postings_of(planned.payment()))
+        if (book::is_transfer(planned.terms->kind) && posting.side == Side::credit)
+          forecast_.to_pay[posting.account.ledger] += posting.amount;
   }
 
   // Returns whether the step is executed now, and not replayed.
   Result<bool> answer() {
     const Request& first = requests_[0];
-    if (first.kind > PaymentKind::hold) return dry_.void_hold(first.payment.id());
+    if (!first.has_own_id()) return dry_.void_hold(first.payment.id());
     std::vector<Payment> payments;
-    payments.reserve(requests_.size());
-    for (const Request& each : requests_) payments.push_back(source_.payment_as_sent(each));
-    const Refund refund{.of = first.related, .amount = first.amount};
-    const book::Compound request{.kind = first.kind,
-                                 .payments = payments,
-                                 .related = first.related,
-                                 .ttl = first.ttl,
-                                 .refund = first.kind == PaymentKind::refund ? &refund : nullptr};
+    std::vector<PaymentTerms> terms;
+    for (const Request& each : requests_) {
+      payments.push_back(source_.payment_as_sent(each));
+      terms.push_back(each.terms());
+    }
+    const book::Compound request{payments, terms, payments.size() > 1};
     std::vector<std::optional<book::IdAnswer>> answers;
     for (size_t p = 0; p < payments.size(); ++p) {
       const auto known = find_answer(request, p);
@@ -83,11 +83,12 @@ class Forecaster {
     const Result<void> executed = dry_.execute(request);
     if (auto kept = keep_answers(request, executed); !kept) return kept.error();
     if (!executed) return executed.error();
+    count_credits();
     return true;
   }
 
   Result<void> check_request(const book::Compound& request) const {
-    const bool is_single = request.is_list() && request.payments.size() == 1;
+    const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
     auto sound =
         is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
     return sound ? source_.check_format(request) : sound;
@@ -113,8 +114,9 @@ class Forecaster {
 
   Result<std::optional<book::IdAnswer>> find_in_book(const book::Compound& request, size_t index) {
     const Payment& payment = request.payments[index];
-    const auto hold =
-        request.kind == PaymentKind::hold ? dry_.find_hold(payment.id()) : Result(book::HoldCell{});
+    const auto hold = request.terms_of(index).kind == PaymentKind::hold
+                          ? dry_.find_hold(payment.id())
+                          : Result(book::HoldCell{});
     if (!hold) return hold.error();
     return source_.find_answer(request, index, *hold);
   }
@@ -135,7 +137,7 @@ class Forecaster {
   Result<Receipt> replay_one(const book::Compound& request, size_t payment,
                              const book::IdAnswer& answer) const {
     const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
-                                 request.kind, request.related};
+                                 request.terms_of(payment)};
     if (answer.position < kLinePosition) return source_.answer_again(sent, answer);
     if (answer.content != sent.content)
       return base::error_of(Code::payment_conflict,

@@ -55,22 +55,31 @@ book::AccountState& DryBook::find_state(uint32_t index) {
 Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
   const auto own = holds_.find(key_of(id));
   if (!own) return own.error();
-  if (*own) return make_hold_cell(id, **own);
-  return source_.recall_hold(id);
+  if (!*own) return source_.recall_hold(id);
+  const auto captured = captured_.find(key_of(id));
+  if (!captured) return captured.error();
+  book::HoldCell hold = make_hold_cell(id, **own);
+  hold.image.value[book::kHoldCaptured] = captured->value_or(SpoolMap::Value{})[0];
+  return hold;
 }
 
-Result<void> DryBook::put_hold(const book::HoldCell& hold, HoldState state) {
-  return holds_.put(key_of(hold.id()),
-                    {book::hold_info(state, hold.id().value, hold.account()),
-                     hold.image.value[book::kHoldAmount], hold.image.value[book::kHoldContent]});
+Result<void> DryBook::put_hold(const book::HoldCell& hold) {
+  const uint64_t* const words = hold.image.value;
+  const std::string key = key_of(hold.id());
+  if (hold.captured() != 0)
+    if (auto kept = captured_.put(key, {words[book::kHoldCaptured]}); !kept) return kept;
+  return holds_.put(key,
+                    {words[book::kHoldInfo], words[book::kHoldAmount], words[book::kHoldContent]});
 }
 
 Result<void> DryBook::return_hold(const book::HoldCell& hold, HoldState state) {
   book::AccountState& account = find_state(hold.account());
   if (auto fits = book::judge_return(hold, account.available); !fits) return fits;
-  account.available += hold.amount();
-  account.held -= hold.amount();
-  return put_hold(hold, state);
+  account.available += hold.held();
+  account.held -= hold.held();
+  book::HoldCell ended = hold;
+  ended.image.value[book::kHoldInfo] = book::with_state(hold.image.value[book::kHoldInfo], state);
+  return put_hold(ended);
 }
 
 Result<bool> DryBook::void_hold(const PaymentId& id) {
@@ -104,21 +113,18 @@ Result<bool> DryBook::expire_first_due(uint32_t account) {
   return false;
 }
 
-Result<void> DryBook::plan_capture(const book::Compound& request, Effects& effects) {
-  auto hold = find_hold(request.related);
-  if (hold && hold->is_due(age_ms_)) {
-    if (auto returned = return_hold(*hold, HoldState::expired); !returned) return returned;
-    hold = find_hold(request.related);
-  }
-  if (!hold) return hold.error();
-  const auto released = book::judge_capture(*hold, request.related, request.payments[0]);
-  if (!released) return released.error();
-  effects.held = *released;
-  effects.captured = *hold;
-  return {};
+Result<book::HoldCell> DryBook::read_hold(const PaymentId& id) {
+  auto hold = find_hold(id);
+  if (!hold || !hold->is_due(age_ms_)) return hold;
+  if (auto returned = return_hold(*hold, HoldState::expired); !returned) return returned.error();
+  return find_hold(id);
 }
 
-Result<PaymentInfo> DryBook::find_original(const Refund& refund) {
+uint32_t DryBook::read_ledger(uint32_t account) {
+  return find_state(account).traits & book::kLedgerMask;
+}
+
+Result<PaymentInfo> DryBook::read_original(const Refund& refund) {
   const auto own = payments_.find(refund.of);
   if (!own) return own.error();
   if (*own && (*own)->executed) {
@@ -131,83 +137,75 @@ Result<PaymentInfo> DryBook::find_original(const Refund& refund) {
   return original;
 }
 
-Result<book::Refunded> DryBook::find_refunded(const PaymentInfo& original) {
-  const auto own = payments_.find_refunded(original);
+Result<void> DryBook::read_refunds(book::PlannedRefunds& refunds) {
+  const auto own = payments_.find_refunded(refunds.original);
   if (!own) return own.error();
-  if (*own) return **own;
-  if (original.position == Position{}) return book::Refunded{};  // it is a row of the file
-  return source_.find_refunded(original);
+  const bool is_row = refunds.original.position == Position{};
+  const Result<book::Refunded> sums =
+      *own || is_row ? own->value_or(book::Refunded{}) : source_.find_refunded(refunds.original);
+  if (!sums) return sums.error();
+  refunds.sums = *sums;
+  return {};
 }
 
-Result<void> DryBook::plan_refund(const book::Compound& request, Effects& effects) {
-  const auto original = find_original(*request.refund);
-  if (!original) return original.error();
-  const auto refunded = find_refunded(*original);
-  if (!refunded) return refunded.error();
-  effects.original = *original;
-  effects.refunded = *refunded;
-  return book::add_refund(*original, *request.refund, effects.payments[0], effects.refunded);
-}
-
-Result<void> DryBook::move_money(const book::Compound& request, const Effects& effects) {
+Result<void> DryBook::move_money(const book::Compound& request) {
+  const auto payments = request_plan_.payments();
+  std::map<uint32_t, book::RunningAccount> running;
+  const auto find = [&](uint32_t index) -> book::RunningAccount& {
+    return running.try_emplace(index, book::RunningAccount{find_state(index)}).first->second;
+  };
+  book::Verdict verdict;
   // Progress: each further round has ended a hold.
-  for (;;) {
-    std::map<uint32_t, book::RunningAccount> running;
-    const book::Verdict verdict = book::judge_in_turn(
-        effects.payments, effects.held, [&](uint32_t index) -> book::RunningAccount& {
-          return running.try_emplace(index, book::RunningAccount{find_state(index)}).first->second;
-        });
-    if (verdict.code == Code{}) {
-      for (const auto& [index, account] : running) {
-        book::AccountState& state = find_state(index);
-        state.available = static_cast<Amount>(state.available + account.moved);
-        if (index == effects.held.account) state.held += effects.held.held - effects.held.released;
-      }
-      return {};
-    }
-    const Payment& refused = effects.payments[verdict.payment];
-    if (verdict.code == Code::insufficient_available) {
-      const Result<bool> expiry =
-          expire_first_due(refused.postings()[verdict.posting].account.index);
-      if (!expiry) return expiry.error();
-      const bool found_due_hold = *expiry;
-      if (found_due_hold) continue;
-    }
-    const Error refusal{.code = verdict.code, .recorded = book::is_recorded(verdict.code)};
-    return request.at_payment(book::at_posting(refusal, refused, verdict.posting), verdict.payment);
+  for (bool has_expired_hold = true; has_expired_hold;) {
+    running.clear();
+    verdict = book::judge_in_turn(payments, find);
+    const Result<bool> expiry = book::expire_needed_hold(
+        payments, verdict, [this](uint32_t index) { return expire_first_due(index); });
+    if (!expiry) return expiry.error();
+    has_expired_hold = *expiry;
   }
+  if (verdict.code != Code{}) {
+    const Error refusal{.code = verdict.code, .recorded = book::is_recorded(verdict.code)};
+    return request.at_payment(
+        book::at_posting(refusal, payments[verdict.payment].payment(), verdict.posting),
+        verdict.payment);
+  }
+  for (const auto& [index, account] : running) {
+    book::AccountState& state = find_state(index);
+    state.available = static_cast<Amount>(state.available + account.moved);
+    state.held = static_cast<Amount>(state.held + account.held_moved);
+    if (account.is_closing) state.traits |= book::kClosed;
+  }
+  return {};
 }
 
-Result<void> DryBook::remember(const book::Compound& request, const Effects& effects) {
+Result<void> DryBook::remember(const book::Compound& request) {
+  for (const book::PlannedHold& hold : request_plan_.holds())
+    if (auto kept = put_hold(hold.after); !kept) return kept;
+  for (const book::PlannedRefunds& refunds : request_plan_.refunds())
+    if (auto kept = payments_.put_refunded(refunds.original, refunds.sums); !kept) return kept;
   Result<void> kept;
-  if (request.kind == PaymentKind::hold) {
-    const PaymentId& id = request.payments[0].id();
-    kept = holds_.put(key_of(id),
-                      {book::hold_info(HoldState::open, id.value, effects.held.account),
-                       static_cast<uint64_t>(effects.held.held), book::content_of(request, 0)});
-  } else if (request.kind == PaymentKind::capture) {
-    kept = put_hold(effects.captured, HoldState::captured);
-  } else if (request.kind == PaymentKind::refund) {
-    kept = payments_.put_refunded(effects.original, effects.refunded);
+  for (size_t p = 0; kept && p < request.payments.size(); ++p) {
+    const book::PlannedPayment& planned = request_plan_.payments()[p];
+    const PaymentId& id = planned.sent->id();
+    if (planned.terms->kind == PaymentKind::hold)
+      kept = holds_.put(key_of(id),
+                        {book::hold_info(HoldState::open, id.value, planned.hold.account.index),
+                         static_cast<uint64_t>(planned.hold.amount), book::content_of(request, p)});
+    if (kept && may_have_refunds()) kept = payments_.put(planned.payment(), planned.terms->kind);
   }
-  for (const Payment& payment : effects.payments)
-    if (kept && may_have_refunds()) kept = payments_.put(payment, request.kind);
   return kept;
 }
 
 Result<void> DryBook::execute(const book::Compound& request) {
-  Effects effects{.payments = {request.payments.begin(), request.payments.end()}};
-  Result<void> done;
-  if (request.kind == PaymentKind::hold) effects.held = book::change_of_hold(request.payments[0]);
-  if (request.kind == PaymentKind::capture) done = plan_capture(request, effects);
-  if (request.kind == PaymentKind::refund) done = plan_refund(request, effects);
-  for (size_t p = 0; p < effects.payments.size(); ++p) {
-    const auto admitted = source_.admit(effects.payments[p]);
+  Result<void> done = request_plan_.make(request, *this);
+  for (size_t p = 0; p < request.payments.size(); ++p) {
+    const auto admitted = source_.admit(request_plan_.payments()[p].payment());
     if (!admitted && (done || admitted.error().code < done.error().code))
       done = request.at_payment(admitted.error(), p);
   }
-  if (done) done = move_money(request, effects);
-  if (done) return remember(request, effects);
+  if (done) done = move_money(request);
+  if (done) return remember(request);
   if (done.error().recorded && may_have_refunds())
     for (const Payment& payment : request.payments)
       if (auto kept = payments_.put_refusal(payment.id()); !kept) return kept;

@@ -69,8 +69,8 @@ class LocalDrySource final : public DrySource {
     if (hold.index != 0) answer = book::answer_of_hold(hold);
     if (!answer || !slots_.is_placed()) return answer;
     const uint64_t content = book::content_of(request, index);
-    const uint64_t placed =
-        book::placed_content(core_->store, core_->tables, payment, book::relation_of(request));
+    const uint64_t placed = book::placed_content(core_->store, core_->tables, payment,
+                                                 book::relation_of(request.terms_of(index)));
     if (hold.index != 0 && book::is_same_older_hold(slots_.head(), hold, payment, placed))
       answer->content = content;
     book::PaymentIds::Key key;
@@ -86,11 +86,10 @@ class LocalDrySource final : public DrySource {
   }
 
   Result<void> check_format(const book::Compound& request) override {
-    const bool is_single = request.is_list() && request.payments.size() == 1;
+    const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
     Result<void> sound;
-    for (const Payment& payment : request.payments)
-      if (sound && payment.id().value.has_digest())
-        sound = book::check_long_ids(core_->store, core_->tables);
+    if (const char* feature = book::find_later_feature(request))
+      sound = book::check_long_ids(core_->store, core_->tables, feature);
     if (!sound || core_->store.has_later_room()) return sound;
     if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
     if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");

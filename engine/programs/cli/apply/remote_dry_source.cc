@@ -61,6 +61,7 @@ class RemoteDrySource final : public DrySource {
     book::HoldCell cell =
         make_hold_cell(id, {book::hold_info(hold->state, id.value, hold->account.index),
                             static_cast<uint64_t>(hold->amount)});
+    cell.image.value[book::kHoldCaptured] = static_cast<uint64_t>(hold->captured);
     if (is_hold_due(*hold)) cell.image.value[book::kHoldDue] = 0;
     return cell;
   }
@@ -105,8 +106,7 @@ class RemoteDrySource final : public DrySource {
     }
     const auto [book_content, code, position] = **kept;
     const Payment sent = book_.with_book_handles(payment);
-    book::Compound in_book = request;
-    in_book.payments = {&sent, 1};
+    const auto in_book = book::Compound::of_one(sent, request.terms_of(index));
     const bool is_same = book::content_of(in_book, 0) == book_content;
     return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
                                         .position = position,

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/quote.h"
+#include "book/posting_sums.h"
 
 namespace casbook::cli {
 
@@ -245,7 +246,7 @@ Payment RemoteBook::with_book_handles(const Payment& payment) const {
     if (const auto known = known_accounts_.find(posting.account.index);
         known != known_accounts_.end())
       posting.account.index = known->second.book_index;
-  return with_postings(payment, postings);
+  return book::with_postings(payment, std::span(postings).first(payment.posting_count()));
 }
 
 Result<BalanceReading> RemoteBook::read_balance(const AccountId& id, const BalanceQuery& query) {

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/posting_sums.h"
 #include "cli/remote/remote_book.h"
 
 namespace casbook::cli {
@@ -51,7 +52,8 @@ Payment RemoteBook::name_accounts(const Request& request) {
   auto postings = request.payment.postings();
   for (const AbsentAccount& account : request.absent)
     postings[account.posting].account.index = directory_.handle_of(account.id).index;
-  return with_postings(request.payment, postings);
+  return book::with_postings(request.payment,
+                             std::span(postings).first(request.payment.posting_count()));
 }
 
 // `ledger` is the one that applies to the next posting.

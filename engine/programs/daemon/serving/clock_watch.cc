@@ -5,7 +5,6 @@
 #include <sys/timex.h>
 
 #include "base/clock.h"
-#include "book/pay/hold_reading.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/own_session.h"
 
@@ -19,30 +18,16 @@ book::HostClock read_host_clock() {
 
 void ClockWatch::look(const api::Core& core, bool may_commit) {
   const int64_t now_ns = base::monotonic_ns();
-  if (now_ns >= next_search_ns_) {
-    next_search_ns_ = now_ns + kHoldSearchNs;
-    watch_holds(core, may_commit);
-  }
+  book::Age age(core.store, core.tables);
+  // Notes when this host first saw the last tick. A follower counts from then when it is elected.
+  (void)age.now_ms();
   if (now_ns < next_look_ns_) return;
   next_look_ns_ = now_ns + kLookNs;
   const book::HostClock clock = read_host_clock();
-  book::Age age(core.store, core.tables);
   tell(age.clock_ahead_ms(clock.date_ms), clock.is_synchronised);
   if (!may_commit || now_ns < next_tick_ns_) return;
   next_tick_ns_ = now_ns + kTickNs;
   commit_in_own_session(core, [&](log::LogWriter& writer) { age.tick(writer, clock); });
-}
-
-void ClockWatch::watch_holds(const api::Core& core, bool may_commit) {
-  book::Age age(core.store, core.tables);
-  // Notes when this host first saw the last tick. A follower counts from then when it is elected.
-  (void)age.now_ms();
-  if (!may_commit) return;
-  if (next_hold_ >= core.tables.hold_cells()) next_hold_ = 0;
-  if (book::has_hold_due_since_tick(core.store, core.tables, next_hold_, kHoldsPerSearch))
-    commit_in_own_session(core,
-                          [&](log::LogWriter& writer) { age.tick_now(writer, read_host_clock()); });
-  next_hold_ += kHoldsPerSearch;
 }
 
 void ClockWatch::tell(int64_t ahead_ms, bool is_synchronised) {

@@ -1,8 +1,5 @@
 // Keeps the age of a book in which nobody pays, and tells when the host's clock and the book's date
 // disagree: money does not depend on that clock, but dates in the log and ids from the future do.
-//
-// It also ticks when a hold has fallen due, because readers are shown that only after a durable
-// tick.
 #pragma once
 
 #include "api/core.h"
@@ -17,19 +14,14 @@ class ClockWatch {
  public:
   static constexpr int64_t kLookNs = 1'000'000'000;
   static constexpr int64_t kTickNs = 30'000'000'000;
-  static constexpr int64_t kHoldSearchNs = 100'000'000;
-  // A larger table takes several searches; the regular ticks bound the delay.
-  static constexpr uint32_t kHoldsPerSearch = 4096;
 
   // Called now and then. `may_commit`: this host leads the book, or keeps it alone.
   void look(const api::Core& core, bool may_commit);
 
  private:
   static void tell(int64_t ahead_ms, bool is_synchronised);
-  void watch_holds(const api::Core& core, bool may_commit);
 
-  int64_t next_look_ns_ = 0, next_tick_ns_ = 0, next_search_ns_ = 0;
-  uint32_t next_hold_ = 0;
+  int64_t next_look_ns_ = 0, next_tick_ns_ = 0;
 };
 
 }  // namespace casbook::daemon

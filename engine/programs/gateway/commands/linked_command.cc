@@ -124,7 +124,7 @@ Result<void> run_pay_linked(Call& call) {
   std::vector<Payment> payments;
   for (const Instruction& member : list.members) payments.push_back(member.payment);
   // A list that breaks the limits cannot be encoded for the leader.
-  if (auto sound = book::check_compound({PaymentKind::payment, payments}); !sound) return sound;
+  if (auto sound = book::check_compound(book::Compound::of_list(payments)); !sound) return sound;
   LinkedAnswer answer(list);
   if (!call.is_forwarded) {
     const auto receipts = call.file->session().pay_linked(payments);
@@ -137,7 +137,7 @@ Result<void> run_pay_linked(Call& call) {
     return answer.write(call.reply, receipts);
   }
   const api::CallPtr sent =
-      forward_payments(call, api::CompoundCall{PaymentKind::payment, {payments}}, payments.size());
+      forward_payments(call, api::call_of(book::Compound::of_list(payments)), payments.size());
   answer_when_forwarded(call, [sent, answer = std::move(answer)](Reply& reply) {
     return answer.write(reply, sent->answer<api::CompoundCall::Answer>());
   });

@@ -140,7 +140,7 @@ Result<Receipt> read_first_receipt(const api::ForwardedCall& call) {
 }
 
 api::CompoundCall compound_of(const Instruction& sent, PaymentKind kind) {
-  return {kind, {{&sent.payment, 1}}, sent.related, sent.ttl};
+  return {{{&sent.payment, 1}}, {PaymentTerms{kind, sent.related, sent.ttl}}};
 }
 
 // Runs "COMMAND id [ledger] options".
@@ -234,7 +234,7 @@ Result<Receipt> send_refund(Session& session, const Instruction& sent) {
   if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
   if (call.is_forwarded) {
     api::CompoundCall request = compound_of(sent, PaymentKind::refund);
-    request.refund = refund;
+    request.terms[0] = PaymentRequest::refund(refund, sent.payment).terms;
     const auto chosen = sent.position ? refund.original : std::nullopt;
     return forward_instruction(
         sent, PaymentKind::refund, request, [chosen, book = call.file->share_book()](auto& done) {

@@ -1,0 +1,53 @@
+// Arithmetic on postings, for the engine and the programs alike.
+#pragma once
+
+#include <algorithm>
+#include <span>
+
+#include <casbook/payment.h>
+
+namespace casbook::book {
+
+__extension__ using WideAmount = __int128;
+
+inline std::span<const Posting> postings_of(const Payment& payment) {
+  return {payment.postings().data(), std::min(payment.posting_count(), kPaymentPostingsMax)};
+}
+inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
+  return {payment.postings.data(), std::min(payment.posting_count, kPaymentPostingsMax)};
+}
+
+inline WideAmount signed_amount(const Posting& posting) {
+  return posting.side == Side::credit ? WideAmount{posting.amount} : -WideAmount{posting.amount};
+}
+// Returns the credits of an account less its debits.
+inline WideAmount net_of(std::span<const Posting> postings, uint32_t account) {
+  WideAmount net = 0;
+  for (const Posting& posting : postings)
+    if (posting.account.index == account) net += signed_amount(posting);
+  return net;
+}
+
+// Returns the payment with other postings.
+inline Payment with_postings(const Payment& sent, std::span<const Posting> postings) {
+  Payment payment(sent.id());
+  payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
+  payment.reference(sent.reference()).user(sent.user());
+  for (const Posting& posting : postings) payment.add(posting);
+  for (uint32_t i = 0; i < sent.guard_count(); ++i)
+    payment.guard(sent.guards()[std::min(i, kPaymentGuardsMax - 1)]);
+  return payment;
+}
+
+// Returns by how much an executed payment has changed what the account has available. A capture's
+// debit is taken from what was held.
+inline WideAmount available_change_of(const PaymentInfo& payment, uint32_t account) {
+  const bool is_captured =
+      payment.kind == PaymentKind::capture && payment.hold.account.index == account;
+  return net_of(postings_of(payment), account) - (is_captured ? payment.hold.held_change : 0);
+}
+inline Amount held_change_of(const PaymentInfo& payment, uint32_t account) {
+  return payment.hold.account.index == account ? payment.hold.held_change : 0;
+}
+
+}  // namespace casbook::book

@@ -69,6 +69,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     if (scrub_) scrub_->begin_if_due([this] { return checkpoints_->readable_end_lsn(); });
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());
+  if (may_commit && store().is_leading()) hold_expiry_.look();
   if (spilling_) spilling_->look(may_commit && store().is_leading());
   window_watch_.look(store(), base::monotonic_ns());
   term_watch_.look(term());

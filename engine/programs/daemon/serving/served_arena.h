@@ -12,6 +12,7 @@
 #include "daemon/runtime/lock_file.h"
 #include "daemon/serving/checkpoints.h"
 #include "daemon/serving/clock_watch.h"
+#include "daemon/serving/hold_expiry.h"
 #include "daemon/serving/indexing.h"
 #include "daemon/serving/scrub.h"
 #include "daemon/serving/spilling.h"
@@ -39,7 +40,7 @@ class ServedArena {
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
   // Begins a checkpoint, an update of the index or a scrub when it is due, keeps the book's age,
-  // spills old payment IDs, and watches the clock and the window.
+  // ends due holds, spills old payment IDs, and watches the clock and the window.
   void look_after(uint64_t bytes_written, bool may_commit);
   // Removes the segments that no checkpoint needs, up to entry `log_base`, when an argument differs
   // from the last call's. Never blocks.
@@ -87,6 +88,7 @@ class ServedArena {
   LockedArena locked_;
   journal::BookShape shape_{};
   ClockWatch clock_watch_;
+  HoldExpiry hold_expiry_{*locked_.core};
   WindowWatch window_watch_;
   TermWatch term_watch_;
   std::unique_ptr<Spilling> spilling_;

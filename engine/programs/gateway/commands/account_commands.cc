@@ -1,5 +1,5 @@
-// CASBOOK.OPENLEDGER, .OPENACCOUNT, .CHANGEACCOUNT and .CLOSEACCOUNT, which need the right
-// `manage`, and CASBOOK.ACCOUNT, which shows their result.
+// CASBOOK.OPENLEDGER, .OPENACCOUNT, .CHANGEACCOUNT, .CLOSEACCOUNT and .REOPENACCOUNT, which need
+// the right `manage`, and CASBOOK.ACCOUNT, which shows their result.
 #include "api/session_commit.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -176,16 +176,20 @@ Result<void> run_change_account(Call& call) {
                            });
 }
 
-Result<void> run_close_account(Call& call) {
+template <class Request, auto Change>
+Result<void> run_close_or_reopen(Call& call) {
   AccountRequest request{call};
   if (auto parsed = parse_account_request(request, 2, kLevelAndTimeout); !parsed) return parsed;
   const auto account = find_managed_account(request);
   if (!account) return account.error();
-  return commit_or_forward(call, api::CloseAccountCall{account->account},
+  return commit_or_forward(call, Request{account->account},
                            [&](const book::Accounts& accounts, auto& writer, int64_t now_ms) {
-                             return accounts.close(writer, account->account, now_ms);
+                             return (accounts.*Change)(writer, account->account, now_ms);
                            });
 }
+
+constexpr auto kRunClose = run_close_or_reopen<api::CloseAccountCall, &book::Accounts::close>;
+constexpr auto kRunReopen = run_close_or_reopen<api::ReopenAccountCall, &book::Accounts::reopen>;
 
 Result<void> run_account(Call& call) {
   Query query{call};
@@ -201,7 +205,8 @@ constexpr Command kAccountCommands[] = {
     {"casbook.openledger", -3, run_open_ledger, kWrites, kOneKey},
     {"casbook.openaccount", -3, run_open_account, kWrites, kOneKey},
     {"casbook.changeaccount", -2, run_change_account, kWrites, kOneKey},
-    {"casbook.closeaccount", -2, run_close_account, kWrites, kOneKey},
+    {"casbook.closeaccount", -2, kRunClose, kWrites, kOneKey},
+    {"casbook.reopenaccount", -2, kRunReopen, kWrites, kOneKey},
     {"casbook.account", -2, run_account, 0, kOneKey},
 };
 

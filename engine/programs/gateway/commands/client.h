@@ -79,6 +79,8 @@ struct Client {
   uint32_t finished_steps = 0;
   std::shared_ptr<SplitScript> split_script{};
   bool skips_signals = false;  // see run_step()
+  // What the request's searches of the journal have found, by their keys. A list may need several.
+  std::map<std::string, Result<PaymentInfo>> found_payments;
   uint32_t claimed_room = 0;   // see claim_room()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};

@@ -2,6 +2,7 @@
 
 #include <casbook/remote_account.h>
 
+#include "book/posting_sums.h"
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/key_access.h"
@@ -37,7 +38,8 @@ Result<void> add_posting(Instruction& sent, const Instruction::Leg& leg) {
     return call.user().lacks(Right::pay, leg.account.value.text());
   const auto ledger = find_ledger(call, leg.ledger);
   if (!ledger) return ledger.error();
-  const auto amount = parse_amount(leg.amount, (*ledger)->scale);
+  const bool is_unlimited = sent.balanced != BalancedSide::none && is_keyword(leg.amount, "all");
+  const auto amount = is_unlimited ? kAmountUnlimited : parse_amount(leg.amount, (*ledger)->scale);
   if (!amount) return amount.error();
   const auto found = call.file->accounts().find(leg.account_word);
   if (!found)
@@ -139,6 +141,42 @@ Result<void> take_user_data(Instruction& into, Words values) {
   return {};
 }
 
+Result<void> take_related(Instruction& into, Words values) {
+  return parse_id("OF", values[0], into.related);
+}
+
+Result<void> take_ttl(Instruction& into, Words values) {
+  return parse_ttl(values[0], kHoldForever, into.ttl);
+}
+
+Result<void> take_amount(Instruction& into, Words values) {
+  into.amount = values[0];
+  return {};
+}
+
+Result<void> take_partial(Instruction& into, Words) {
+  into.keeps_hold = true;
+  return {};
+}
+
+Result<void> take_balancing(Instruction& into, Words values) {
+  const bool is_debit = is_keyword(values[0], "debit");
+  if (!is_debit && !is_keyword(values[0], "credit"))
+    return bad_word("BALANCING", "DEBIT or CREDIT", values[0]);
+  into.balanced = is_debit ? BalancedSide::debit : BalancedSide::credit;
+  return {};
+}
+
+Result<void> take_close(Instruction& into, Words) {
+  into.closes_account = true;
+  return {};
+}
+
+std::optional<AccountId> Instruction::payer() const {
+  const auto debit = std::ranges::find(legs, Side::debit, &Leg::side);
+  return debit != legs.end() ? debit->account : account;
+}
+
 Result<void> complete_payment(Instruction& sent) {
   CASBOOK_ASSERT(sent.call.file);
   for (const auto& leg : sent.legs)
@@ -148,13 +186,24 @@ Result<void> complete_payment(Instruction& sent) {
   if (sent.objection && sent.fences.empty())
     sent.payment.guard({.token = kTokenThatMatchesNoLease});
   if (sent.wants_balances)
-    sent.balances = std::make_shared<ReceiptBalances>(sent.call, sent.payment.id());
+    sent.details = std::make_shared<ReceiptDetails>(sent.call, sent.payment.id(), true);
   return {};
 }
 
-RefusalWording::RefusalWording(const Instruction& sent, PaymentKind kind)
+void object_to(Instruction& sent, const Error& objection) {
+  if (sent.objection) return;
+  sent.objection = objection;
+  // The first guard that fails decides, so the request's own guards are no longer needed.
+  Payment guarded(sent.payment.id());
+  guarded.code(sent.payment.code()).reference(sent.payment.reference()).user(sent.payment.user());
+  guarded.user_data(sent.payment.user_data()[0], sent.payment.user_data()[1]);
+  for (const Posting& posting : book::postings_of(sent.payment)) guarded.add(posting);
+  sent.payment = guarded.guard({.token = kTokenThatMatchesNoLease});
+}
+
+RefusalWording::RefusalWording(const Instruction& sent)
     : user_(sent.call.client.user), hold_(sent.related), objection_(sent.objection) {
-  if (kind == PaymentKind::capture && sent.call.file) book_ = sent.call.file->share_book();
+  if (sent.kind == PaymentKind::capture && sent.call.file) book_ = sent.call.file->share_book();
   for (const Instruction::Leg& leg : sent.legs)
     legs_.push_back({leg.side, std::string(leg.account_word), std::string(leg.ledger)});
   for (const Instruction::Fence& fence : sent.fences)

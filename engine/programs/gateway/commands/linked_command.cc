@@ -1,7 +1,12 @@
-// CASBOOK.PAYLINKED ledger {PAYMENT id postings option...}... option...
+// CASBOOK.PAYLINKED ledger {KIND id option...}... option...
+#include "gateway/commands/linked_command.h"
+
+#include "api/payment_uses.h"
+#include "api/session_impl.h"
 #include "book/pay/compound.h"
 #include "gateway/commands/forwarding.h"
-#include "gateway/commands/instruction.h"
+#include "gateway/commands/instruction_terms.h"
+#include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/routing.h"
 
@@ -12,9 +17,16 @@ namespace {
 struct LinkedList {
   Call& call;
   std::vector<Instruction> members{};
+  std::vector<PaymentTerms> terms{};  // of each member, or none if all are plain payments
   bool wants_balances = false;
 };
 
+constexpr std::pair<std::string_view, PaymentKind> kMemberKeywords[] = {
+    {"payment", PaymentKind::payment}, {"hold", PaymentKind::hold},
+    {"capture", PaymentKind::capture}, {"changehold", PaymentKind::hold_change},
+    {"void", PaymentKind::hold_void},  {"refund", PaymentKind::refund}};
+
+template <size_t kKeyword>
 Result<void> take_member(LinkedList& into, Words values) {
   if (into.members.size() == book::kLinkedPaymentsMax)
     return base::bad_argument("PAYMENT: expected at most 32 linked payments");
@@ -23,9 +35,13 @@ Result<void> take_member(LinkedList& into, Words values) {
   if (auto own = into.call.user().check_payment_id(id); !own) return own;
   const std::string_view ledger =
       into.members.empty() ? into.call.words[1] : into.members.back().ledger;
-  into.members.emplace_back(into.call, id).ledger = ledger;
+  into.members.emplace_back(into.call, id, kMemberKeywords[kKeyword].second).ledger = ledger;
   return {};
 }
+
+template <size_t kKeyword>
+constexpr Option<LinkedList> kMemberOption{kMemberKeywords[kKeyword].first, 1,
+                                           take_member<kKeyword>, true};
 
 template <auto Take>
 Result<void> take_for_member(LinkedList& into, Words values) {
@@ -35,7 +51,12 @@ Result<void> take_for_member(LinkedList& into, Words values) {
 
 Result<void> parse_list(LinkedList& list) {
   static constexpr Option<LinkedList> kOptions[] = {
-      {"payment", 1, take_member, true},
+      kMemberOption<0>,
+      kMemberOption<1>,
+      kMemberOption<2>,
+      kMemberOption<3>,
+      kMemberOption<4>,
+      kMemberOption<5>,
       {"debit", 2, take_for_member<take_debit>, true},
       {"credit", 2, take_for_member<take_credit>, true},
       {"ledger", 1, take_for_member<take_ledger>, true},
@@ -44,11 +65,21 @@ Result<void> parse_list(LinkedList& list) {
       {"code", 1, take_for_member<take_code>, true},
       {"reference", 1, take_for_member<take_reference>, true},
       {"userdata", 2, take_for_member<take_user_data>, true},
+      {"of", 1, take_for_member<take_related>, true},
+      {"ttl", 1, take_for_member<take_ttl>, true},
+      {"amount", 1, take_for_member<take_amount>, true},
+      {"partial", 0, take_for_member<take_partial>, true},
+      {"balancing", 1, take_for_member<take_balancing>, true},
+      {"close", 0, take_for_member<take_close>, true},
+      {"account", 1, take_for_member<kAccountOption<Instruction>.take>, true},
+      {"position", 1, take_for_member<kPositionOption<Instruction>.take>, true},
       kBalancesOption<LinkedList>,
       kLevelOption<LinkedList>,
       kTimeoutOption<LinkedList>};
   const Words words = list.call.words.subspan(2);
-  if (!is_keyword(words[0], "payment")) return bad_word("after the ledger", "PAYMENT", words[0]);
+  if (!find_member_kind(words[0]))
+    return bad_word("after the ledger", "PAYMENT, HOLD, CAPTURE, CHANGEHOLD, VOID or REFUND",
+                    words[0]);
   return parse_options<LinkedList>(words, kOptions, list);
 }
 
@@ -60,17 +91,53 @@ bool is_within_slot(const LinkedList& list) {
   return true;
 }
 
+Error cross_slot_refusal() {
+  return redis_error(
+      "CROSSSLOT CASBOOK.PAYLINKED needs all its accounts in one slot. Give them the same {tag}");
+}
+
+std::optional<AccountId> find_routing_account(const LinkedList& list) {
+  for (const Instruction& member : list.members) {
+    if (!member.legs.empty()) return member.legs.front().account;
+    if (member.account) return member.account;
+  }
+  return std::nullopt;
+}
+
+Result<void> check_members_terms(LinkedList& list) {
+  const auto is_plain = [](const Instruction& member) {
+    return book::is_plain(member.terms()) && !member.amount && !member.position;
+  };
+  if (std::ranges::all_of(list.members, is_plain)) return {};
+  for (Instruction& member : list.members) {
+    const auto checked = check_terms(member);
+    if (!checked) {
+      Error refusal = checked.error();
+      refusal.payment = static_cast<uint32_t>(list.terms.size());
+      return refusal;
+    }
+    const PaymentTerms& terms = list.terms.emplace_back(checked->terms);
+    const auto is_here = [&](const Posting& posting) {
+      return is_of_slot(list.call, posting.account);
+    };
+    if (terms.original && member.legs.empty() &&
+        !std::ranges::all_of(book::postings_of(*terms.original), is_here))
+      object_to(member, cross_slot_refusal());
+  }
+  return check_hold_quota(list.call, list.members);
+}
+
 Result<void> resolve_list(LinkedList& list) {
   Call& call = list.call;
   Instruction& first = list.members.front();
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
-  if (first.legs.empty()) return base::bad_argument("PAYMENT: expected postings after the ID");
-  if (auto routed = route_by(call, first.legs.front().account); !routed) return routed;
+  if (first.kind == PaymentKind::payment && first.legs.empty())
+    return base::bad_argument("PAYMENT: expected postings after the ID");
+  if (auto routed = route_by(call, find_routing_account(list)); !routed) return routed;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const bool is_across_slots = call.slot && !is_within_slot(list);
   if (is_across_slots) {
-    first.objection = redis_error(
-        "CROSSSLOT CASBOOK.PAYLINKED needs all its accounts in one slot. Give them the same {tag}");
+    first.objection = cross_slot_refusal();
     if (!call.file->book().lookup(first.payment.id())) return *first.objection;
   }
   for (Instruction& member : list.members) {
@@ -78,7 +145,7 @@ Result<void> resolve_list(LinkedList& list) {
     member.is_retry_across_slots = is_across_slots;
     if (auto completed = complete_payment(member); !completed) return completed;
   }
-  return {};
+  return check_members_terms(list);
 }
 
 // Writes the reply to a list. It keeps copies, for a late answer.
@@ -86,20 +153,26 @@ class LinkedAnswer {
  public:
   explicit LinkedAnswer(const LinkedList& list)
       : level_(list.call.is_forwarded ? Level::durable : list.call.condition.level),
-        group_(list.call.slot ? book::SlotTable(list.call.file->core().store).head().group : 0) {
+        group_(list.call.slot ? book::SlotTable(list.call.file->core().store).head().group : 0),
+        book_(list.call.file->share_book()) {
     for (const Instruction& member : list.members) {
-      wordings_.emplace_back(member, PaymentKind::payment);
-      balances_.push_back(member.balances);
+      if (const size_t index = wordings_.size(); member.position && list.terms[index].original)
+        chosen_originals_.emplace(index, *list.terms[index].original);
+      wordings_.emplace_back(member);
+      details_.push_back(member.details);
     }
   }
 
   Result<void> write(Reply& reply, const Result<std::vector<Receipt>>& receipts) const {
     if (!receipts) return reword(receipts.error());
-    if (receipts->size() != balances_.size())
+    if (receipts->size() != details_.size())
       return base::error_of(Code::outcome_unknown, "the leader's answer is malformed");
+    for (const auto& [index, original] : chosen_originals_)
+      if (auto same = api::expect_refund_of(*book_, original, (*receipts)[index]); !same)
+        return same.error();
     reply.array(receipts->size());
     for (size_t i = 0; i < receipts->size(); ++i)
-      write_receipt(reply, (*receipts)[i], level_, group_, balances_[i]);
+      write_receipt(reply, (*receipts)[i], level_, group_, details_[i]);
     return {};
   }
 
@@ -113,8 +186,10 @@ class LinkedAnswer {
 
   Level level_;
   uint32_t group_;
+  std::shared_ptr<const Book> book_;
+  std::map<size_t, PaymentInfo> chosen_originals_;  // of the refunds that name a position
   std::vector<RefusalWording> wordings_;
-  std::vector<WantedBalances> balances_;
+  std::vector<WantedDetails> details_;
 };
 
 Result<void> run_pay_linked(Call& call) {
@@ -123,11 +198,14 @@ Result<void> run_pay_linked(Call& call) {
   if (auto resolved = resolve_list(list); !resolved) return resolved;
   std::vector<Payment> payments;
   for (const Instruction& member : list.members) payments.push_back(member.payment);
+  const auto request = book::Compound::of_list(payments, list.terms);
   // A list that breaks the limits cannot be encoded for the leader.
-  if (auto sound = book::check_compound(book::Compound::of_list(payments)); !sound) return sound;
+  if (auto sound = book::check_compound(request); !sound) return sound;
   LinkedAnswer answer(list);
   if (!call.is_forwarded) {
-    const auto receipts = call.file->session().pay_linked(payments);
+    // The loop must not wait for the daemon to search again.
+    const auto receipts =
+        SessionAccess::impl_of(call.file->session()).submit_list(request, {.timeout = {}});
     // The payer's slot is served here, so a redirect would only lead back.
     if (const Instruction& first = list.members.front();
         first.is_retry_across_slots && !receipts && receipts.error().code == Code::slot_moved &&
@@ -136,8 +214,7 @@ Result<void> run_pay_linked(Call& call) {
     if (receipts && !receipts->front().replayed) call.needs_confirmation = false;
     return answer.write(call.reply, receipts);
   }
-  const api::CallPtr sent =
-      forward_payments(call, api::call_of(book::Compound::of_list(payments)), payments.size());
+  const api::CallPtr sent = forward_payments(call, api::call_of(request), payments.size());
   answer_when_forwarded(call, [sent, answer = std::move(answer)](Reply& reply) {
     return answer.write(reply, sent->answer<api::CompoundCall::Answer>());
   });
@@ -149,6 +226,12 @@ constexpr Command kLinkedCommands[] = {
     {"casbook.paylinked", -4, run_pay_linked, kWrites, {5, 5, 1}}};
 
 }  // namespace
+
+std::optional<PaymentKind> find_member_kind(std::string_view word) {
+  for (const auto& [keyword, kind] : kMemberKeywords)
+    if (is_keyword(word, keyword)) return kind;
+  return std::nullopt;
+}
 
 Commands linked_commands() { return kLinkedCommands; }
 

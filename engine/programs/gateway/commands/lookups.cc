@@ -42,6 +42,20 @@ Result<PaymentInfo> name_if_missing(Result<PaymentInfo> found, const PaymentId& 
   return missing;
 }
 
+// Runs `search` while the request is postponed, and once for each ID and position.
+template <class Search>
+Result<PaymentInfo> search_journal(Call& call, const PaymentId& id, Position position,
+                                   Search search) {
+  const std::string key = std::to_string(call.service.file_number) + " " +
+                          std::to_string(position.value) + " " + id.value.text();
+  auto& searched = call.client.found_payments;
+  if (const auto known = searched.find(key); known != searched.end()) return known->second;
+  auto found = call.offload(call.service.journal_jobs, key, std::move(search));
+  if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
+  if (call.client.job->is_done) searched.emplace(key, found);
+  return found;
+}
+
 }  // namespace
 
 Result<AccountInfo> check_account(const Call& call, Account account, Right right) {
@@ -98,13 +112,10 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
   if (!is_older || call.file->best_level() == Level::memory) return name_if_missing(known, id);
   Service& service = call.service;
   const int64_t until_ns = base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs;
-  const std::string key =
-      std::to_string(service.file_number) + " " + std::to_string(known ? known->position.value : 0);
-  auto found = call.offload(service.journal_jobs, key,
-                            JournalSearch{service.config.book, service.config.directory, id, known,
-                                          until_ns, reach == Reach::journal});
-  if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
-  return name_if_missing(std::move(found), id);
+  const auto found = search_journal(call, id, known ? known->position : Position{},
+                                    JournalSearch{service.config.book, service.config.directory, id,
+                                                  known, until_ns, reach == Reach::journal});
+  return name_if_missing(found, id);
 }
 
 Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position) {
@@ -115,9 +126,7 @@ Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position po
     if (!past) return past.error();
     return api::expect_use(past->fetch(position), id, position);
   };
-  auto found = call.offload(service.journal_jobs, std::to_string(service.file_number), fetch);
-  if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
-  return found;
+  return search_journal(call, id, position, fetch);
 }
 
 }  // namespace casbook::gateway

@@ -26,7 +26,7 @@ struct AwaitedCrossing {
   Level level;
   bool is_replay;
   AccountId payee;
-  WantedBalances balances;
+  WantedDetails details;
 
   std::optional<LateAnswer> operator()() const {
     auto answer = sharding::find_answer(core, id, content);
@@ -43,75 +43,92 @@ struct AwaitedCrossing {
     }
     Receipt& receipt = **answer;
     receipt.replayed = is_replay;
-    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group, balances);
+    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group, details);
     return LateAnswer{std::string(reply.bytes()), receipt.position.lsn()};
   }
 };
 
 }  // namespace
 
-ReceiptBalances::ReceiptBalances(const Call& call, const PaymentId& id)
-    : user_(call.client.user), id_(id), slot_(call.slot) {
+ReceiptDetails::ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances)
+    : user_(call.client.user), id_(id), slot_(call.slot), wants_balances_(wants_balances) {
   CASBOOK_ASSERT(call.file);
   core_ = call.file->share_core();
 }
 
-// The record names the accounts, which the request of a refund may leave out.
-void ReceiptBalances::write(Reply& reply, const Receipt& receipt) const {
-  const auto payment = book::look_up(core_->store, core_->tables, core_->ids, id_, slot_);
-  if (!payment || !payment->record_held || payment->position != receipt.position) {
-    reply.nil();
-    return;
+void ReceiptDetails::want_amount(uint32_t scale, const Result<PaymentInfo>& earlier) {
+  scale_ = scale;
+  if (!earlier) return;
+  earlier_position_ = earlier->position;
+  earlier_amount_ = book::moved_by(*earlier);
+}
+
+void ReceiptDetails::write(Reply& reply, const Receipt& receipt) const {
+  if (scale_) {
+    const bool is_earlier = !receipt.moved && receipt.position == earlier_position_;
+    const std::optional<Amount> moved = is_earlier ? earlier_amount_ : receipt.moved;
+    reply.text("amount");
+    moved ? reply.text(format_amount(*moved, *scale_)) : reply.nil();
   }
+  if (!wants_balances_) return;
+  reply.text("balances");
+  // The record names the accounts, which the request of a refund may leave out.
+  const auto payment = book::look_up(core_->store, core_->tables, core_->ids, id_, slot_);
+  if (payment && payment->record_held && payment->position == receipt.position)
+    write_balances(reply, *payment);
+  else
+    reply.nil();
+}
+
+void ReceiptDetails::write_balances(Reply& reply, const PaymentInfo& payment) const {
   std::map<std::string, std::string> shown;
-  for (uint32_t i = 0; i < payment->posting_count; ++i) {
-    const auto account = core_->accounts.info(payment->postings[i].account);
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    const auto account = core_->accounts.info(payment.postings[i].account);
     if (account && user_->has_over_account(Right::read, account->ledger, account->id))
-      shown[account->id.value.text()] = format_amount(payment->available[i], account->scale);
+      shown[account->id.value.text()] = format_amount(payment.available[i], account->scale);
   }
   reply.map(static_cast<uint32_t>(shown.size()));
   for (const auto& [account, available] : shown) reply.text(account).text(available);
 }
 
 void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group,
-                   const WantedBalances& balances) {
-  reply.map(4 + (group != 0) + (balances != nullptr));
+                   const WantedDetails& details) {
+  reply.map(4 + (group != 0) + (details ? details->count_fields() : 0));
   reply.text("position").position(receipt.position);
   reply.text("replayed").integer(receipt.replayed);
   reply.text("time_ms").integer(receipt.time_ms);
   reply.text("level").text(level_name(level));
   if (group != 0) reply.text("group").integer(group);
-  if (balances) balances->write(reply.text("balances"), receipt);
+  if (details) details->write(reply, receipt);
 }
 
 Result<void> answer_payment(Call& call, const Result<Receipt>& receipt,
-                            const WantedBalances& balances) {
+                            const WantedDetails& details) {
   const bool is_new =
       receipt ? !receipt->replayed : receipt.error().recorded && !receipt.error().replayed;
   if (is_new) call.needs_confirmation = false;
   if (!receipt) return receipt.error();
   const uint32_t group = call.slot ? book::SlotTable(call.file->core().store).head().group : 0;
-  write_receipt(call.reply, *receipt, call.condition.level, group, balances);
+  write_receipt(call.reply, *receipt, call.condition.level, group, details);
   return {};
 }
 
 void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome,
-                              const WantedBalances& balances) {
+                              const WantedDetails& details) {
   answer_when_forwarded(call,
-                        [outcome = std::move(outcome), balances](Reply& reply) -> Result<void> {
+                        [outcome = std::move(outcome), details](Reply& reply) -> Result<void> {
                           const Result<Receipt> receipt = outcome();
                           if (!receipt) return receipt.error();
-                          write_receipt(reply, *receipt, Level::durable, 0, balances);
+                          write_receipt(reply, *receipt, Level::durable, 0, details);
                           return {};
                         });
 }
 
-Result<void> answer_across(Call& call, const sharding::Order& order,
-                           const WantedBalances& balances) {
+Result<void> answer_across(Call& call, const sharding::Order& order, const WantedDetails& details) {
   const api::Core& core = call.file->core();
   const uint64_t content = order.content();
   const auto first = sharding::find_answer(core, order.payment.id(), content);
-  if (first && !is_crossing(*first)) return answer_payment(call, *first, balances);
+  if (first && !is_crossing(*first)) return answer_payment(call, *first, details);
   if (!first) {
     const auto pinned_session = call.file->pinned_session();
     const auto group =
@@ -128,7 +145,7 @@ Result<void> answer_across(Call& call, const sharding::Order& order,
   const bool is_debit_first = order.payment.postings()[0].side == Side::debit;
   call.condition.promise = std::make_shared<Promise>(
       AwaitedCrossing{core, order.payment.id(), content, call.client.protocol, call.condition.level,
-                      first.has_value(), order.accounts[is_debit_first ? 1 : 0], balances});
+                      first.has_value(), order.accounts[is_debit_first ? 1 : 0], details});
   return {};
 }
 

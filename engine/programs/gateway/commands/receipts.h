@@ -6,38 +6,47 @@
 
 namespace casbook::gateway {
 
-// Adds to a receipt the balances that its user may read. It can outlive the request.
-class ReceiptBalances {
+// Adds to a receipt the amount of a balancing payment, and the balances that its user may read. It
+// can outlive the request.
+class ReceiptDetails {
  public:
   // Precondition: the call has entered the book.
-  ReceiptBalances(const Call& call, const PaymentId& id);
+  ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances);
 
-  // Writes nil if the payment's record has left the ring.
+  // `earlier` is the first use of the ID, if the request is a retry.
+  void want_amount(uint32_t scale, const Result<PaymentInfo>& earlier);
+  uint32_t count_fields() const { return wants_balances_ + scale_.has_value(); }
+  // Writes nil for what is lost with the payment's record.
   void write(Reply& reply, const Receipt& receipt) const;
 
  private:
+  void write_balances(Reply& reply, const PaymentInfo& payment) const;
+
   std::shared_ptr<const api::Core> core_;
   std::shared_ptr<const User> user_;
   PaymentId id_;
   std::optional<uint32_t> slot_;
+  bool wants_balances_;
+  std::optional<uint32_t> scale_;
+  Position earlier_position_;
+  std::optional<Amount> earlier_amount_;
 };
-// Null unless the request has the option BALANCES.
-using WantedBalances = std::shared_ptr<const ReceiptBalances>;
+// Null for a plain receipt.
+using WantedDetails = std::shared_ptr<const ReceiptDetails>;
 
 // `group` is the group of its position in a sharded deployment, and otherwise 0.
 void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group,
-                   const WantedBalances& balances);
+                   const WantedDetails& details);
 
 Result<void> answer_payment(Call& call, const Result<Receipt>& receipt,
-                            const WantedBalances& balances);
+                            const WantedDetails& details);
 
 // Answers an order of which this group does not serve all accounts: with the id's first answer, or
 // by a promise, once the crossing that it begins or finds has ended.
-Result<void> answer_across(Call& call, const sharding::Order& order,
-                           const WantedBalances& balances);
+Result<void> answer_across(Call& call, const sharding::Order& order, const WantedDetails& details);
 
 // Has the request answered when `outcome` can tell what became of the payment that it forwarded.
 void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome,
-                              const WantedBalances& balances);
+                              const WantedDetails& details);
 
 }  // namespace casbook::gateway

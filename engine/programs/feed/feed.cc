@@ -22,6 +22,12 @@ constexpr std::chrono::seconds kLevelWait{5};
 // An empty batch shows readers that the feed lives, and the feed that the target is as it was.
 constexpr int64_t kHeartbeatNs = 1'000'000'000;
 
+// A hold that may be forgotten can have lost the text of a long ID, by which its row is found.
+bool has_whole_id(const book::HoldTable& table, const book::HoldCell& hold) {
+  const bool is_long = (hold.image.value[book::kHoldInfo] >> 16 & 0xff) > kIdBytesMax;
+  return !is_long || !table.id_of(hold).value.long_text().empty();
+}
+
 }  // namespace
 
 Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress)
@@ -188,7 +194,7 @@ Result<void> Feed::write_holds() {
   Result<void> written;
   uint64_t count = 0;
   table.visit_all([&](const book::HoldCell& cell) {
-    if (cell.is_hold()) rows_.add_hold(table.describe(cell, 0));
+    if (cell.is_hold() && has_whole_id(table, cell)) rows_.add_hold(table.describe(cell, 0));
     if (++count % kBatchCountMax == 0) written = write_rows();
     return static_cast<bool>(written);
   });

@@ -67,6 +67,7 @@ Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
   return {{"canonical_id", canonical_cell_of(hold.id)},
           {"account", cell_of(account.id.value)},
           {"state", hold_state_name(hold.state)},
+          {"amount", cell_of(hold.amount, account)},
           {"captured", cell_of(hold.captured, account)},
           {"ended_position", is_open ? Json() : cell_of(hold.ended)},
           {"ended_at", is_open ? Json() : Json(cli::format_time(hold.ended_ms))}};
@@ -84,9 +85,8 @@ void RowMaker::add_record(const log::Record& record) {
   uint32_t item = 0;
   for (const PaymentInfo& payment : book::read_payments(core_.tables, record)) {
     if (!payment.executed) continue;
-    if (payment.kind < PaymentKind::hold) add_payment(payment, item++);
-    if (payment.kind >= PaymentKind::hold || payment.kind == PaymentKind::capture)
-      add_hold_step(payment, record);
+    if (book::is_transfer(payment.kind)) add_payment(payment, item++);
+    if (book::concerns_hold(payment)) add_hold_step(payment);
   }
 }
 
@@ -128,27 +128,27 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
        {"postings", std::move(postings)}});
 }
 
-void RowMaker::add_hold_step(const PaymentInfo& step, const log::Record& record) {
-  HoldInfo hold{.id = step.id, .account = step.postings[0].account};
+void RowMaker::add_hold_step(const PaymentInfo& step) {
+  HoldInfo hold{.id = book::hold_id_of(step),
+                .account = step.hold.account,
+                .state = book::hold_state_after(step),
+                .amount = step.hold.amount,
+                .captured = step.hold.captured};
   if (step.kind == PaymentKind::hold) {
-    hold.amount = step.postings[0].amount, hold.code = step.code;
-    hold.placed = step.position, hold.placed_ms = step.time_ms;
+    hold.code = step.code;
+    hold.placed = step.position;
+    hold.placed_ms = step.time_ms;
     return add_hold(hold, step.user());
   }
-  hold.ended = step.position, hold.ended_ms = step.time_ms;
-  hold.state = step.kind == PaymentKind::hold_void ? HoldState::voided : HoldState::expired;
-  if (step.kind == PaymentKind::capture) {
-    for (const Posting& posting : book::postings_of(step))
-      if (const log::Change* const held =
-              book::find_change(record, core_.tables.account(posting.account.index), book::kHeld);
-          held && held->new_value != held->old_value)
-        hold.account = posting.account;
-    hold.id = step.related, hold.state = HoldState::captured;
-    hold.captured = static_cast<Amount>(-book::net_of(book::postings_of(step), hold.account.index));
-  }
+  hold.ended = step.position;
+  hold.ended_ms = step.time_ms;
   Json row = hold_state_row(hold, describe(hold.account.index));
-  row["ended_by"] = cell_of_user(step.user());
-  add(RowKind::hold_end, std::move(row));
+  if (hold.state != HoldState::open) {
+    row["ended_by"] = cell_of_user(step.user());
+    return add(RowKind::hold_end, std::move(row));
+  }
+  row["changed_position"] = cell_of(step.position);
+  add(RowKind::hold_change, std::move(row));
 }
 
 void RowMaker::add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot) {

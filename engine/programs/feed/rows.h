@@ -44,7 +44,7 @@ class RowMaker {
   AccountInfo describe(uint32_t account) const { return *core_.accounts.info({account}); }
   void add_change(uint32_t account, const log::Change& change, const log::Record& record);
   void add_payment(const PaymentInfo& payment, uint32_t item);
-  void add_hold_step(const PaymentInfo& step, const log::Record& record);
+  void add_hold_step(const PaymentInfo& step);
   Json balance_row(uint32_t account);
 
   const api::Core& core_;

@@ -47,7 +47,10 @@ constexpr std::array kMigrations{
   ALTER TABLE @.holds ADD COLUMN made_by text, ADD COLUMN ended_by text;
   CREATE OR REPLACE VIEW @.statements AS
     SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line, made_by
-    FROM @.postings JOIN @.payments USING (position, item))"};
+    FROM @.postings JOIN @.payments USING (position, item))",
+    // The holds of a linked list have one position.
+    R"(
+  ALTER TABLE @.holds DROP CONSTRAINT holds_pkey, ADD PRIMARY KEY (position, canonical_id))"};
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
@@ -93,17 +96,30 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
     position bigint, id text, canonical_id text, account text, amount numeric, code bigint,
     placed_at timestamptz, state text, captured numeric, ended_position bigint,
     ended_at timestamptz, made_by text)
-  ON CONFLICT (position) DO UPDATE SET state = excluded.state, captured = excluded.captured,
+  ON CONFLICT (position, canonical_id) DO UPDATE SET state = excluded.state,
+    amount = excluded.amount, captured = excluded.captured,
     ended_position = excluded.ended_position, ended_at = excluded.ended_at
   WHERE kept.ended_position IS NULL)",
                                     // An id may name another hold after the window.
                                     R"(
-  UPDATE @.holds AS kept SET state = sent.state, captured = sent.captured,
+  UPDATE @.holds AS kept SET amount = sent.amount, captured = sent.captured
+  FROM (
+    SELECT DISTINCT ON (canonical_id, placed) canonical_id, amount, captured, (
+      SELECT max(position) FROM @.holds
+      WHERE canonical_id = change.canonical_id AND position < changed_position) AS placed
+    FROM ROWS FROM (json_to_recordset($1) AS (
+        canonical_id text, amount numeric, captured numeric, changed_position bigint))
+      WITH ORDINALITY AS change (canonical_id, amount, captured, changed_position, line)
+    ORDER BY canonical_id, placed, line DESC) AS sent
+  WHERE kept.state = 'open' AND kept.canonical_id = sent.canonical_id
+    AND kept.position = sent.placed)",
+                                    R"(
+  UPDATE @.holds AS kept SET state = sent.state, amount = sent.amount, captured = sent.captured,
     ended_position = sent.ended_position, ended_at = sent.ended_at, ended_by = sent.ended_by
   FROM json_to_recordset($1) AS sent (
-    canonical_id text, state text, captured numeric, ended_position bigint, ended_at timestamptz,
-    ended_by text)
-  WHERE kept.state = 'open' AND kept.position = (
+    canonical_id text, state text, amount numeric, captured numeric, ended_position bigint,
+    ended_at timestamptz, ended_by text)
+  WHERE kept.state = 'open' AND kept.canonical_id = sent.canonical_id AND kept.position = (
     SELECT max(position) FROM @.holds
     WHERE canonical_id = sent.canonical_id AND position < sent.ended_position))",
                                     R"(

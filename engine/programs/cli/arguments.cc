@@ -98,6 +98,17 @@ CLI::Option* add_whole_number(CLI::App& command, const std::string& name,
   return add_number(command, name, number, purpose);
 }
 
+CLI::Option* add_whole_numbers(CLI::App& command, const std::string& name,
+                               std::vector<uint64_t>& numbers, const std::string& purpose) {
+  const auto store = [&numbers](const std::string& text) {
+    numbers.push_back(*parse_whole_number(text));
+  };
+  return command.add_option_function<std::string>(name, store, purpose)
+      ->type_name("N")
+      ->check(check_whole_number, "", "")
+      ->trigger_on_parse();
+}
+
 CLI::Option* add_position(CLI::App& command, const std::string& name, Position& position,
                           const std::string& purpose) {
   return add_whole_number(command, name, position.value, purpose)->type_name("POSITION");

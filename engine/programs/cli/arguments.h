@@ -46,6 +46,9 @@ CLI::Option* add_whole_number(CLI::App& command, const std::string& name, uint64
 // Nothing: it was not given.
 CLI::Option* add_whole_number(CLI::App& command, const std::string& name,
                               std::optional<uint64_t>& number, const std::string& purpose);
+// Once or several times.
+CLI::Option* add_whole_numbers(CLI::App& command, const std::string& name,
+                               std::vector<uint64_t>& numbers, const std::string& purpose);
 CLI::Option* add_position(CLI::App& command, const std::string& name, Position& position,
                           const std::string& purpose);
 // "24h", "90m", "30s", "500ms".

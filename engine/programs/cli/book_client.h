@@ -114,6 +114,7 @@ class BookClient {
   virtual Result<void> open_account(const AccountId& id, const AccountOptions& options) = 0;
   virtual Result<void> change_account(const AccountInfo& account, const AccountChange& change) = 0;
   virtual Result<void> close_account(const AccountId& id) = 0;
+  virtual Result<void> reopen_account(const AccountId& id) = 0;
 };
 
 }  // namespace casbook::cli

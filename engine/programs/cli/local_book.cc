@@ -228,4 +228,9 @@ Result<void> LocalBook::close_account(const AccountId& id) {
   return account ? session().close_account(*account) : account.error();
 }
 
+Result<void> LocalBook::reopen_account(const AccountId& id) {
+  const auto account = book_.find_account(id);
+  return account ? session().reopen_account(*account) : account.error();
+}
+
 }  // namespace casbook::cli

@@ -42,6 +42,7 @@ class LocalBook final : public BookClient {
   Result<void> open_account(const AccountId& id, const AccountOptions& options) override;
   Result<void> change_account(const AccountInfo& account, const AccountChange& change) override;
   Result<void> close_account(const AccountId& id) override;
+  Result<void> reopen_account(const AccountId& id) override;
 
  private:
   LocalBook(Book book, std::string name, Common common, const LevelOptions& level);

@@ -5,6 +5,7 @@
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "shared/balancing_text.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -53,28 +54,80 @@ Result<void> parse_user_data(const OrderText& text, Order& order) {
   return {};
 }
 
+Result<void> parse_ttl(const OrderText& text, Order& order) {
+  const bool is_change = order.kind == PaymentKind::hold_change;
+  if (text.hold_ttl.empty() && order.kind != PaymentKind::hold) return {};
+  if (order.kind != PaymentKind::hold && !is_change)
+    return wrong("hold ttl", "no value unless the payment kind is hold or hold_change", text.hold_ttl);
+  const auto ttl =
+      text.hold_ttl == "forever" ? kHoldForever : base::parse_duration(std::string(text.hold_ttl));
+  if (!ttl || (is_change && ttl->count() == 0))
+    return wrong("hold ttl", "a time like 7d or 30m, or forever", text.hold_ttl);
+  order.ttl = *ttl;
+  return {};
+}
+
 Result<void> parse_kind(const OrderText& text, Order& order) {
   while (!text.payment_kind.empty() && text.payment_kind != payment_kind_name(order.kind)) {
-    if (order.kind == PaymentKind::hold_expiry)
-      return wrong("payment kind", "payment, hold, capture, hold_void or refund",
+    if (order.kind == PaymentKind::hold_change)
+      return wrong("payment kind", "payment, hold, capture, hold_change, hold_void or refund",
                    text.payment_kind);
     order.kind = static_cast<PaymentKind>(static_cast<uint8_t>(order.kind) + 1);
   }
-  if (order.kind == PaymentKind::hold) {
-    const auto ttl = text.hold_ttl == "forever" ? kHoldForever
-                                                : base::parse_duration(std::string(text.hold_ttl));
-    if (!ttl) return wrong("hold ttl", "a time like 7d or 30m, or forever", text.hold_ttl);
-    order.ttl = *ttl;
-  } else if (!text.hold_ttl.empty()) {
-    return wrong("hold ttl", "no value unless the payment kind is hold", text.hold_ttl);
-  }
-  if (order.kind != PaymentKind::payment && !text.link_id.empty())
-    return wrong("link id", "no value unless the payment kind is payment", text.link_id);
-  if (order.kind == PaymentKind::capture || order.kind == PaymentKind::refund)
+  if (auto read = parse_ttl(text, order); !read) return read;
+  const bool is_void = order.kind == PaymentKind::hold_void;
+  const bool is_related = order.kind == PaymentKind::refund || book::is_step_of_hold(order.kind);
+  if (is_related && !(is_void && text.related_id.empty()))
     return parse_id("related id", text.related_id, order.related);
-  if (text.related_id.empty()) return {};
-  return wrong("related id", "no value unless the payment kind is capture or refund",
-               text.related_id);
+  if (!text.related_id.empty())
+    return wrong("related id", "no value unless the payment kind is capture, hold_change, hold_void or refund",
+                 text.related_id);
+  if (order.has_own_id() || text.link_id.empty()) return {};
+  return base::bad_argument(
+      "link id: a linked void needs a payment ID of its own, and the hold's ID as its related ID");
+}
+
+// The texts of OrderText::payment_options.
+struct OrderOptions {
+  std::string_view text;
+  PaymentKind kind;
+  bool keeps_hold;
+  BalancedSide balanced;
+  bool closes_account;
+};
+constexpr OrderOptions kOrderOptions[] = {
+    {"partial", PaymentKind::capture, true, BalancedSide::none, false},
+    {"balancing", PaymentKind::payment, false, BalancedSide::debit, false},
+    {"balancing close", PaymentKind::payment, false, BalancedSide::debit, true},
+    {"balancing_credit", PaymentKind::payment, false, BalancedSide::credit, false},
+    {"balancing_credit close", PaymentKind::payment, false, BalancedSide::credit, true}};
+
+Result<void> parse_options(const OrderText& text, Order& order) {
+  if (text.payment_options.empty()) return {};
+  const auto* const options = std::ranges::find(kOrderOptions, text.payment_options, &OrderOptions::text);
+  if (options == std::end(kOrderOptions) || options->kind != order.kind)
+    return wrong("payment options",
+                 "partial in a capture, or in a payment balancing or balancing_credit, which close may follow",
+                 text.payment_options);
+  order.keeps_hold = options->keeps_hold;
+  order.balanced = options->balanced;
+  order.closes_account = options->closes_account;
+  return {};
+}
+
+// An export has what was moved as the amount, and what was requested as the asked amount.
+Result<Amount> parse_order_amount(const OrderText& text, const Order& order, uint32_t scale) {
+  const bool is_change = order.kind == PaymentKind::hold_change;
+  if (order.balanced == BalancedSide::none && !is_change) {
+    if (text.asked_amount.empty()) return parse_amount(text.amount, scale);
+    return wrong("asked amount", "no value except in a balancing payment or a hold_change", text.asked_amount);
+  }
+  const std::string_view asked = text.asked_amount.empty() ? text.amount : text.asked_amount;
+  if (!is_change) return parse_maximum(asked, scale);
+  const bool keeps_amount = asked.find_first_not_of("0.") == asked.npos;
+  if (keeps_amount && order.ttl.count() == 0)
+    return base::bad_argument("hold_change: expected an amount, a hold ttl or both");
+  return keeps_amount ? 0 : parse_amount(asked, scale);
 }
 
 Result<void> parse_accounts(const OrderText& text, Order& order) {
@@ -105,6 +158,7 @@ Result<Order> parse_order_head(const OrderText& text) {
     return wrong("code", "a whole number below 2^32", text.code);
   if (auto read = parse_user_data(text, order); !read) return read.error();
   if (auto read = parse_kind(text, order); !read) return read.error();
+  if (auto read = parse_options(text, order); !read) return read.error();
   if (!text.postings.empty() &&
       (!try_parse_number(text.postings, order.postings) || order.postings < 2 ||
        order.postings > kPaymentPostingsMax || order.kind >= PaymentKind::hold))
@@ -118,12 +172,21 @@ Result<Order> parse_order_head(const OrderText& text) {
 
 Result<Order> parse_order(const OrderText& text, const LedgerInfo& ledger) {
   auto order = parse_order_head(text);
-  if (!order || order->kind > PaymentKind::hold) return order;
-  if (auto read = parse_accounts(text, *order); !read) return read.error();
-  const auto amount = parse_amount(text.amount, ledger.scale);
+  if (!order || (!order->has_postings() && order->kind != PaymentKind::hold_change)) return order;
+  if (order->has_postings())
+    if (auto read = parse_accounts(text, *order); !read) return read.error();
+  const auto amount = parse_order_amount(text, *order, ledger.scale);
   if (!amount) return amount.error();  // says "amount" already
   order->amount = *amount;
   return order;
+}
+
+std::string format_order_options(const PaymentInfo& payment) {
+  for (const OrderOptions& options : kOrderOptions)
+    if (options.keeps_hold == payment.keeps_hold && options.balanced == payment.balanced &&
+        options.closes_account == payment.closes_account)
+      return std::string(options.text);
+  return {};
 }
 
 std::optional<std::string> format_order_time(const std::array<uint64_t, 2>& user_data) {
@@ -140,11 +203,18 @@ Request request_of(const Order& order) {
   Request request{Payment(order.id), order.kind, order.related, order.ttl};
   request.payment.code(order.code).user_data(order.user_data[0], order.user_data[1]);
   request.payment.reference(order.reference);
+  request.keeps_hold = order.keeps_hold;
+  request.balanced = order.balanced;
+  request.closes_account = order.closes_account;
   return request;
 }
 
 Result<void> add_postings(const Order& order, const LedgerInfo& ledger, const FindAccount& find,
                           Request& request) {
+  if (order.kind == PaymentKind::hold_change && order.amount != 0) {
+    request.amount = order.amount;
+    request.amount_ledger = ledger.name;
+  }
   for (const Side side : {Side::debit, Side::credit}) {
     const std::optional<AccountId>& id = side == Side::debit ? order.debit : order.credit;
     if (!id) continue;

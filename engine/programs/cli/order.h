@@ -13,6 +13,7 @@ struct OrderText {
   std::string_view code, time, reference;
   std::string_view payment_kind, related_id, hold_ttl, link_id, postings, user_data, execution_date;
   std::string_view debit_bank, credit_bank, status;
+  std::string_view payment_options, asked_amount;
 };
 
 struct Order {
@@ -27,6 +28,14 @@ struct Order {
   PaymentKind kind = PaymentKind::payment;
   PaymentId related;
   std::chrono::milliseconds ttl{};
+  // These three are as in PaymentTerms.
+  bool keeps_hold = false;
+  BalancedSide balanced = BalancedSide::none;
+  bool closes_account = false;
+
+  bool has_own_id() const { return book::has_own_id(kind, related); }
+  // The book makes the posting of a change or a void.
+  bool has_postings() const { return kind <= PaymentKind::hold; }
 };
 
 // Reads all but accounts and amount. bad_argument names the part.
@@ -34,6 +43,8 @@ Result<Order> parse_order_head(const OrderText& text);
 // Reads all of it. bad_argument also: the same account twice, an amount that is not above zero or
 // has more decimals than the ledger.
 Result<Order> parse_order(const OrderText& text, const LedgerInfo& ledger);
+// Returns the text of OrderText::payment_options for a recorded payment.
+std::string format_order_options(const PaymentInfo& payment);
 // Returns the time that user data says, "" for none; nothing where it is no time.
 std::optional<std::string> format_order_time(const std::array<uint64_t, 2>& user_data);
 

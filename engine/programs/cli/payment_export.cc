@@ -3,6 +3,7 @@
 #include "base/duration.h"
 #include "cli/order.h"
 #include "cli/payment_json.h"
+#include "shared/balancing_text.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -26,7 +27,9 @@ PaymentExport::PaymentExport(Names names, Rows rows)
               {"user_data"},
               {"position"},
               {"booked_at"},
-              {"user"}},
+              {"user"},
+              {"payment_options"},
+              {"asked_amount"}},
              false, true) {}
 
 Json PaymentExport::describe(const PaymentInfo& payment) const {
@@ -43,10 +46,10 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
   else
     row["user_data"] =
         std::to_string(payment.user_data[0]) + "_" + std::to_string(payment.user_data[1]);
-  if (payment.kind == PaymentKind::capture || payment.kind == PaymentKind::refund)
-    row["related_id"] = payment.related.value.text();
+  if (book::is_given(payment.related)) row["related_id"] = payment.related.value.text();
   if (payment.linked && rows_ == Rows::all) row["link_id"] = "list-" + position;
-  if (payment.kind == PaymentKind::hold)
+  row["payment_options"] = format_order_options(payment);
+  if (payment.ttl.count() != 0)
     row["hold_ttl"] = payment.ttl == kHoldForever ? "forever" : base::format_duration(payment.ttl);
   return row;
 }
@@ -67,6 +70,10 @@ bool PaymentExport::add(const PaymentInfo& payment) {
     row[column_of(posting)] = names_.of(posting.account).id;
     row["amount"] = names_.amount(posting.account, posting.amount);
     row["ledger"] = names_.of(posting.account).ledger;
+    if (payment.asked != 0)
+      row["asked_amount"] = payment.balanced == BalancedSide::none
+                                ? names_.amount(posting.account, payment.asked)
+                                : format_maximum(payment.asked, names_.of(posting.account).scale);
     if (is_transfer) row[column_of(postings[1])] = names_.of(postings[1].account).id;
     if (!is_transfer && postings.size() > 1) row["postings"] = postings.size();
     if (!table_.add(row)) return false;

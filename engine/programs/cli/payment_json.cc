@@ -3,6 +3,7 @@
 #include <span>
 
 #include "cli/request.h"
+#include "shared/balancing_text.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
@@ -42,6 +43,20 @@ void add_particulars(const PaymentInfo& payment, Json& object) {
   if (!payment.user().empty()) object["user"] = payment.user();
 }
 
+void add_terms(const PaymentInfo& payment, Names& names, Json& object) {
+  if (payment.balanced != BalancedSide::none) {
+    object["balancing"] = balanced_side_name(payment.balanced);
+    object["maximum"] = format_maximum(payment.asked, names.of(payment.postings[0].account).scale);
+    object["closes_account"] = payment.closes_account;
+  }
+  if (payment.keeps_hold) object["partial"] = true;
+  const HoldEffect& hold = payment.hold;
+  if ((payment.kind != PaymentKind::hold_change && !payment.keeps_hold) || hold.account == Account{})
+    return;
+  object["hold_amount"] = names.amount(hold.account, hold.amount);
+  object["hold_captured"] = names.amount(hold.account, hold.captured);
+}
+
 Json others_json(const PaymentInfo& payment, Account account, Names& names) {
   Json others = Json::array();
   for (const Posting& other : postings_of(payment))
@@ -57,6 +72,7 @@ Json payment_json(const PaymentInfo& payment, Names& names) {
                  {"record_held", payment.record_held}};
   if (!payment.record_held) return object;
   add_particulars(payment, object);
+  add_terms(payment, names, object);
   object["code"] = payment.code;
   object["user_data"] = user_data_json(payment.user_data);
   const std::span postings(payment.postings.data(), payment.posting_count);
@@ -73,7 +89,12 @@ Json receipt_json(const Request& request, const Receipt& receipt, const std::str
       {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
       {"time", format_time(receipt.time_ms)}, {"level", level}};
   if (!payment.reference().empty()) object["reference"] = payment.reference();
-  const std::span postings(payment.postings().data(), payment.posting_count());
+  std::vector<Posting> postings(postings_of(payment).begin(), postings_of(payment).end());
+  if (request.balanced != BalancedSide::none) {
+    object["amount"] = receipt.moved ? Json(names.amount(postings[0].account, *receipt.moved)) : Json();
+    if (!receipt.moved) return object;
+    for (Posting& posting : postings) posting.amount = *receipt.moved;
+  }
   const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;
   object["postings"] = postings_json(postings, available, names);
   for (const AbsentAccount& account : request.absent) {

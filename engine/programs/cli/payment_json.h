@@ -3,6 +3,7 @@
 
 #include <casbook/payment.h>
 
+#include "book/posting_sums.h"
 #include "cli/names.h"
 #include "shared/output.h"
 
@@ -10,12 +11,13 @@ namespace casbook::cli {
 
 struct Request;
 
-inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
-  return {payment.postings.data(), payment.posting_count};
-}
+using book::postings_of;
 
 // Adds kind, related, linked, reference and user, each where the payment has one.
 void add_particulars(const PaymentInfo& payment, Json& object);
+// Adds what a balancing payment was sent with, or what a change or a partial capture has made of its
+// hold.
+void add_terms(const PaymentInfo& payment, Names& names, Json& object);
 // Returns the ids of its other accounts.
 Json others_json(const PaymentInfo& payment, Account account, Names& names);
 // id, outcome, position, time; code, user_data and postings where its record is known.

@@ -24,9 +24,10 @@ std::string find_difference(const Payment& sent, const PaymentInfo& first) {
     return "number of postings";
   for (uint32_t i = 0; i < sent.posting_count(); ++i) {
     const Posting &now = sent.postings()[i], &then = first.postings[i];
+    const Amount amount_then = first.balanced == BalancedSide::none ? then.amount : first.asked;
     const char* const field = now.account.index != then.account.index ? "account"
                               : now.side != then.side                 ? "side"
-                              : now.amount != then.amount             ? "amount"
+                              : now.amount != amount_then             ? "amount"
                                                                       : nullptr;
     if (field) return field + (" of " + base::name_posting(i));
   }
@@ -93,8 +94,8 @@ Result<Receipt> Sender::dispatch(const Request& request) {
 }
 
 Request with_guard(const Book& book, Request request) {
-  if (!request.lease.empty())
-    request.payment.guard(lease_by_name(book, request.lease, request.token));
+  for (const NamedGuard& guard : request.guards)
+    request.payment.guard(lease_by_name(book, guard.lease, guard.token));
   return request;
 }
 
@@ -110,19 +111,63 @@ Request with_remote_accounts(const Book& book, Request request) {
   return request;
 }
 
+void Sender::complete_receipt(const Request& request, Receipt& receipt) {
+  if (request.balanced == BalancedSide::none || receipt.moved) return;
+  if (const auto found = finder_.find_at(request.payment.id(), receipt.position))
+    receipt.moved = book::moved_by(found->payment);
+}
+
 Result<Receipt> Sender::send(const Request& request) {
   auto receipt =
       request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(book_, request));
   if (!receipt) return explain(receipt.error(), request.payment);
+  complete_receipt(request, *receipt);
   return receipt;
 }
 
+Result<PaymentRequest> Sender::prepare_member(const Request& request) {
+  PaymentRequest member(with_remote_accounts(book_, request).payment, request.terms());
+  if (request.related_at == Position{}) return member;
+  const auto found = finder_.find_at(request.related, request.related_at);
+  // A retry gets its first answer also when the original's record is gone.
+  if (!found && !book_.lookup(request.payment.id())) return found.error();
+  if (found) member.terms.original = found->payment;
+  return member;
+}
+
+Result<std::vector<Receipt>> Sender::submit_list(std::span<PaymentRequest> members) {
+  // Progress: each further round has the original of one more refund.
+  for (;;) {
+    auto receipts = session_.submit_linked(members, until_);
+    if (receipts) return receipts;
+    PaymentTerms& terms = members[receipts.error().payment.value_or(0)].terms;
+    if (terms.kind != PaymentKind::refund || terms.original ||
+        !api::needs_history(book_, terms.related, receipts.error()))
+      return receipts;
+    const auto found = finder_.find(terms.related);
+    if (!found || !found->payment.record_held) return receipts;
+    terms.original = found->payment;
+  }
+}
+
 Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> requests) {
-  std::vector<Payment> payments;
-  for (const Request& request : requests)
-    payments.push_back(with_remote_accounts(book_, request).payment);
-  auto receipts = session_.pay_linked(payments, until_);
-  if (!receipts) return explain(receipts.error(), payments[receipts.error().payment.value_or(0)]);
+  std::vector<PaymentRequest> members;
+  members.reserve(requests.size());
+  for (const Request& request : requests) {
+    const auto member = prepare_member(request);
+    if (!member) return at_member(member.error(), members.size());
+    members.push_back(*member);
+  }
+  auto receipts = submit_list(members);
+  if (!receipts)
+    return explain(receipts.error(), members[receipts.error().payment.value_or(0)].payment);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    complete_receipt(requests[i], (*receipts)[i]);
+    const std::optional<PaymentInfo>& original = members[i].terms.original;
+    if (requests[i].related_at == Position{} || !original) continue;
+    if (auto same = api::expect_refund_of(book_, *original, (*receipts)[i]); !same)
+      return at_member(same.error(), i);
+  }
   return receipts;
 }
 

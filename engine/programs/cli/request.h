@@ -17,6 +17,11 @@ struct AbsentAccount {
   LedgerInfo ledger;
 };
 
+struct NamedGuard {
+  std::string lease;
+  Position token;
+};
+
 struct Request {
   Payment payment;
   PaymentKind kind = PaymentKind::payment;
@@ -25,8 +30,7 @@ struct Request {
   std::optional<Amount> amount{};
   std::vector<AbsentAccount> absent{};
   Position related_at{};  // chooses among several payments with the ID `related`
-  std::string lease{};    // that guards the payment with `token`, if it is not empty
-  Position token{};
+  std::vector<NamedGuard> guards{};
   std::string amount_ledger{};  // of `amount`, if the user has named it
   // These three are as in PaymentTerms.
   bool keeps_hold = false;
@@ -42,7 +46,12 @@ struct Request {
             Amount units);
 };
 
-// Adds the lease that the request names to the guards of its payment.
+inline Error at_member(Error error, size_t index) {
+  error.payment = static_cast<uint32_t>(index);
+  return error;
+}
+
+// Adds the leases that the request names to the guards of its payment.
 Request with_guard(const Book& book, Request request);
 
 // In a sharded deployment, replaces the handles of absent accounts by remote_account(). The book
@@ -92,6 +101,11 @@ class Sender {
   Result<Receipt> dispatch(const Request& request);
   Result<Receipt> refund(const Request& request);
   Result<Receipt> void_hold(const PaymentId& id);
+  // Returns the request as the book takes it, with the original that it has chosen by position.
+  Result<PaymentRequest> prepare_member(const Request& request);
+  Result<std::vector<Receipt>> submit_list(std::span<PaymentRequest> members);
+  // The replay of a balancing payment gets its amount from the journal if the ring has lost it.
+  void complete_receipt(const Request& request, Receipt& receipt);
 
   const Book& book_;
   Session& session_;

@@ -63,8 +63,7 @@ class RemoteWorker {
       auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, name, next.requests);
       if (!made) return made;
       if (setting_.message_token == Position{}) continue;
-      next.requests[0].lease = lookup::kMessageLease;
-      next.requests[0].token = setting_.message_token;
+      next.requests[0].guards = {{std::string(lookup::kMessageLease), setting_.message_token}};
     }
     return {};
   }

@@ -1,4 +1,4 @@
-// account open, show, set, freeze, unfreeze, close.
+// account open, show, set, freeze, unfreeze, close, reopen.
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/balance_json.h"
@@ -58,10 +58,20 @@ constexpr CommandText kUnfreezeText{
 constexpr CommandText kCloseText{
     "close", "Close an empty account",
     "A closed account can no longer be debited or credited. Closing it again changes\n"
-    "nothing.\n"
+    "nothing. To empty an account and close it in one step, use casbook pay with\n"
+    "--balancing and --close.\n"
     "\n"
     "Example:\n"
     "  casbook account close demo alice"};
+
+constexpr CommandText kReopenText{
+    "reopen", "Open a closed account again",
+    "The account has the limits, code and freezing that it had when it was closed.\n"
+    "Reopening an open account changes nothing. A payment that was refused while the\n"
+    "account was closed stays refused under its ID.\n"
+    "\n"
+    "Example:\n"
+    "  casbook account reopen demo alice"};
 
 struct OpenArguments {
   std::string book, account, ledger;
@@ -192,16 +202,26 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
   });
 }
 
-ExitCode close_account(const AccountArguments& arguments, const Common& common) {
+// `result` is the field of the output that names the account.
+ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common,
+                         Result<void> (BookClient::*change)(const AccountId&), const char* result) {
   const auto opened = open_book(arguments.book, common, Access::write);
   if (!opened) return refuse(common, opened.error());
   BookClient& book = **opened;
-  const auto closed = book.close_account(account_id(arguments.account));
-  if (!closed && closed.error().code == Code::account_missing)
-    return refuse(common, book.explain_unwritable(closed.error()));
-  if (!closed) return refuse_about(common, closed.error(), "account", arguments.account);
-  print_object({{"closed", arguments.account}}, common.json);
+  const auto changed = (book.*change)(account_id(arguments.account));
+  if (!changed && changed.error().code == Code::account_missing)
+    return refuse(common, book.explain_unwritable(changed.error()));
+  if (!changed) return refuse_about(common, changed.error(), "account", arguments.account);
+  print_object({{result, arguments.account}}, common.json);
   return ExitCode::done;
+}
+
+ExitCode close_account(const AccountArguments& arguments, const Common& common) {
+  return close_or_reopen(arguments, common, &BookClient::close_account, "closed");
+}
+
+ExitCode reopen_account(const AccountArguments& arguments, const Common& common) {
+  return close_or_reopen(arguments, common, &BookClient::reopen_account, "reopened");
 }
 
 void add_open(Menu& menu, CLI::App& group) {
@@ -267,6 +287,7 @@ void add_account_commands(Menu& menu) {
   add_account_list(menu, group);
   add_changes(menu, group);
   add_on_account(menu, group, kCloseText, close_account);
+  add_on_account(menu, group, kReopenText, reopen_account);
 }
 
 }  // namespace casbook::cli

@@ -1,8 +1,9 @@
-// hold place, capture, void, show, list, expire.
+// hold place, capture, change, void, show, list, expire.
 #include <map>
 
 #include "base/error.h"
 #include "cli/commands/paying.h"
+#include "cli/hold_json.h"
 #include "cli/names.h"
 #include "shared/output.h"
 #include "shared/time_text.h"
@@ -22,14 +23,26 @@ constexpr CommandText kPlaceHoldText{
     "  casbook hold place demo --id auth-1 --debit alice --amount 80 --ledger CZK --ttl 7d"};
 
 constexpr CommandText kCaptureText{
-    "capture", "Pay all or part of a hold, and end the hold",
-    "A capture is a payment with its own payment ID. Any part of the hold that is not\n"
-    "captured becomes available again.\n"
+    "capture", "Pay all or part of a hold",
+    "A capture is a payment with its own payment ID. It ends the hold, and what is not\n"
+    "captured becomes available again. With --partial, the rest stays held instead.\n"
+    "\n"
+    "With --debit, you give all postings yourself, as for casbook pay. One of them\n"
+    "must debit the account of the hold.\n"
     "\n"
     "Examples:\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop --amount 62.50\n"
+    "  casbook hold capture demo auth-1 --id cap-1 --credit shop --amount 20 --partial\n"
     "  casbook hold capture demo auth-1 --id cap-1 --credit shop=60 --credit fees=2.50"};
+
+constexpr CommandText kChangeHoldText{
+    "change", "Raise, lower or extend an open hold",
+    "A change has its own payment ID. The amount is the hold's new total, and not the\n"
+    "difference. A raise is subject to the limits of the account.\n"
+    "\n"
+    "Example:\n"
+    "  casbook hold change demo auth-1 --id auth-1-raise --amount 120 --ttl 3d"};
 
 constexpr CommandText kVoidText{
     "void", "End a hold and make its money available again",
@@ -53,9 +66,9 @@ constexpr CommandText kListHoldsText{"list", "List the open holds, oldest first"
 
 constexpr CommandText kExpireText{
     "expire", "End all holds whose TTL has passed",
-    "Holds expire lazily, so a hold can still count as held after its TTL. This\n"
-    "command brings the balances up to date. Payments do not depend on it, because a\n"
-    "payment that needs the money ends such a hold itself.\n"
+    "A daemon does this within a second, so only a book without one needs this\n"
+    "command. Payments do not depend on it, because a payment that needs the money\n"
+    "ends such a hold itself.\n"
     "\n"
     "Example:\n"
     "  casbook hold expire demo"};
@@ -65,78 +78,8 @@ struct HoldArguments : PayArguments {
   bool as_csv = false, as_sums = false;
 };
 
-Json hold_json(const HoldInfo& hold, Names& names, bool as_json) {
-  Json object = {{"hold", hold.id.value.text()},
-                 {"account", names.of(hold.account).id},
-                 {"ledger", names.of(hold.account).ledger},
-                 {"amount", names.amount(hold.account, hold.amount)},
-                 {"state", hold_state_name(hold.state)},
-                 {"code", hold.code},
-                 {"placed", format_time(hold.placed_ms)},
-                 {"position", std::to_string(hold.placed.value)}};
-  if (hold.state != HoldState::open) {
-    object["captured"] = names.amount(hold.account, hold.captured);
-    object["ended"] = format_time(hold.ended_ms);
-    object["ended_position"] = std::to_string(hold.ended.value);
-  } else if (as_json) {
-    object["remaining_seconds"] = hold.remaining ? Json(in_seconds(*hold.remaining)) : Json();
-  } else {
-    object["remaining"] = !hold.remaining                ? "forever"
-                          : hold.remaining->count() <= 0 ? "due"
-                                                         : in_words(*hold.remaining);
-  }
-  return object;
-}
-
-// Returns what the hold debited. A retry of its capture may come when the book has dropped it.
-Result<Posting> find_held(Draft& draft) {
-  const auto hold = draft.book.hold(draft.request.related);
-  if (hold) return Posting{hold->account, Side::debit, hold->amount};
-  if (!draft.book.lookup(draft.request.payment.id())) return hold.error();
-  const auto placed = draft.book.find_at(draft.request.related, {});
-  if (!placed || !placed->payment.record_held) return hold.error();
-  return placed->payment.postings[0];
-}
-
-Result<void> complete_capture(Draft& draft) {
-  const auto held = find_held(draft);
-  if (auto answered = draft.book.check_answered(); !answered) return answered;
-  if (!held) return held.error();
-  const Names::Known payer = draft.book.names().of(held->account);
-  PayArguments whole = draft.arguments;
-  whole.ledger = payer.ledger;
-  if (whole.amount.empty() && whole.credits[0].find('=') == std::string::npos)
-    whole.amount = format_amount(held->amount, payer.scale);
-  Draft credits{whole, draft.book, draft.request};
-  if (auto posted = credits.post_all(); !posted) return posted;
-  if (credits.accounts.size() >= kPaymentPostingsMax)
-    return base::bad_argument("--credit: expected at most 7 accounts");
-  const auto postings =
-      std::span(credits.request.payment.postings()).first(credits.accounts.size());
-  Sum total = 0;
-  for (const Posting& posting : postings) total += posting.amount;
-  if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
-    return posted;
-  for (const Posting& posting : postings) draft.request.payment.add(posting);
-  for (AbsentAccount account : credits.request.absent) {
-    ++account.posting;  // the debit comes first
-    draft.request.absent.push_back(account);
-  }
-  draft.accounts.insert(draft.accounts.end(), credits.accounts.begin(), credits.accounts.end());
-  return {};
-}
-
-ExitCode place_hold(const HoldArguments& arguments, const Common& common) {
-  return run_payment(arguments, common, PaymentKind::hold, [&](Draft& draft) {
-    return draft.post(Side::debit, arguments.account, arguments.amount);
-  });
-}
-
-ExitCode capture_hold(const HoldArguments& arguments, const Common& common) {
-  return run_payment(arguments, common, PaymentKind::capture, complete_capture);
-}
-
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
+  if (!arguments.id.empty()) return run_payment(kVoidForm, arguments, common);
   const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   BookClient& book = **opened;
@@ -172,7 +115,7 @@ void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json
   std::map<std::string, Held> ledgers;
   for (const HoldInfo& hold : holds) {
     Held& held = ledgers[names.of(hold.account).ledger];
-    held = {held.amount + hold.amount, held.count + 1, names.of(hold.account).scale};
+    held = {held.amount + hold.held(), held.count + 1, names.of(hold.account).scale};
   }
   Table table({{"ledger"}, {"holds", Align::right}, {"held", Align::right}}, as_json, as_csv);
   for (const auto& [ledger, held] : ledgers)
@@ -202,7 +145,8 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
                {"ledger"},
                {"amount", Align::right},
                {"placed"},
-               {arguments.as_csv ? "remaining_seconds" : "remaining", Align::right}},
+               {arguments.as_csv ? "remaining_seconds" : "remaining", Align::right},
+               {"held", Align::right}},
               common.json, arguments.as_csv);
   for (const HoldInfo& hold : *holds)
     if (!table.add(hold_json(hold, names, common.json || arguments.as_csv))) break;
@@ -234,31 +178,15 @@ ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
 
 void add_hold_commands(Menu& menu) {
   auto arguments = std::make_shared<HoldArguments>();
-  CLI::App& group = menu.group("hold", "Place, capture, void and list holds");
-  const auto add_on_hold = [&](const CommandText& text, auto run) -> CLI::App& {
-    CLI::App& command = add_with_book(menu, group, text, arguments, run);
-    add_payment_id(command, "HOLD", arguments->related, "ID of the hold")->required();
-    return command;
-  };
-  CLI::App& place = add_with_book(menu, group, kPlaceHoldText, arguments, place_hold);
-  add_id(place, "--debit", arguments->account, "Account on which to place the hold")->required();
-  add_amount(place, "--amount", arguments->amount,
-             "Amount to hold, which is the most that can be captured")
-      ->required();
-  place.add_option("--ledger", arguments->ledger, "Fail unless the account is in this ledger")
-      ->type_name("LEDGER");
-  place
-      .add_option("--ttl", arguments->ttl,
-                  "Time until the hold expires, such as 30m, 7d or forever")
-      ->type_name("TIME")
-      ->required();
-  add_payment_options(place, *arguments);
-  CLI::App& capture = add_on_hold(kCaptureText, capture_hold);
-  add_side(capture, "--credit", arguments->credits, "Account that receives the money")->required();
-  add_amount(capture, "--amount", arguments->amount, "Amount to capture (default: the whole hold)");
-  add_payment_options(capture, *arguments);
-  add_level_options(add_on_hold(kVoidText, void_hold), *arguments);
-  add_on_hold(kShowHoldText, show_hold);
+  CLI::App& group = menu.group("hold", "Place, capture, change, void and list holds");
+  add_payment_command(menu, group, kPlaceHoldText, kPlaceForm);
+  add_payment_command(menu, group, kCaptureText, kCaptureForm);
+  add_payment_command(menu, group, kChangeHoldText, kChangeForm);
+  CLI::App& voiding = add_with_book(menu, group, kVoidText, arguments, void_hold);
+  kVoidForm.add_options(voiding, *arguments);
+  add_level_options(voiding, *arguments);
+  CLI::App& show = add_with_book(menu, group, kShowHoldText, arguments, show_hold);
+  add_payment_id(show, "HOLD", arguments->related, "ID of the hold")->required();
   CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
   add_id(list, "--account", arguments->account, "List only the holds on this account");
   list.add_flag("--sum", arguments->as_sums,

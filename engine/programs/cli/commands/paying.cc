@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/payment_json.h"
+#include "shared/balancing_text.h"
 
 namespace casbook::cli {
 
@@ -57,21 +58,35 @@ Error show_rest_in_decimals(BookClient& book, Error error) {
   return error;
 }
 
-// Likewise for "8000 minor units are held".
+// Likewise for "8000 minor units are held", and "are captured".
 Error show_hold_in_decimals(const Draft& draft, Error error) {
-  if (!error.detail.ends_with(" minor units are held")) return error;
+  Amount units = 0;
+  const char* const end = error.detail.data() + error.detail.size();
+  const std::string_view rest(std::from_chars(error.detail.data(), end, units).ptr, end);
+  const bool is_held = rest == " minor units are held";
+  if (!is_held && rest != " minor units are captured") return error;
   const auto hold = draft.book.hold(draft.request.related);
   if (!hold) return error;
   const auto account = draft.book.names().of(hold->account);
-  error.detail = format_amount(hold->amount, account.scale) + " " + account.ledger + " is held";
+  error.detail = format_amount(units, account.scale) + " " + account.ledger +
+                 (is_held ? " is held"
+                          : " is captured already, and the amount must be greater. To release the "
+                            "rest, void the hold");
   return error;
+}
+
+std::string name_guards(const Request& request) {
+  std::string names;
+  for (const NamedGuard& guard : request.guards)
+    names += (names.empty() ? "lease " : " or lease ") + base::quoted(guard.lease) + ", token " +
+             std::to_string(guard.token.value);
+  return names;
 }
 
 // Names the lease, hold or refunded payment that is the cause, or the ledgers that do not match.
 Error name_cause(const Draft& draft, Error error) {
   if (error.code == Code::lease_missing || error.code == Code::lease_superseded)
-    error.detail = "lease " + base::quoted(draft.arguments.lease) + ", token " +
-                   std::to_string(draft.arguments.token.value);
+    error.detail = name_guards(draft.request);
   if (error.code == Code::hold_ended || error.code == Code::hold_exceeded)
     return name_in_detail(show_hold_in_decimals(draft, error), "hold", draft.arguments.related);
   if (error.code == Code::refund_exceeded)
@@ -127,15 +142,25 @@ void add_level_options(CLI::App& command, PayArguments& arguments) {
 }
 
 void add_guard_options(CLI::App& command, PayArguments& arguments) {
-  CLI::Option* lease = command
-                           .add_option("--lease", arguments.lease,
-                                       "Pay only if --token is the current token of this lease")
+  CLI::Option* lease = add_side(command, "--lease", arguments.leases,
+                                "Pay only if --token is the current token of this lease (up to 4)")
                            ->type_name("NAME");
-  CLI::Option* token =
-      add_position(command, "--token", arguments.token, "Fencing token of the lease");
+  CLI::Option* token = add_whole_numbers(command, "--token", arguments.tokens,
+                                         "Fencing token of the lease, once for each --lease");
   token->type_name("TOKEN")->needs(lease);
   lease->needs(token);
-  add_level_options(command, arguments);
+}
+
+Result<std::vector<NamedGuard>> read_guards(const PayArguments& arguments) {
+  if (arguments.leases.size() != arguments.tokens.size() ||
+      arguments.leases.size() > kPaymentGuardsMax)
+    return base::bad_argument("--lease: expected at most 4 leases, and one --token for each");
+  std::vector<NamedGuard> guards;
+  for (size_t i = 0; i < arguments.leases.size(); ++i) {
+    if (arguments.leases[i].empty()) return base::bad_argument("--lease: expected a name");
+    guards.push_back({arguments.leases[i], {arguments.tokens[i]}});
+  }
+  return guards;
 }
 
 void add_payment_options(CLI::App& command, PayArguments& arguments) {
@@ -147,6 +172,11 @@ void add_payment_options(CLI::App& command, PayArguments& arguments) {
   command
       .add_option("--time", arguments.time, "Time of the order, which must be the same in a retry")
       ->type_name("TIME");
+  command
+      .add_option("--user-data", arguments.user_data,
+                  "Two whole numbers such as 7_0, stored for reconciliation")
+      ->type_name("LOW_HIGH")
+      ->excludes("--time");
   command.add_option("--reference", arguments.reference, "Remittance text, up to 140 bytes")
       ->type_name("TEXT");
   add_guard_options(command, arguments);
@@ -185,15 +215,16 @@ Result<void> Draft::post(Side side, const std::string& account, const std::strin
   if (!found && !is_missing_or_hidden(found.error())) return found.error();
   const auto posted_in = find_posting_ledger(*this, *id, found);
   if (!posted_in) return posted_in.error();
-  const auto units = parse_amount(amount, posted_in->scale);
+  const auto parse = request.balanced == BalancedSide::none ? parse_amount : parse_maximum;
+  const auto units = parse(amount, posted_in->scale);
   if (!units) return units.error();
   request.post(*id, found, *posted_in, side, *units);
   accounts.push_back(account);
   return {};
 }
 
-Result<void> Draft::post_all() {
-  const bool has_amount = !arguments.amount.empty();
+Result<void> Draft::post_all(const std::string& amount) {
+  const bool has_amount = !amount.empty();
   // One amount has one ledger. If neither account is found, post() reports that.
   if (has_amount && ledger.empty() && !arguments.debits.empty() && !arguments.credits.empty())
     if (const auto found =
@@ -213,55 +244,87 @@ Result<void> Draft::post_all() {
                                   ": expected one account and --amount, or ACCOUNT=AMOUNT for each "
                                   "posting, got " +
                                   base::quoted(text));
-      const std::string amount = has_amount ? arguments.amount : text.substr(sign + 1);
-      if (auto posted = post(side, text.substr(0, sign), amount); !posted) return posted;
+      const std::string own = has_amount ? amount : text.substr(sign + 1);
+      if (auto posted = post(side, text.substr(0, sign), own); !posted) return posted;
     }
   }
-  if (accounts.size() == 2 && account_id(accounts[0]) == account_id(accounts[1]))
+  // In this short form it is a typing mistake. With an amount for each posting it is accepted.
+  if (has_amount && accounts.size() == 2 && account_id(accounts[0]) == account_id(accounts[1]))
     return base::bad_argument(
         "credit account: expected a different account from the debit account, got " +
         base::quoted(accounts[1]) + " for both");
   return {};
 }
 
-ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
-                     const std::function<Result<void>(Draft&)>& complete) {
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
-  if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error) {
+  BookClient& book = draft.book;
+  return refuse_at_level(common, book,
+                         book.explain_unwritable(name_cause(draft, soften_conflict(draft, error))),
+                         subject_of(draft, error));
+}
+
+Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments, BookClient& book,
+                         std::span<const Draft> earlier) {
   const auto order = parse_order_head({.payment_id = arguments.id,
                                        .code = arguments.code,
                                        .time = arguments.time,
                                        .reference = arguments.reference,
-                                       .payment_kind = payment_kind_name(kind),
+                                       .payment_kind = payment_kind_name(form.kind),
                                        .related_id = arguments.related,
-                                       .hold_ttl = arguments.ttl});
-  if (!order) return refuse(common, order.error());
+                                       .hold_ttl = arguments.ttl,
+                                       .user_data = arguments.user_data});
+  if (!order) return order.error();
+  const auto guards = read_guards(arguments);
+  if (!guards) return guards.error();
   Draft draft{arguments, book, request_of(*order)};
   draft.request.related_at = arguments.related_at;
-  draft.request.lease = arguments.lease;
-  draft.request.token = arguments.token;
+  draft.request.guards = *guards;
   draft.request.amount_ledger = arguments.ledger;
-  if (auto completed = complete(draft); !completed)
-    return refuse(common, book.explain_unwritable(completed.error()));
-  Payment& payment = draft.request.payment;
-  const auto receipt = book.send(draft.request);
-  if (!receipt)
-    return refuse_at_level(
-        common, book,
-        book.explain_unwritable(name_cause(draft, soften_conflict(draft, receipt.error()))),
-        subject_of(draft, receipt.error()));
+  draft.follows_step_of_its_hold = std::ranges::any_of(
+      earlier, [&](const Draft& other) { return other.request.related == order->related; });
+  if (auto completed = form.complete(draft); !completed)
+    return book.explain_unwritable(completed.error());
+  return draft;
+}
+
+Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {
+  Request request = draft.request;
+  Payment& payment = request.payment;
+  const bool needs_record = payment.posting_count() == 0 || request.keeps_hold;
+  const auto made = needs_record ? draft.book.find_at(payment.id(), {}) : Code::payment_missing;
+  if (made && payment.posting_count() == 0)
+    payment = book::with_postings(payment, postings_of(made->payment));
+  Names names = draft.book.names();
+  Json object = receipt_json(request, receipt, level, names);
+  if (request.kind != PaymentKind::payment) object["kind"] = payment_kind_name(request.kind);
+  if (!draft.arguments.related.empty()) object["related"] = draft.arguments.related;
+  if (made) add_terms(made->payment, names, object);
+  return object;
+}
+
+ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common) {
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  if (!opened) return refuse(common, opened.error());
+  BookClient& book = **opened;
+  const auto draft = make_draft(form, arguments, book);
+  if (!draft) return refuse(common, draft.error());
+  const auto receipt = book.send(draft->request);
+  if (!receipt) return refuse_draft(common, *draft, receipt.error());
   const auto level = book.finish_level(receipt->position);
-  if (!level) return refuse(common, level.error(), subject_of(draft, level.error()));
-  if (payment.posting_count() == 0)  // the book has made them
-    if (const auto made = book.find_at(payment.id(), {}))
-      for (const Posting& posting : postings_of(made->payment)) payment.add(posting);
-  Names names = book.names();
-  Json object = receipt_json(draft.request, *receipt, *level, names);
-  if (kind != PaymentKind::payment) object["kind"] = payment_kind_name(kind);
-  if (!arguments.related.empty()) object["related"] = arguments.related;
-  print_object(object, common.json);
+  if (!level) return refuse(common, level.error(), subject_of(*draft, level.error()));
+  print_object(describe_receipt(*draft, *receipt, *level), common.json);
   return ExitCode::done;
+}
+
+void add_payment_command(Menu& menu, CLI::App& parent, const CommandText& text,
+                         const RequestForm& form) {
+  auto arguments = std::make_shared<PayArguments>();
+  CLI::App& command = menu.command(parent, text, [arguments, &form](const Common& common) {
+    return run_payment(form, *arguments, common);
+  });
+  add_book(command, arguments->book);
+  form.add_options(command, *arguments);
+  add_level_options(command, *arguments);
 }
 
 }  // namespace casbook::cli

@@ -9,18 +9,21 @@
 namespace casbook::cli {
 
 struct PayArguments {
-  std::string book, id, related, amount, ledger, code, time, reference, ttl, lease;
-  std::vector<std::string> debits, credits;
-  Position token;
+  std::string book, id, related, amount, ledger, code, time, user_data, reference, ttl;
+  std::vector<std::string> debits, credits, leases;
+  std::vector<uint64_t> tokens;
   Position related_at;
+  bool is_partial = false, balances_debit = false, balances_credit = false, closes = false;
   LevelOptions level;
 };
 
 // --durable, --quorum, --memory, --timeout.
 void add_level_options(CLI::App& command, PayArguments& arguments);
-// Those, --lease and --token.
+// --lease and --token.
 void add_guard_options(CLI::App& command, PayArguments& arguments);
-// Those, --id, --code, --time and --reference.
+// Errors: bad_argument.
+Result<std::vector<NamedGuard>> read_guards(const PayArguments& arguments);
+// Those, --id, --code, --time, --user-data and --reference.
 void add_payment_options(CLI::App& command, PayArguments& arguments);
 // --debit or --credit, once or several times.
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
@@ -37,12 +40,25 @@ struct Draft {
   std::vector<std::string> accounts{};  // of the postings, as they were typed
   // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
   std::string ledger = arguments.ledger;
+  bool follows_step_of_its_hold = false;  // in a linked list
 
   // Adds a posting in `ledger`, or in the account's own.
   Result<void> post(Side side, const std::string& account, const std::string& amount);
-  // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with --amount.
-  Result<void> post_all();
+  // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with `amount`.
+  Result<void> post_all(const std::string& amount);
 };
+
+// A kind of request, as a command of its own and as a step of `payment link`.
+struct RequestForm {
+  const char* command;  // its words after "casbook"
+  PaymentKind kind;
+  // Adds all but the book and the level.
+  void (*add_options)(CLI::App&, PayArguments&);
+  // Adds the postings or the amount.
+  Result<void> (*complete)(Draft&);
+};
+extern const RequestForm kPayForm, kRefundForm;
+extern const RequestForm kPlaceForm, kCaptureForm, kChangeForm, kVoidForm;
 
 // Puts a name, such as `hold "auth-1"`, before the error's detail, unless the detail has that ID.
 Error name_in_detail(Error error, const std::string& kind, const std::string& id);
@@ -50,9 +66,19 @@ Error name_in_detail(Error error, const std::string& kind, const std::string& id
 // Reports a refusal when what it depends on has reached its level, and names that level.
 ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& error,
                          Json subject = Json::object());
+// The same for the refusal of a draft, which it explains first.
+ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error);
 
-// Has `complete` add the postings, sends the request, and prints the answer.
-ExitCode run_payment(const PayArguments& arguments, const Common& common, PaymentKind kind,
-                     const std::function<Result<void>(Draft&)>& complete);
+// `earlier` are the drafts before it in a linked list.
+Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments, BookClient& book,
+                         std::span<const Draft> earlier = {});
+Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level);
+
+// Makes the request, sends it, and prints the answer.
+ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common);
+// Adds the command that does so.
+void add_payment_command(Menu& menu, CLI::App& parent, const CommandText& text,
+                         const RequestForm& form);
+void add_link_command(Menu& menu, CLI::App& payment_group);
 
 }  // namespace casbook::cli

@@ -6,6 +6,8 @@
 #include "base/visible_text.h"
 #include "cli/answers.h"
 #include "cli/asked_past.h"
+#include "cli/hold_history.h"
+#include "cli/hold_json.h"
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
 #include "cli/remote/open_book.h"
@@ -18,8 +20,8 @@ namespace {
 constexpr CommandText kShowPaymentText{
     "show", "Show the outcome of a payment",
     "Prints the accounts, amounts, reference, leases and refunded amounts of the\n"
-    "payment. If its record is no longer in memory, the command reads the journal and\n"
-    "its archive, unless you pass --recent.\n"
+    "payment, and the state of a hold. If its record is no longer in memory, the\n"
+    "command reads the journal and its archive, unless you pass --recent.\n"
     "\n"
     "If the ID was used again after the window, the command shows the last use, but\n"
     "prefers an executed payment to a later refusal. To list every executed use, run\n"
@@ -66,6 +68,20 @@ void add_refunded(const lookup::PaymentReport& report, Names& names, Json& objec
       object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, refunded);
 }
 
+// Without its record, only the table of holds can tell that a payment was a hold.
+void add_hold_state(BookClient& book, const PaymentInfo& payment, bool may_search, bool as_json, Json& object) {
+  if (!payment.executed || (payment.record_held && payment.kind != PaymentKind::hold)) return;
+  PaymentInfo placing = payment;
+  placing.kind = PaymentKind::hold;
+  const auto hold = find_hold_of(book, placing, may_search && payment.record_held);
+  if (!hold && payment.record_held) object["hold_state"] = "unknown";
+  if (!hold) return;
+  Names names = book.names();
+  const Json state = hold_json(*hold, names, as_json);
+  for (const char* field : {"state", "amount", "held", "captured", "remaining", "remaining_seconds", "ended", "ended_position"})
+    if (state.contains(field)) object[std::string("hold_") + field] = state[field];
+}
+
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   const auto book = open_book(arguments.book, common, Access::read);
   if (!book) return refuse(common, book.error());
@@ -79,6 +95,7 @@ ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
     add_refunded(*report, names, object);
   else
     object["record_missing"] = found.why_no_record;
+  add_hold_state(**book, found.payment, !arguments.is_recent, common.json, object);
   if (const auto& copy = found.refused_later)
     object["refused_later"] = {{"outcome", code_name(copy->refusal)},
                                {"position", std::to_string(copy->position.value)},
@@ -183,7 +200,7 @@ void add_payment_commands(Menu& menu) {
   add_id(search, "--account", arguments->account,
          "List only payments that debit or credit this account");
   add_payment_id(search, "--id", arguments->id,
-                 "List only this payment or hold, with its refunds or its capture");
+                 "List only this payment or hold, with its refunds or later steps");
   add_whole_number(search, "--code", arguments->code, "List only payments with this code");
   add_period(search, arguments->period);
   add_csv(search, arguments->as_csv);

@@ -80,13 +80,13 @@ class StatementPrinter {
 
  private:
   std::optional<AccountBalance> apply_postings(const PaymentInfo& payment) const {
-    std::optional<Sum> change;
-    for (const Posting& posting : postings_of(payment))
-      if (posting.account.index == now_.account.index)
-        change =
-            change.value_or(0) + (posting.side == Side::debit ? -posting.amount : posting.amount);
-    if (!change) return {};
-    return AccountBalance{now_.account, static_cast<Amount>(now_.available + *change), now_.held};
+    const uint32_t index = now_.account.index;
+    const auto is_own = [index](const Posting& posting) { return posting.account.index == index; };
+    if (std::ranges::none_of(postings_of(payment), is_own)) return {};
+    return AccountBalance{
+        now_.account,
+        static_cast<Amount>(now_.available + book::available_change_of(payment, index)),
+        now_.held + book::held_change_of(payment, index)};
   }
 
   Json describe(const char* kind, std::optional<int64_t> time_ms) const {

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "book/accounts/accounts.h"
+#include "shared/balancing_text.h"
 
 namespace casbook::cli {
 
@@ -117,7 +118,7 @@ void AccountDirectory::read_postings(const ReplyPart& postings, const ReplyPart&
     into.postings[i] = {add_account(posting.at(1), posting.at(3), scale),
                         posting.at(0).named(side_word, Side::debit, Side::credit),
                         posting.at(2).amount(scale)};
-    posting.expect(into.postings[i].amount > 0);
+    posting.expect(into.postings[i].amount >= 0);
     if (available.at(i).is_nil())
       hide_balance(into.postings[i].account);
     else
@@ -137,7 +138,7 @@ PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
   if (!payment.record_held) return payment;
   read_postings(form["postings"], reply["available"], payment);
   payment.kind =
-      form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_expiry);
+      form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_change);
   if (!form["related"].text().empty()) payment.related = form["related"].id<PaymentId>();
   payment.code = form["code"].count();
   payment.user_data = {form["user_data"].at(0).number(), form["user_data"].at(1).number()};
@@ -146,7 +147,22 @@ PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
   payment.linked = reply["linked"].flag();
   const int64_t ttl_ms = reply["ttl_ms"].integer(-1);
   payment.ttl = ttl_ms < 0 ? kHoldForever : std::chrono::milliseconds(ttl_ms);
+  read_terms(reply, payment);
   return payment;
+}
+
+void AccountDirectory::read_terms(const ReplyPart& reply, PaymentInfo& into) {
+  into.keeps_hold = reply["partial"].flag();
+  into.balanced =
+      reply["balancing"].named(balanced_side_name, BalancedSide::none, BalancedSide::credit);
+  into.closes_account = reply["closes"].flag();
+  const uint32_t scale = reply["asked"].scale();
+  into.asked = reply["asked"].amount(scale);
+  const ReplyPart hold = reply["hold"];
+  if (hold.is_nil()) return;
+  const Account account = handle_of(hold["account"].id<AccountId>());
+  into.hold = {account, hold["held_change"].amount(scale), hold["amount"].amount(scale),
+               hold["captured"].amount(scale)};
 }
 
 const char* frozen_word(Frozen frozen) {

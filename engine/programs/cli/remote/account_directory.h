@@ -40,6 +40,7 @@ class AccountDirectory {
 
  private:
   Account add_account(const ReplyPart& id, const ReplyPart& ledger, uint32_t scale);
+  void read_terms(const ReplyPart& reply, PaymentInfo& into);
   void read_postings(const ReplyPart& postings, const ReplyPart& available, PaymentInfo& into);
 
   std::deque<LedgerInfo> ledgers_;

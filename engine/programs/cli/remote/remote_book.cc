@@ -405,4 +405,9 @@ Result<void> RemoteBook::close_account(const AccountId& id) {
       client_.call(make_change({"CASBOOK.CLOSEACCOUNT", id.value.text()}, slot_of(id))));
 }
 
+Result<void> RemoteBook::reopen_account(const AccountId& id) {
+  return expect_ok(
+      client_.call(make_change({"CASBOOK.REOPENACCOUNT", id.value.text()}, slot_of(id))));
+}
+
 }  // namespace casbook::cli

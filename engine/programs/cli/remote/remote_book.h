@@ -54,6 +54,7 @@ class RemoteBook final : public BookClient {
   Result<void> open_account(const AccountId& id, const AccountOptions& options) override;
   Result<void> change_account(const AccountInfo& account, const AccountChange& change) override;
   Result<void> close_account(const AccountId& id) override;
+  Result<void> reopen_account(const AccountId& id) override;
 
   // The rest is for `apply`.
   GatewayClient& client() { return client_; }
@@ -87,6 +88,12 @@ class RemoteBook final : public BookClient {
   struct KnownAccount {
     AccountReading reading;
     uint32_t book_index = 0;
+  };
+
+  // What the gateway has to be told of a request whose postings the book makes.
+  struct Anchor {
+    LedgerInfo ledger;
+    std::optional<Account> account{};  // by which a sharded deployment routes it
   };
 
   RemoteBook(GatewayUrl url, Access access, const LevelOptions& level);
@@ -126,10 +133,13 @@ class RemoteBook final : public BookClient {
   Payment name_accounts(const Request& request);
   void add_payment_words(const Request& request, std::string& ledger, GatewayRequest& into);
   Result<GatewayRequest> make_void(const PaymentId& id);
-  Result<GatewayRequest> make_whole_refund(const Request& request);
+  Result<Anchor> find_refund_anchor(const Request& request);
+  Result<Anchor> find_hold_anchor(const Request& request);
+  Result<Anchor> find_anchor(const Request& request);
+  void add_terms_words(const Request& request, const Anchor& anchor, GatewayRequest& into);
   Result<GatewayRequest> make_step(std::span<const Request> requests);
   Result<std::vector<Receipt>> send_with_balances(std::span<const Request> requests);
-  Receipt read_receipt(const ReplyPart& reply);
+  Receipt read_receipt(const ReplyPart& reply, const Request& request);
   void read_balances(const ReplyPart& balances, std::span<const Posting> postings, Receipt& into);
   Error explain_refusal(Error error, std::span<const Request> requests);
   void date_refusal(Error& error, const PaymentId& id);

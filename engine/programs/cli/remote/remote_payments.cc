@@ -5,16 +5,22 @@
 #include "base/quote.h"
 #include "book/posting_sums.h"
 #include "cli/remote/remote_book.h"
+#include "shared/balancing_text.h"
 
 namespace casbook::cli {
 
 namespace {
 
-const char* command_of_kind(PaymentKind kind) {
-  CASBOOK_ASSERT(kind <= PaymentKind::hold);
-  constexpr const char* kCommands[] = {"CASBOOK.PAY", "CASBOOK.CAPTURE", "CASBOOK.REFUND",
-                                       "CASBOOK.HOLD"};
-  return kCommands[static_cast<size_t>(kind)];
+// Returns the word that begins such a member of a linked list.
+std::string keyword_of(PaymentKind kind) {
+  CASBOOK_ASSERT(kind != PaymentKind::hold_expiry && kind <= PaymentKind::hold_change);
+  constexpr const char* kKeywords[] = {"PAYMENT", "CAPTURE", "REFUND",    "HOLD",
+                                       "VOID",    "",        "CHANGEHOLD"};
+  return kKeywords[static_cast<size_t>(kind)];
+}
+
+std::string command_of_kind(PaymentKind kind) {
+  return kind == PaymentKind::payment ? "CASBOOK.PAY" : "CASBOOK." + keyword_of(kind);
 }
 
 void add_words(GatewayRequest& request, std::initializer_list<std::string> words) {
@@ -23,8 +29,7 @@ void add_words(GatewayRequest& request, std::initializer_list<std::string> words
 
 // Adds the words that follow the ID and the ledger.
 void add_relation_words(const Request& request, GatewayRequest& into) {
-  if (request.kind == PaymentKind::capture || request.kind == PaymentKind::refund)
-    add_words(into, {"OF", request.related.value.text()});
+  if (book::is_given(request.related)) add_words(into, {"OF", request.related.value.text()});
   if (request.related_at != Position{})
     add_words(into, {"POSITION", std::to_string(request.related_at.value)});
 }
@@ -68,7 +73,7 @@ void RemoteBook::add_payment_words(const Request& request, std::string& ledger,
                      format_amount(posting.amount, in.scale)});
     if (!into.slot && posting.side == Side::debit) into.slot = slot_of(id);
   }
-  if (request.kind == PaymentKind::hold)
+  if (request.ttl.count() != 0)
     add_words(into, {"TTL", request.ttl == kHoldForever ? "forever"
                                                         : std::to_string(request.ttl.count())});
   if (payment.code() != 0) add_words(into, {"CODE", std::to_string(payment.code())});
@@ -76,8 +81,8 @@ void RemoteBook::add_payment_words(const Request& request, std::string& ledger,
     add_words(into, {"USERDATA", std::to_string(low), std::to_string(high)});
   if (!payment.reference().empty())
     add_words(into, {"REFERENCE", std::string(payment.reference())});
-  if (!request.lease.empty())
-    add_words(into, {"GUARD", request.lease, std::to_string(request.token.value)});
+  for (const NamedGuard& guard : request.guards)
+    add_words(into, {"GUARD", guard.lease, std::to_string(guard.token.value)});
 }
 
 Result<GatewayRequest> RemoteBook::make_void(const PaymentId& id) {
@@ -91,7 +96,7 @@ Result<GatewayRequest> RemoteBook::make_void(const PaymentId& id) {
 
 // The book makes the postings. The gateway still wants a ledger, and in a sharded deployment an
 // account, so they are taken from the original, or from the first attempt of this refund.
-Result<GatewayRequest> RemoteBook::make_whole_refund(const Request& request) {
+Result<RemoteBook::Anchor> RemoteBook::find_refund_anchor(const Request& request) {
   std::optional<Account> debited;
   const auto take = [&](const Result<lookup::FoundPayment>& found, Side side) {
     for (uint32_t i = 0; found && !debited && i < found->payment.posting_count; ++i)
@@ -113,40 +118,84 @@ Result<GatewayRequest> RemoteBook::make_whole_refund(const Request& request) {
                       : !ledgers_.empty()              ? Result(ledgers_.front())
                                                        : Result<LedgerInfo>(Code::ledger_missing);
   if (!ledger) return ledger.error();
-  GatewayRequest made{{"CASBOOK.REFUND", request.payment.id().value.text(), ledger->name}};
-  add_relation_words(request, made);
-  if (request.amount) add_words(made, {"AMOUNT", format_amount(*request.amount, ledger->scale)});
-  if (debited && is_sharded_) {
-    add_words(made, {"ACCOUNT", directory_.entry(*debited).id.value.text()});
-    made.slot = slot_of(directory_.entry(*debited).id);
-  }
-  std::string name = ledger->name;
-  add_payment_words(request, name, made);
-  return make_change(std::move(made.words), made.slot);
+  return Anchor{*ledger, is_sharded_ ? debited : std::nullopt};
+}
+
+// The same for the change or void of a hold.
+Result<RemoteBook::Anchor> RemoteBook::find_hold_anchor(const Request& request) {
+  if (ledgers_.empty()) return Code::ledger_missing;
+  const auto ledger =
+      request.amount_ledger.empty() ? Result(ledgers_.front()) : find_ledger(request.amount_ledger);
+  if (!ledger) return ledger.error();
+  if (!is_sharded_) return Anchor{*ledger};
+  const auto held = hold(request.related);
+  if (held) return Anchor{*ledger, held->account};
+  const auto first = find_in_window(request.payment.id());
+  if (!first || !first->payment.record_held) return held.error();
+  return Anchor{*ledger, first->payment.postings[0].account};
+}
+
+Result<RemoteBook::Anchor> RemoteBook::find_anchor(const Request& request) {
+  if (request.payment.posting_count() > kPaymentPostingsMax)
+    return base::bad_argument("postings: expected 2 to 8");
+  if (request.payment.posting_count() != 0)
+    return Anchor{directory_.ledger(request.payment.postings()[0].account.ledger)};
+  return request.kind == PaymentKind::refund ? find_refund_anchor(request)
+                                             : find_hold_anchor(request);
+}
+
+// These words follow the postings, so that the first account stands where cluster clients expect
+// it.
+void RemoteBook::add_terms_words(const Request& request, const Anchor& anchor,
+                                 GatewayRequest& into) {
+  if (request.amount)
+    add_words(into, {"AMOUNT", format_amount(*request.amount, anchor.ledger.scale)});
+  if (request.keeps_hold) add_words(into, {"PARTIAL"});
+  if (request.balanced != BalancedSide::none)
+    add_words(into, {"BALANCING", balanced_side_name(request.balanced)});
+  if (request.closes_account) add_words(into, {"CLOSE"});
+  if (!anchor.account) return;
+  const AccountId& id = directory_.entry(*anchor.account).id;
+  add_words(into, {"ACCOUNT", id.value.text()});
+  if (!into.slot) into.slot = slot_of(id);
 }
 
 Result<GatewayRequest> RemoteBook::make_step(std::span<const Request> requests) {
   CASBOOK_ASSERT(!requests.empty());
-  const Request& first = requests.front();
-  if (first.kind > PaymentKind::hold) return make_void(first.payment.id());
-  for (const Request& request : requests)
-    if (request.payment.posting_count() > kPaymentPostingsMax)
-      return base::bad_argument("postings: expected 2 to 8");
-  if (first.payment.posting_count() == 0) return make_whole_refund(first);
-  std::string ledger = directory_.ledger(first.payment.postings()[0].account.ledger).name;
-  GatewayRequest made{{command_of_kind(first.kind), first.payment.id().value.text(), ledger}};
-  if (requests.size() > 1) made.words = {"CASBOOK.PAYLINKED", ledger};
-  add_relation_words(first, made);
+  if (!requests.front().has_own_id()) return make_void(requests.front().payment.id());
+  const bool is_list = requests.size() > 1;
+  GatewayRequest made;
+  std::string ledger;
   for (const Request& request : requests) {
-    if (requests.size() > 1) add_words(made, {"PAYMENT", request.payment.id().value.text()});
+    const auto anchor = find_anchor(request);
+    if (!anchor)
+      return is_list ? at_member(anchor.error(), &request - requests.data()) : anchor.error();
+    const std::string id = request.payment.id().value.text();
+    if (made.words.empty()) {
+      ledger = anchor->ledger.name;
+      made.words = {command_of_kind(request.kind), id};
+      if (is_list) made.words = {"CASBOOK.PAYLINKED"};
+      if (is_list || request.kind != PaymentKind::hold_void) made.words.push_back(ledger);
+    }
+    if (is_list) add_words(made, {keyword_of(request.kind), id});
+    add_relation_words(request, made);
+    if (request.payment.posting_count() == 0 &&
+        std::exchange(ledger, anchor->ledger.name) != anchor->ledger.name)
+      add_words(made, {"LEDGER", ledger});
     add_payment_words(request, ledger, made);
+    add_terms_words(request, *anchor, made);
   }
   return make_change(std::move(made.words), made.slot);
 }
 
-Receipt RemoteBook::read_receipt(const ReplyPart& reply) {
+Receipt RemoteBook::read_receipt(const ReplyPart& reply, const Request& request) {
   if (!level_.is_given()) reached_level_ = reply["level"].text(16);
-  return {reply["position"].position(), reply["time_ms"].time_ms(), reply["replayed"].flag()};
+  Receipt receipt{reply["position"].position(), reply["time_ms"].time_ms(),
+                  reply["replayed"].flag()};
+  if (request.balanced == BalancedSide::none || reply["amount"].is_nil()) return receipt;
+  const uint32_t ledger = request.payment.postings()[0].account.ledger;
+  receipt.moved = reply["amount"].amount(directory_.ledger(ledger).scale);
+  return receipt;
 }
 
 void RemoteBook::read_balances(const ReplyPart& balances, std::span<const Posting> postings,
@@ -174,7 +223,7 @@ Error RemoteBook::explain_refusal(Error error, std::span<const Request> requests
     drop_account_from_detail(error, posting.side, directory_.entry(posting.account).id);
     if (directory_.entry(posting.account).ledger != Account{}.ledger)
       error.account = posting.account;
-  } else if (error.posting && (payment.posting_count() != 0 || requests.size() > 1)) {
+  } else if (error.posting && payment.posting_count() != 0) {
     error.posting.reset();
   }
   return conflicts_.explain(std::move(error), payment,
@@ -195,36 +244,41 @@ Result<std::vector<Receipt>> RemoteBook::send_with_balances(std::span<const Requ
   if (!step) return step.error();
   step->words.emplace_back("BALANCES");
   const auto reply = client_.call(*step);
-  const Request& first = requests.front();
-  const bool lacks_postings = first.payment.posting_count() == 0;
   if (!reply) {
     Error error = explain_refusal(reply.error(), requests);
-    date_refusal(error, requests[error.payment.value_or(0)].payment.id());
-    if (!lacks_postings || !error.posting) return error;
+    const Request& refused = requests[error.payment.value_or(0)];
+    date_refusal(error, refused.payment.id());
+    if (refused.payment.posting_count() != 0 || !error.posting) return error;
+    if (refused.kind != PaymentKind::refund) {
+      if (const auto held = hold(refused.related)) error.account = held->account;
+      return error;
+    }
     // A refund has the postings of its original, with the sides exchanged.
-    const auto original = find_at(first.related, first.related_at);
+    const auto original = find_at(refused.related, refused.related_at);
     if (original && *error.posting < original->payment.posting_count)
       error.account = original->payment.postings[*error.posting].account;
     return error;
   }
-  const auto made = lacks_postings ? find_in_window(first.payment.id()) : Code::payment_missing;
+  std::vector<Payment> made;
+  for (const Request& request : requests) {
+    Payment& payment = made.emplace_back(name_accounts(request));
+    if (payment.posting_count() != 0) continue;
+    if (const auto found = find_in_window(payment.id()))
+      payment = book::with_postings(payment, book::postings_of(found->payment));
+  }
   return read_receipts(reply, [&](ReplyPart all) {
     std::vector<Receipt> receipts;
     for (size_t i = 0; i < requests.size(); ++i) {
       const ReplyPart one = requests.size() == 1 ? all : all.at(i);
-      const Payment sent = name_accounts(requests[i]);
-      receipts.push_back(read_receipt(one));
-      read_balances(one["balances"],
-                    made ? std::span(made->payment.postings).first(made->payment.posting_count)
-                         : std::span(sent.postings()).first(sent.posting_count()),
-                    receipts.back());
+      receipts.push_back(read_receipt(one, requests[i]));
+      read_balances(one["balances"], book::postings_of(made[i]), receipts.back());
     }
     return receipts;
   });
 }
 
 Result<Receipt> RemoteBook::send(const Request& request) {
-  CASBOOK_ASSERT(request.kind <= PaymentKind::hold);
+  CASBOOK_ASSERT(request.has_own_id());
   const auto receipts = send_with_balances({&request, 1});
   return receipts ? Result(receipts->front()) : receipts.error();
 }
@@ -256,7 +310,7 @@ std::vector<Result<Receipt>> RemoteBook::send_steps(
   for (size_t i = 0; i < replies.size(); ++i) {
     const std::span<const Request> step = steps[places[i]];
     const auto read = [&](ReplyPart all) {
-      return read_receipt(step.size() == 1 ? all : all.at(0));
+      return read_receipt(step.size() == 1 ? all : all.at(0), step.front());
     };
     results[places[i]] =
         replies[i] ? read_receipts(replies[i], read) : explain_refusal(replies[i].error(), step);

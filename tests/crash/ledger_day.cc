@@ -35,8 +35,8 @@ TEST(LedgerSender, MayDieAtEachFaultPoint) {
   uint32_t strikes = 0;
   for (size_t i = 0; i < kFaultPoints; ++i) {
     const auto point = static_cast<base::FaultPoint>(i);
-    // Each of the day's nine commits, and then a share of the widest one's locks and words.
-    for (uint64_t nth = 1; strike_and_send_again({point, nth}); nth += nth < 10 ? 1 : 7, ++strikes)
+    // Each of the day's thirteen commits, and then a share of the widest one's locks and words.
+    for (uint64_t nth = 1; strike_and_send_again({point, nth}); nth += nth < 14 ? 1 : 7, ++strikes)
       ASSERT_FALSE(HasFailure()) << base::fault_point_name(point) << ", passage " << nth;
   }
   EXPECT_GT(strikes, 100u);

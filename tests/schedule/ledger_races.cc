@@ -1,6 +1,6 @@
-// Holds, refunds and lists under random schedules: sessions race for the same ids and accounts, and
-// one of them sleeps in its call until all others are done. Then the log is judged by a plain
-// model, and every answer by the log.
+// Holds and their steps, refunds, balancing payments and lists under random schedules: sessions
+// race for the same ids and accounts, and one of them sleeps in its call until all others are done.
+// Then the log is judged by a plain model, and every answer by the log.
 #include <map>
 
 #include <gtest/gtest.h>
@@ -26,10 +26,13 @@ struct Model {
   // Returns false where an account has too little.
   bool take(const PaymentInfo& payment) {
     const Posting& first = payment.postings[0];
-    const std::string id = payment.id.value.text(), related = payment.related.value.text();
-    if (payment.kind == PaymentKind::hold) open[id] = first.amount;
-    if (payment.kind == PaymentKind::capture) available[first.account.index] += end(related);
-    if (payment.kind > PaymentKind::hold) demand(end(id) == first.amount, "another sum came back");
+    if (payment.kind == PaymentKind::hold)
+      open[payment.id.value.text()] = {first.amount, 0};
+    else if (payment.kind != PaymentKind::payment && payment.kind != PaymentKind::refund)
+      take_hold_step(payment);
+    if (payment.balanced != BalancedSide::none)
+      demand(first.amount == std::min(available[first.account.index], payment.asked),
+             "a balancing payment moved another sum");
     if (payment.kind == PaymentKind::refund)
       demand((refunded += first.amount) <= 50, "refunded too much");
     bool is_covered = true;
@@ -40,13 +43,31 @@ struct Model {
     }
     return is_covered;
   }
-  Amount end(const std::string& hold) {
-    demand(open.contains(hold), "hold " + hold + " ended twice");
-    return open.extract(hold).mapped();
+  void take_hold_step(const PaymentInfo& step) {
+    const Posting& first = step.postings[0];
+    const std::string id = (step.related == PaymentId{} ? step.id : step.related).value.text();
+    demand(open.contains(id), "hold " + id + " was used after its end");
+    auto& [amount, captured] = open[id];
+    if (step.kind == PaymentKind::hold_change) {
+      const Amount raise = first.side == Side::debit ? first.amount : -first.amount;
+      demand(raise == step.asked - amount && step.asked > captured, "a change moved another sum");
+      amount = step.asked;
+      return;
+    }
+    if (step.kind == PaymentKind::capture) {
+      captured += first.amount;
+      demand(captured <= amount, "captured too much");
+      const bool stays_open = step.keeps_hold && captured < amount;
+      available[first.account.index] += first.amount + (stays_open ? 0 : amount - captured);
+      if (stays_open) return;
+    } else {
+      demand(first.amount == amount - captured, "another sum came back");
+    }
+    open.erase(id);
   }
 
   std::map<uint32_t, Amount> available;
-  std::map<std::string, Amount> open;
+  std::map<std::string, std::pair<Amount, Amount>> open;  // amount and captured sum
   Amount refunded = 0;
 };
 
@@ -99,8 +120,8 @@ class Race : SmallBook {
       Model after = model;
       bool is_covered = true;
       for (const PaymentInfo& payment : record->linked) {
-        is_covered &= after.take(payment);
-        if (payment.kind <= PaymentKind::hold)
+        is_covered = is_covered && after.take(payment);
+        if (payment.kind <= PaymentKind::hold || payment.related != PaymentId{})
           demand(logged.emplace(payment.id.value.text(), payment).second, "an id twice");
       }
       demand(is_covered == record->linked[0].executed, "a limit was misjudged");
@@ -115,7 +136,7 @@ class Race : SmallBook {
                "the receipt of " + id);
       else if (code == Code::hold_ended || code == Code::refund_exceeded)
         demand(!found.executed, id + " was refused for good, and paid");
-      else if (code != Code::hold_missing)
+      else if (code != Code::hold_missing && code != Code::hold_exceeded)
         demand(answer.error().recorded && !found.executed &&
                    found.position.value == answer.error().position,
                answer.error().message());
@@ -133,6 +154,7 @@ class Race : SmallBook {
     const auto note = [&](const std::string& id, const Result<Receipt>& answer) {
       answers_.emplace_back(id, answer);
     };
+    if (has_requests_ && random_.below(3) != 0) return submit(own, hold, n);
     switch (random_.below(8)) {
       case 0:
         return note(hold, own.hold(hold_on(hold, card_, 20), std::chrono::hours(1)));
@@ -156,7 +178,37 @@ class Race : SmallBook {
     }
   }
 
+  void submit(Session& own, const std::string& hold, const std::string& n) {
+    const PaymentId held = payment_id(hold);
+    const auto bare = [&](const char* name) { return Payment(payment_id(name + n + hold)); };
+    const auto sale = [&](const char* name, Amount amount) {
+      return transfer(name + n + hold, card_, shop_, amount);
+    };
+    const std::vector<PaymentRequest> lists[] = {
+        {PaymentRequest::change_hold(held, bare("c"), {n == "0" ? 10 : 45})},
+        {PaymentRequest::capture_part(held, sale("p", 12))},
+        {PaymentRequest::balancing(sale("b", 40))},
+        {PaymentRequest::void_hold(held, bare("v")),
+         PaymentRequest::hold(hold_on("n" + n + hold, card_, 30), kHoldForever),
+         PaymentRequest::hold(hold_on("m" + n + hold, card_, 15), kHoldForever)},
+        {PaymentRequest::refund({payment_id("sale"), 20}, bare("f")),
+         PaymentRequest::change_hold(held, bare("u"), {70}),
+         PaymentRequest::capture(held, sale("k", 33))},
+        {PaymentRequest::balancing(sale("s", 25)), sale("t", 20)}};
+    const std::vector<PaymentRequest>& list = lists[random_.below(std::size(lists))];
+    const std::string id = list.back().payment.id().value.text();
+    Result<Receipt> answer = Code::outcome_unknown;
+    if (list.size() == 1) {
+      answer = own.submit(list[0]);
+    } else {
+      const auto paid = own.submit_linked(list);
+      answer = paid ? Result<Receipt>(paid->back()) : paid.error();
+    }
+    answers_.emplace_back(id, answer);
+  }
+
   Random random_;
+  const bool has_requests_ = random_.one_in(2);
   const Account card_ = open_with("card", 120), shop_ = open_with("shop", 100);
   std::vector<std::pair<std::string, Result<Receipt>>> answers_;
   bool are_lists_read_ = true;
@@ -181,7 +233,8 @@ TEST(LedgerRaces, LeaveALogThatOneThreadCouldHaveWritten) {
 }
 
 TEST(LedgerRaces, CatchTheirMutants) {
-  for (const Mutant mutant : {Mutant::hold_read_late, Mutant::list_bounds_of_last}) {
+  for (const Mutant mutant :
+       {Mutant::hold_read_late, Mutant::list_bounds_of_last, Mutant::balancing_at_any_version}) {
     std::string caught;
     uint64_t seed = 0;
     while (caught.empty() && seed < 20'000) caught = run_race(++seed, mutant);

@@ -1,5 +1,6 @@
 // A day of a ledger with all that it can do: holds, captures, a void, refunds, the widest list, a
-// reference, a frozen account. All of it may be sent again, from any point on.
+// reference, a frozen account, and a hotel stay that ends with the guest's account closed. All of
+// it may be sent again, from any point on.
 #pragma once
 
 #include <vector>
@@ -44,12 +45,13 @@ class LedgerDay {
     at.push_back(
         must(session_.refund({payment_id("filled"), 25}, Payment(payment_id("back")), until_))
             .position);
+    send_stay(at);
     return at;
   }
 
   // Returns what the book has of the day: kWhole once it was sent.
   static constexpr const char* kWhole =
-      "card 765+200 frozen, shop 1035, refunded 25, hotel deposit";
+      "card 765+200 frozen, shop 1035, refunded 25, hotel deposit, guest closed, stay 130 of 150";
   std::string describe() const {
     const Balance balance = must(book_.balance(card()));
     std::string text =
@@ -58,11 +60,31 @@ class LedgerDay {
     text += ", shop " + std::to_string(must(book_.balance(shop())).available) + ", refunded " +
             std::to_string(must(book_.refunded(must(book_.lookup(payment_id("filled")))))[0]) + ",";
     for (const HoldInfo& hold : must(book_.holds(card()))) text += " " + hold.id.value.text();
+    if (must(book_.account_info(guest())).closed) text += ", guest closed";
+    const HoldInfo stay = must(book_.hold(payment_id("stay")));
+    text += ", stay " + std::to_string(stay.captured) + " of " + std::to_string(stay.amount);
     for (const std::string& problem : book_.check().problems) text += "; " + problem;
     return text;
   }
 
  private:
+  void send_stay(std::vector<Position>& at) {
+    const PaymentId stay = payment_id("stay");
+    const Account hotel = accounts_[7];
+    for (const PaymentRequest& request :
+         {PaymentRequest::hold(hold_on("stay", guest(), 100), std::chrono::hours(9)),
+          PaymentRequest::change_hold(stay, Payment(payment_id("longer")), {150, kHoldForever}),
+          PaymentRequest::capture_part(stay, transfer("dinner", guest(), hotel, 30))})
+      at.push_back(must(session_.submit(request, until_)).position);
+    const std::array checkout{
+        PaymentRequest::capture(stay, transfer("room", guest(), hotel, 100)),
+        PaymentRequest::refund({payment_id("dinner"), 5}, Payment(payment_id("corked"))),
+        PaymentRequest::sweep_and_close(
+            transfer("leave", guest(), accounts_[4], kAmountUnlimited))};
+    at.push_back(must(session_.submit_linked(checkout, until_)).back().position);
+  }
+
+  Account guest() const { return accounts_[5]; }
   Account card() const { return accounts_[1]; }
   Account shop() const { return accounts_[3]; }
 

@@ -21,7 +21,7 @@ TEST(LedgerCopies, OfAFollowerAreEqualByteForByte) {
     must(replica->apply(must(source->take(1, 1 << 20))));
     EXPECT_EQ(difference(source.store(), replica.store()), "");
     EXPECT_EQ(must(follower.observe().holds()).size(), 2u);
-    EXPECT_EQ(follower.observe().activity().payments, 34u);
+    EXPECT_EQ(follower.observe().activity().payments, 38u);
   }
 }
 

@@ -191,6 +191,39 @@ TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "85/0");
 }
 
+TEST_F(SlotMove, BringsWhatIsDoneToAHoldBeforeAndWhileItIsCopied) {
+  const PaymentId held = payment_id("h");
+  const auto change = [&](const char* id, HoldChange to) {
+    return session().submit(PaymentRequest::change_hold(held, Payment(payment_id(id)), to));
+  };
+  const auto part = [&](const char* id) {
+    return session().submit(PaymentRequest::capture_part(held, payment(id, 10)));
+  };
+  must(session().hold(hold("h", 40), 10min));
+  must(part("first"));
+  const std::function<Result<Receipt>()> steps[] = {
+      [&] { return change("up", {90}); }, [&] { return part("second"); },
+      [&] { return change("down", {70}); }, [&] { return change("longer", {.ttl = 1h}); }};
+  for (const auto& step : steps) {
+    const uint32_t source = books.group_of("{a}");
+    bool is_done = false;
+    books.fate = [&](const sharding::Envelope&) {
+      const auto copy = books[3 - source].pinned_session->core().accounts.find(account_id("{a}1"));
+      const bool is_copied = copy && !must(books[3 - source].book.holds()).empty();
+      if (is_copied && !std::exchange(is_done, true)) must(step());
+      return Fate::arrives;
+    };
+    move_to(3 - source);
+    ASSERT_TRUE(is_done);
+  }
+  books.fate = [](auto&) { return Fate::arrives; };
+  for (const auto& step : steps) EXPECT_TRUE(must(step()).replayed);
+  const HoldInfo moved = must(books.home_of("{a}").book.hold(held));
+  EXPECT_EQ(std::tuple(moved.amount, moved.captured), std::tuple(70, 20));
+  EXPECT_GT(moved.remaining, 50min);
+  EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "30/50");
+}
+
 TEST_F(SlotMove, ThatComesBackCallsNoHoldVoidedThatWasCapturedElsewhere) {
   must(session().hold(hold("h", 10), kHoldForever));
   move_to(2);

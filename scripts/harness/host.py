@@ -97,6 +97,12 @@ class Host:
         for file in self.shm.iterdir():
             file.unlink()
 
+    def reboot(self: H) -> H:
+        """Kills the daemon, deletes shared memory, and starts the daemon again."""
+        self.daemon.end()
+        self.clear_shm()
+        return self.start()
+
     def spawn(self, line: str, **options: Any) -> Process:
         """Starts the command `casbook LINE` on this host."""
         return Process(self.owner, self._command, *shlex.split(line), env=self.env, **options)

@@ -68,7 +68,32 @@ account unfreeze B fees
 account close B alice
 account close B nobody
 account open B spare --ledger EUR
-account close B spare""".splitlines()
+account close B spare
+account reopen B spare
+account reopen B nobody
+account unfreeze B shop
+hold place B --id stay --debit alice --amount 10 --ttl forever
+hold change B stay --id up --amount 30
+hold change B stay --id up --amount 31
+hold change B stay --id much --amount 5000
+hold change B stay --id longer --ttl forever
+hold change B none --id lost --amount 1
+hold capture B stay --id part --credit shop=2 --credit shop=3 --partial
+hold change B stay --id down --amount 5
+hold change B stay --id down --amount 25 --user-data 7_8
+hold capture B stay --id fx --debit alice=1 --credit shop=1 --debit mine=2 --credit wallet=2 --partial
+pay B --id self --debit bank=1 --credit bank=1
+pay B --id fill --debit bank --credit spare --amount 8
+pay B --id some --debit spare --credit fees --balancing --amount 3
+pay B --id sweep --debit spare --credit fees --balancing --close --amount 1
+pay B --id sweep --debit spare --credit fees --balancing --close
+pay B --id settle --debit wallet --credit mine --balancing-credit
+payment link B --step 'hold change stay --id l6 --amount 40' --step 'hold capture stay --id l7 --credit shop'
+payment link B --step 'hold change stay --id l6 --amount 40' --step 'hold capture stay --id l7 --credit shop --amount 33'
+payment link B --step 'hold place --id l8 --debit mine --amount 1 --ttl forever' --step 'refund l7 --id l9 --amount 2'
+payment link B --step 'hold void l8 --id l10' --pay l11,alice,shop,5000
+payment link B --step 'hold void l8 --id l12' --step 'pay --id l13 --debit alice --credit shop --balancing --amount 4'
+hold void B l8 --id late""".splitlines()
 
 READS = """\
 ledger list B
@@ -88,6 +113,11 @@ payment show B 1
 payment show B 3 --recent
 payment show B l2
 payment show B h1
+payment show B stay
+payment show B up
+payment show B part
+payment show B sweep
+payment show B l12
 payment show B guarded
 payment show B none
 payment search B
@@ -150,7 +180,7 @@ class SameResults(Case):
             with self.subTest(line):
                 self.assertEqual(self.outcome(line, remote), self.outcome(line, url))
         for line in CHANGES:
-            if line.startswith(("pay", "hold place", "hold capture", "refund")) and casbook(line, url).returncode == 0:
+            if line.startswith(("pay", "hold place", "hold capture", "hold change", "refund")) and casbook(line, url).returncode == 0:
                 with self.subTest("a retry on the host replays " + line):
                     self.assertIn('"replayed":true', casbook(line + " --json", remote, 0).stdout)
 

@@ -18,11 +18,6 @@ class SmallHost(Host):
         self.configure_table("journal", archive=archive)
         self.runs = self.journal / "ids"
 
-    def reboot(self):
-        self.daemon.end()
-        self.clear_shm()
-        return self.start()
-
     def list_runs(self):
         return sorted(self.runs.glob("*.ids"))
 

@@ -2,7 +2,6 @@
 #include <cmath>
 #include <filesystem>
 #include <numeric>
-#include <thread>
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
@@ -13,6 +12,7 @@
 #include "cli/apply/apply_check.h"
 #include "cli/apply/apply_crew.h"
 #include "cli/apply/apply_leader.h"
+#include "cli/apply/apply_options.h"
 #include "cli/apply/apply_summary.h"
 #include "cli/apply/cluster_turn.h"
 #include "cli/apply/earlier_rejects.h"
@@ -29,96 +29,6 @@
 namespace casbook::cli {
 
 namespace {
-
-constexpr const char* kApplyForms =
-    "FILE is a table such as CSV, or an ISO 20022 pain.001 message. Use - for standard input.\n"
-    "A table may be separated by commas, semicolons or tabs, and may have decimal commas, title\n"
-    "rows and extra columns. It may be in UTF-8, UTF-16 or a code page, and compressed with gzip.\n"
-    "An ambiguous amount or date is not paid: see --decimal and --dates.\n"
-    "\n"
-    "The header must name the first five of these columns, in any order and letter case:\n";
-
-constexpr const char* kApplyRules =
-    "  code            A number of your own, for reconciliation\n"
-    "  execution_date  The first day on which the row may be paid\n"
-    "  payment_kind    One of payment, hold (has no credit account), capture, hold_void, refund\n"
-    "  related_id      The ID of the hold to capture, or of the payment to refund\n"
-    "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
-    "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
-    "  postings        The number of rows, each with one account, that make up this payment\n"
-    "  debit_bank      The payer's bank, such as a sort code or BIC. The account is BANK/NUMBER\n"
-    "  credit_bank     The payee's bank, in the same form as debit_bank\n"
-    "The column user_data holds two numbers, such as 7_0. A row with it cannot also have a time.\n"
-    "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
-    "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
-    "\n"
-    "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
-    "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
-    "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
-    "Transfers under a new MsgId are new payments.\n"
-    "\n"
-    "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
-    "hours by default). After that, the file is refused if the history on this host shows one of\n"
-    "its rows as paid, with the same ID, accounts and amounts: see --paid-before. Without that\n"
-    "history, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
-    "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
-    "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
-    "A worker process that is killed is replaced.\n"
-    "\n"
-    "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
-    "their line and the reason. You can correct that file and apply it. A refusal such as\n"
-    "insufficient_available is recorded under the payment ID, so that row needs a new ID. Rows of\n"
-    "an earlier rejects file that are not in FILE are kept under a numbered name.\n"
-    "\n"
-    "An interrupted download can leave a truncated file. An incomplete last row is not paid. A\n"
-    "last row without a newline is paid only if its last field cannot be truncated, for example\n"
-    "an amount with as many decimals as the earlier rows. A file that is truncated between two\n"
-    "rows looks complete: pass --expect-rows or --expect-total to have it refused.\n"
-    "\n"
-    "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
-    "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
-    "time under the correct IDs. The loss of leading zeros cannot be detected.\n"
-    "\n"
-    "By default the command waits for the strongest level that the book offers, and warns if the\n"
-    "payments reach only a lower one. With --durable or --quorum, a row that does not reach that\n"
-    "level is reported as unanswered. In a cluster, the default counts a row as answered once a\n"
-    "majority has it. The command waits through an election. With cluster.forward, it works on "
-    "any\n"
-    "host. Without that key, it stops if another host becomes the leader, and names that host:\n"
-    "apply the same file there.\n"
-    "\n"
-    "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
-    "their level within --wait are reported as unanswered. --check and pain.001 need a user who\n"
-    "may read everything, and pain.001 also needs the lease casbook.apply.pain.001.\n"
-    "\n"
-    "Exit codes:\n"
-    "  0  Every row was executed or replayed\n"
-    "  1  Some rows were refused or rejected\n"
-    "  2  The whole file was refused, and this run paid nothing\n"
-    "  3  A file or the book could not be read or written, or a worker process failed\n"
-    "  4  The outcome of some rows is unknown, as after SIGINT: apply the same file again\n"
-    "\n"
-    "Examples:\n"
-    "  casbook apply demo payments.csv --check\n"
-    "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
-    "  casbook apply demo payments.csv --processes 4\n"
-    "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
-    "  casbook apply demo payments.csv --rejects failed.csv --json\n"
-    "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
-    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
-
-constexpr uint64_t kProcessesMax = 256;
-
-struct ApplyArguments {
-  std::string book, file, rejects;
-  PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
-  LimitsText limits;  // of the accounts that it opens
-  ExpectedFile expected;
-  LevelOptions level;  // its timeout also limits each wait for a leader
-  bool is_new_message = false;
-  bool skips_message_check = false;
-  std::string paid_before = "refuse";
-};
 
 bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
   return await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
@@ -464,16 +374,8 @@ std::string find_rejects_path(const ApplyArguments& arguments) {
 }
 
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
-  if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
-    return refuse_usage(common, "--processes: expected 1 to " + std::to_string(kProcessesMax));
-  const std::chrono::milliseconds wait = arguments.level.timeout;
-  if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
-    return refuse_usage(common, "--wait: expected 100ms to 24h");
-  if (arguments.skips_message_check && !is_url(arguments.book))
-    return refuse_usage(common, "--skip-message-check works only with a gateway's URL");
-  std::error_code is_missing;
-  if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
-    return refuse_usage(common, "--rejects: expected a path other than FILE");
+  if (auto sound = check_apply_arguments(arguments); !sound)
+    return refuse_usage(common, sound.error().detail);
   RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
@@ -495,84 +397,14 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   return send_plan(arguments, *target, *plan, token, rejects, common);
 }
 
-void add_form_options(CLI::App& command, FileOptions& file) {
-  command
-      .add_option("--column", file.columns,
-                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
-      ->type_name("COLUMN=HEADING")
-      ->allow_extra_args(false);
-  command
-      .add_option("--decimal", file.decimal,
-                  "Decimal separator, for amounts such as 1.234 or 1,234")
-      ->check(CLI::IsMember({"point", "comma"}));
-  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
-      ->check(CLI::IsMember({"dmy", "mdy"}));
-  command
-      .add_option("--encoding", file.encoding,
-                  "Encoding of FILE, such as windows-1250 (default: detected)")
-      ->type_name("NAME");
-  command
-      .add_option("--bank-codes", file.bank_codes,
-                  "Identify accounts as BANK/NUMBER (use), or by NUMBER alone (ignore)")
-      ->check(CLI::IsMember({"use", "ignore"}));
-  command
-      .add_option("--pay-status", file.payable_statuses,
-                  "Pay only rows with this status. Repeat the option for each status")
-      ->type_name("STATUS")
-      ->allow_extra_args(false);
-}
-
 }  // namespace
 
 void add_apply_command(Menu& menu) {
   auto arguments = std::make_shared<ApplyArguments>();
-  const std::string help = kApplyForms + describe_columns() + kApplyRules;
+  const std::string help = describe_apply();
   const CommandText text{"apply", "Pay the rows of a CSV or pain.001 file", help.c_str()};
   CLI::App& command = add_with_book(menu, menu.root(), text, arguments, apply);
-  command.add_option("FILE", arguments->file, "Table with a header row, or pain.001 message")
-      ->required()
-      ->type_name("");
-  command.add_flag("--check", arguments->plan.only_checks,
-                   "Report what would happen, and pay nothing");
-  add_form_options(command, arguments->plan.file);
-  add_whole_number(command, "--processes", arguments->plan.workers,
-                   "Number of worker processes, 1 to 256")
-      ->default_str(std::to_string(arguments->plan.workers));
-  CLI::Option* open = command.add_flag("--open-accounts", arguments->plan.opens_accounts,
-                                       "Open each missing account, in the ledger of its row");
-  add_amount(command, "--min-available", arguments->limits.min_available,
-             "Lowest available balance of the accounts that are opened (default: no limit)")
-      ->needs(open);
-  command
-      .add_option("--rejects", arguments->rejects,
-                  "File that receives the unpaid and unanswered rows")
-      ->type_name("PATH")
-      ->default_str("FILE.rejects.csv");
-  add_whole_number(command, "--expect-rows", arguments->expected.rows,
-                   "Pay nothing unless the file has this many rows after its header");
-  command
-      .add_option(
-          "--expect-total", arguments->expected.totals,
-          "Pay nothing unless the amounts add up to this. Repeat the option for each ledger")
-      ->type_name("[LEDGER=]AMOUNT")
-      ->allow_extra_args(false);
-  add_duration(command, "--wait,--timeout", arguments->level.timeout,
-               "Longest time to wait for a level, or for a cluster's leader")
-      ->default_str("5s");
-  add_level_flags(command, arguments->level);
-  command.add_flag("--new-message", arguments->is_new_message,
-                   "Confirm that release 0.2 paid no earlier version of this pain.001");
-  command
-      .add_flag("--skip-message-check", arguments->skips_message_check,
-                "Through a gateway, do not compare a pain.001 with earlier versions of it")
-      ->excludes("--new-message");
-  command
-      .add_option("--paid-before", arguments->paid_before,
-                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
-      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
-      ->default_str("refuse");
-  command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
-                   "Accept IDs that look as if a spreadsheet had damaged them");
+  add_apply_options(command, *arguments);
 }
 
 }  // namespace casbook::cli

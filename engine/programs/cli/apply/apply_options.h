@@ -1,0 +1,31 @@
+// The options and the help of `apply`.
+#pragma once
+
+#include <thread>
+
+#include "cli/apply/whole_file.h"
+#include "cli/arguments.h"
+#include "cli/levels.h"
+#include "cli/limits_text.h"
+
+namespace casbook::cli {
+
+struct ApplyArguments {
+  std::string book, file, rejects;
+  PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
+  LimitsText limits;  // of the accounts that it opens
+  ExpectedFile expected;
+  LevelOptions level;  // its timeout also limits each wait for a leader
+  bool is_new_message = false;
+  bool skips_message_check = false;
+  std::string paid_before = "refuse";
+};
+
+// Returns the text that the help has after the options.
+std::string describe_apply();
+// `arguments` must outlive `command`.
+void add_apply_options(CLI::App& command, ApplyArguments& arguments);
+// Returns bad_argument for a value or a combination that the parser cannot refuse by itself.
+Result<void> check_apply_arguments(const ApplyArguments& arguments);
+
+}  // namespace casbook::cli

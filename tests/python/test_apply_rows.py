@@ -88,8 +88,8 @@ class Rejects(FileScene):
             self.assertEqual("insufficient_available is recorded under its payment ID" in errors, not options)
 
     def test_a_truncated_row_is_paid_only_after_its_detail_is_cleared(self):
-        self.apply("payment_id,debit_account,credit_account,ledger,amount\na,bank,alice,EUR,12")
-        header, row = self.rejects.read_text().splitlines()
+        self.apply(f"{HEADER}\na,bank,alice,12,EU")
+        header, row = self.rejects.read_text().replace(",EU\n", ",EUR\n").splitlines()
         before, _, after = row.split('"')
         of_earlier_releases = ("the file ends in this row and may be cut; if the row is whole, put a line end behind "
                                "it (in the rejects file: empty this cell)")

@@ -16,7 +16,7 @@ class CommandApplyCut : public test_support::ApplyBook {
   CommandApplyCut() : ApplyBook(test_support::command_path()) {}
 };
 
-TEST_F(CommandApplyCut, ALastRowIsPaidOnlyWhenItsLastFieldCannotBeCut) {
+TEST_F(CommandApplyCut, TheLastFieldDecidesOnALastRowWithoutALineEnd) {
   for (const auto& [name, scale] : {std::pair{"JPY", "0"}, {"CZ", "2"}}) {
     expect_done({"ledger", "open", "b", name, "--scale", scale});
     expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name});
@@ -25,35 +25,46 @@ TEST_F(CommandApplyCut, ALastRowIsPaidOnlyWhenItsLastFieldCannotBeCut) {
   const std::string amounts = kAmountLast, ledgers = kApplyHeader;
   const std::string times = "payment_id,debit_account,credit_account,amount,ledger,time\n";
   const std::string accounts = "payment_id,debit_account,amount,ledger,credit_account\n";
-  struct Case {
-    std::string text;
-    bool is_cut;
+  const std::string texts = "payment_id,debit_account,credit_account,amount,ledger,reference\n";
+  const std::string days = "payment_id,debit_account,credit_account,amount,ledger,Due date\n";
+  enum Outcome { kPaid, kRowRejected, kFileRefused };  // these are the exit codes
+  const std::pair<std::string, Outcome> cases[] = {
+      {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", kFileRefused},
+      {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", kFileRefused},
+      {amounts + "c1,bank,bob,CZK,10.2\nc2,bank,bob,CZK,52.1", kFileRefused},
+      {amounts + "d1,bank,bob,CZK,10.25\nd2,bank,bob,CZK,52.10", kPaid},
+      {amounts + "e1,bank,bob,CZK,10.2\ne2,bank,bob,CZK,10.25\ne3,bank,bob,CZK,52.10", kPaid},
+      {amounts + "f1,bank,bob,CZK,10\nf2,bank,bob,CZK,\"52\"", kPaid},
+      {amounts + "g1,bank,bob,CZK,10.25", kPaid},
+      {"id;from;to;ledger;amount\ng2;bank;bob;CZK;1.23", kFileRefused},  // of 1.234,50, perhaps
+      {amounts + "h1,from JPY,to JPY,JPY,10\nh2,from JPY,to JPY,JPY,10", kFileRefused},
+      {ledgers + "i1,bank,bob,1,CZK\ni2,bank,bob,1,CZK", kPaid},
+      {ledgers + "j1,from CZ,to CZ,1,CZ\nj2,from CZ,to CZ,1,CZ", kFileRefused},  // of CZK, perhaps
+      {ledgers + "k1,bank,bob,1,CZK\nk2,from JPY,to JPY,1,JPY", kPaid},
+      {ledgers + "k3,bank,bob,1,CZK\nk4,from JPY,to JPY,1,JP", kRowRejected},
+      {ledgers + "l1,bank,bob,1,CZK\nl2,bank,bob,1", kRowRejected},
+      {ledgers + "m1,bank,bob,1,CZK\nm2,bank,bob,1\n", kRowRejected},
+      {ledgers + "n1,bank,bob,1,CZK\r\nn2,bank,bob,1,CZK\r", kRowRejected},
+      {ledgers + "o1,bank,bob,1,CZK\no2,bank,b\xc3", kRowRejected},
+      {times + "p1,bank,bob,1,CZK,2026-03-01\np2,bank,bob,1,CZK,2026-03-01", kPaid},
+      {days + "q1,bank,bob,1,CZK,\nq2,bank,bob,1,CZK,", kPaid},
+      {days + "q3,bank,bob,1,CZK,2020-01-31\nq4,bank,bob,1,CZK,", kFileRefused},
+      {days + "q5,bank,bob,1,CZK,2020-01-3", kFileRefused},
+      {days + "q6,bank,bob,1,CZK,1.1.2020", kPaid},
+      {accounts + "r1,bank,1,CZK,bob\nr2,bank,1,CZK,bob", kFileRefused},
+      {texts + "s1,bank,bob,1,CZK,Rent", kPaid},
   };
-  const Case cases[] = {
-      {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", true},
-      {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", true},
-      {amounts + "c1,bank,bob,CZK,10.25\nc2,bank,bob,CZK,52.1", true},
-      {amounts + "d1,bank,bob,CZK,10.25\nd2,bank,bob,CZK,52.10", false},
-      {amounts + "e1,bank,bob,CZK,10.2\ne2,bank,bob,CZK,10.25\ne3,bank,bob,CZK,52.10", true},
-      {amounts + "f1,bank,bob,CZK,10\nf2,bank,bob,CZK,52", true},
-      {amounts + "g1,bank,bob,CZK,10.25", true},  // no row above
-      {amounts + "h1,from JPY,to JPY,JPY,10\nh2,bank,bob,CZK,10.25\nh3,bank,bob,CZK,1.10", false},
-      {ledgers + "i1,bank,bob,1,CZK\ni2,bank,bob,1,CZK", false},
-      {ledgers + "j1,from CZ,to CZ,1,CZ\nj2,from CZ,to CZ,1,CZ", true},  // of CZK, perhaps
-      {ledgers + "k1,bank,bob,1,CZK\nk2,from JPY,to JPY,1,JPY", true},
-      {ledgers + "l1,bank,bob,1,CZK\nl2,bank,bob,1", true},
-      {ledgers + "m1,bank,bob,1,CZK\nm2,bank,bob,1\n", true},
-      {ledgers + "n1,bank,bob,1,CZK\r\nn2,bank,bob,1,CZK\r", true},
-      {ledgers + "o1,bank,bob,1,CZK\no2,bank,b\xc3", true},
-      {times + "p1,bank,bob,1,CZK,2026-03-01\np2,bank,bob,1,CZK,2026-03-01", true},
-      {times + "q1,bank,bob,1,CZK,\nq2,bank,bob,1,CZK,", true},
-      {accounts + "r1,bank,1,CZK,bob\nr2,bank,1,CZK,bob", true},
-  };
-  for (const auto& [text, is_cut] : cases) {
+  for (const auto& [text, outcome] : cases) {
+    const std::string before = available("bob");
     const Ended ended = apply(text);
-    EXPECT_EQ(ended.exit_code, is_cut ? 1 : 0) << text << ended.err;
+    ASSERT_EQ(ended.exit_code, outcome) << text << ended.err;
+    if (outcome == kFileRefused) {
+      EXPECT_NE(ended.err.find("--last-row-complete"), ended.err.npos) << ended.err;
+      EXPECT_EQ(available("bob"), before) << text;
+      continue;
+    }
+    const bool is_cut = outcome == kRowRejected;
     EXPECT_EQ(ended.object().at("cut"), is_cut) << text;
-    EXPECT_EQ(ended.object().at("rejected"), is_cut ? 1 : 0) << text;
     const auto rows = ended.object().at("rows").get<int>();
     EXPECT_EQ(ended.object().at("executed"), rows - (is_cut ? 1 : 0)) << text;
     const std::string line = std::to_string(rows + 1);
@@ -62,6 +73,18 @@ TEST_F(CommandApplyCut, ALastRowIsPaidOnlyWhenItsLastFieldCannotBeCut) {
         << text << ended.err;
     EXPECT_EQ(rejects().find("\n" + line + ",") != std::string::npos, is_cut) << text << rejects();
   }
+}
+
+TEST_F(CommandApplyCut, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
+  const std::string text = std::string(kAmountLast) + "a,bank,bob,CZK,10\nb,bank,bob,CZK,52";
+  EXPECT_EQ(apply(text, {"--expect-rows", "2"}).exit_code, 2);
+  EXPECT_EQ(apply(text, {"--expect-total", "62.50"}).exit_code, 2);
+  const std::string ids = "from,to,ledger,amount,id\nbank,bob,CZK,1,c10\nbank,bob,CZK,1,c1";
+  EXPECT_EQ(apply(ids, {"--expect-total", "2"}).exit_code, 2);
+  EXPECT_EQ(available("bob"), "0.00");
+  EXPECT_EQ(apply(text, {"--expect-total", "62"}).object().at("executed"), 2);
+  EXPECT_EQ(apply(text, {"--last-row-complete"}).object().at("replayed"), 2);
+  EXPECT_EQ(apply(ids + "1", {"--expect-total", "2"}).object().at("executed"), 2);
 }
 
 // Were an id, an amount or a name paid cut, the next longer file would not agree with it.

@@ -144,8 +144,8 @@ TEST_F(ApplyForms, WhatCanBeReadInTwoWaysIsNotPaid) {
   expect_refused("id,from,to,ledger,amount,note\na,bank,bob,CZK,1,480.25,\n", "expected 6 fields",
                  1);
   expect_refused("id,from,to,ledger,amount,\na,bank,bob,CZK,1,480.25\n", "expected 5 fields", 1);
-  expect_refused("id;from;to;ledger;amount\na;bank;none;CZK;2,50\nb;bank;bob;CZK;1.48", "truncated",
-                 1);
+  expect_refused("id;from;to;ledger;amount\na;bank;none;CZK;2,50\nb;bank;bob;CZK;1.48",
+                 "truncated");
   expect_refused("id,from,payer,to,amount,ledger\n", "one of: from, payer");
   expect_refused("a,bank,bob,1,CZK\n" + kCommas, "above the header");
   EXPECT_EQ(available("bob"), "0.00");
@@ -154,7 +154,7 @@ TEST_F(ApplyForms, WhatCanBeReadInTwoWaysIsNotPaid) {
 TEST_F(ApplyForms, RejectsAreCorrectedAndAppliedAsTheyAre) {
   const Ended first = apply(
       "Nr;from;to;ledger;date;Clerk;Betrag\n=a;bank;bob;XXX;03/04/2026;@x;1.230\n"
-      "b;bank;bob;CZK;;;2,50\nc;bank;bob;CZK;;;52",
+      "b;bank;bob;CZK;;;2,50\nc;bank;bob;CZK;;;52\r",
       split_words("--column payment_id=Nr --column amount=Betrag --decimal comma --dates dmy"));
   EXPECT_THAT(first.err, testing::AllOf(HasSubstr("line 2: ledger_missing"),
                                         HasSubstr(file() + ".rejects.csv")));

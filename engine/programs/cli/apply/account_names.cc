@@ -56,6 +56,11 @@ bool needs_bank(std::string_view account) {
          !has_iban_shape(compact_code(account));
 }
 
+bool is_valid_iban(std::string_view text) {
+  const std::string compact = compact_code(text);
+  return has_iban_shape(compact) && has_iban_checksum(compact);
+}
+
 bool AccountNames::is_open(std::string_view account) const {
   const auto id = AccountId::parse(account);
   return id && book_.find_account(*id);

@@ -15,6 +15,8 @@ namespace casbook::cli {
 
 // Returns whether the account is a number that only its bank makes unique: no IBAN, and no name.
 bool needs_bank(std::string_view account);
+// Returns whether the text has the shape and the checksum of an IBAN, with or without spaces.
+bool is_valid_iban(std::string_view text);
 
 class AccountNames {
  public:

@@ -49,10 +49,12 @@ constexpr const char* kApplyRules =
     "insufficient_available is recorded under the payment ID, so that row needs a new ID. Rows of\n"
     "an earlier rejects file that are not in FILE are kept under a numbered name.\n"
     "\n"
-    "An interrupted download can leave a truncated file. An incomplete last row is not paid. A\n"
-    "last row without a newline is paid only if its last field cannot be truncated, for example\n"
-    "an amount with as many decimals as the earlier rows. A file that is truncated between two\n"
-    "rows looks complete: pass --expect-rows or --expect-total to have it refused.\n"
+    "An interrupted download can leave a truncated file. A last row that lacks fields is not\n"
+    "paid. A last row without a newline is paid, unless it ends in a value that may be truncated\n"
+    "and decides what is paid, such as the amount 52 or an account. Such a file is refused "
+    "without\n"
+    "--last-row-complete or --expect-total. A file that is truncated between two rows looks\n"
+    "complete: pass --expect-rows or --expect-total to have it refused.\n"
     "\n"
     "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
     "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
@@ -145,6 +147,8 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
           "Pay nothing unless the amounts add up to this. Repeat the option for each ledger")
       ->type_name("[LEDGER=]AMOUNT")
       ->allow_extra_args(false);
+  command.add_flag("--last-row-complete", arguments.expected.is_last_row_complete,
+                   "Confirm that a last row without a newline is not truncated");
   add_duration(command, "--wait,--timeout", arguments.level.timeout,
                "Longest time to wait for a level, or for a cluster's leader")
       ->default_str("5s");

@@ -210,6 +210,12 @@ size_t HashOfId::operator()(const ExternalId& id) const {
                           static_cast<uint64_t>(form.kind()));
 }
 
+std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
+  const auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
+  if (found == ledgers.end()) return {};
+  return static_cast<uint32_t>(found - ledgers.begin());
+}
+
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book) {
   Plan plan;
   plan.ledgers = book.ledgers();

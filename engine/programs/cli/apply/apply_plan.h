@@ -27,6 +27,13 @@ struct LedgerRows {
   Amount total = 0;  // stays at its largest value when the sum exceeds it
 };
 
+// The last field of a file without a final line end, if it may be truncated: see last_row.h.
+struct DoubtfulEnd {
+  uint64_t line = 0;
+  std::string heading, field;
+  bool is_short_id = false;  // it is a payment ID, and shorter than the one above
+};
+
 // Made before the workers are forked, and only read from then on. What grows with the file is in
 // the spool; the new accounts are bounded by the room in the book.
 struct Plan {
@@ -41,6 +48,10 @@ struct Plan {
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
   std::unordered_set<uint64_t> message_tags;  // of a pain.001 or its rejects: formats/pain.h
   std::vector<std::string> warnings;          // a few, for stderr
+  std::optional<DoubtfulEnd> doubtful_end;
+
+  // Returns the ledger's place in `ledgers`.
+  std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
 
 struct PlanOptions {

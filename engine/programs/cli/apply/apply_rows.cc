@@ -4,7 +4,6 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "cli/apply/account_names.h"
 #include "cli/apply/formats/local_forms.h"
 #include "shared/time_text.h"
 
@@ -21,11 +20,6 @@ constexpr std::string_view kOlderCutRow =
     "the file ends in this row and may be cut; if the row is whole, put a line end behind it (in "
     "the rejects file: empty this cell)";
 constexpr size_t kDetailColumn = 3;
-
-std::pair<char, size_t> find_decimals(std::string_view amount) {
-  const char mark = find_decimal_mark(amount);
-  return {mark, mark ? amount.size() - amount.find(mark) - 1 : 0};
-}
 
 // Returns the decimal mark that an amount with one reading implies, as 1,50 and 1.250.000 imply a
 // comma. Returns 0 if it implies none, or is not an amount.
@@ -51,29 +45,21 @@ bool is_free_text(const FileHeader& header, size_t place) {
 
 }  // namespace
 
-size_t RowJudge::find_ledger(std::string_view name) const {
-  return static_cast<size_t>(std::ranges::find(plan_.ledgers, name, &LedgerInfo::name) -
-                             plan_.ledgers.begin());
+// Returns the decimal mark that an option or the amounts so far show, or 0.
+char RowJudge::find_known_mark() const {
+  if (plan_.form.decimal_mark) return plan_.form.decimal_mark;
+  if (!first_with_comma_.empty()) return first_with_point_.empty() ? ',' : '\0';
+  return plan_.form.separator == ',' || !first_with_point_.empty() ? '.' : '\0';
 }
 
-// Of a row that ends with the file: nothing can be missing behind its last field.
-bool RowJudge::is_whole(const CsvRecord& record) const {
-  if (record.fields.size() < header_.columns.size()) return false;
-  const OrderPart last = header_.columns.back().part;
-  if (!last || record.fields.size() > header_.columns.size()) return true;
-  const OrderText text = header_.text_of(record.fields);
-  if (last == &OrderText::status) return !text.status.empty();  // a part of one is not payable
-  if (last == &OrderText::debit_bank) return !needs_bank(text.debit_account);
-  if (last == &OrderText::credit_bank) return !needs_bank(text.credit_account);
-  const size_t ledger = find_ledger(text.ledger);
-  if (ledger == plan_.ledgers.size()) return false;
-  if (last == &OrderText::amount)
-    return decimals_[ledger].second > 0 && decimals_[ledger] == find_decimals(text.amount);
-  const auto is_longer = [&](const LedgerInfo& other) {
-    return other.name.size() > text.ledger.size() && other.name.starts_with(text.ledger);
-  };
-  return last == &OrderText::ledger && plan_.in_ledger[ledger].rows > 0 &&
-         std::ranges::none_of(plan_.ledgers, is_longer);
+RowEnd RowJudge::judge_end(const CsvRecord& record) {
+  if (record.has_line_end) {
+    last_row_.learn(record);
+    return record.fields.size() < header_.count_named() ? RowEnd::cut : RowEnd::complete;
+  }
+  const RowEnd end = last_row_.judge(record, find_known_mark());
+  if (end == RowEnd::doubtful) plan_.doubtful_end = last_row_.describe(record);
+  return end;
 }
 
 // Empty fields may follow, as many as in the header or the first row. A separator too many may
@@ -97,13 +83,12 @@ bool RowJudge::has_right_width(const CsvRecord& record) {
 }
 
 Result<void> RowJudge::check_fields(const CsvRecord& record) {
-  const bool may_be_cut = !record.has_line_end && !is_whole(record);
-  // Stays when no row follows.
-  plan_.cut_line = may_be_cut || record.fields.size() < header_.count_named() ? record.line : 0;
+  const bool is_cut = judge_end(record) == RowEnd::cut;
+  plan_.cut_line = is_cut ? record.line : 0;  // stays when no row follows
   const bool was_cut =
       header_.is_of_rejects && record.fields.size() > kDetailColumn &&
       (record.fields[kDetailColumn] == kCutRow || record.fields[kDetailColumn] == kOlderCutRow);
-  if (may_be_cut || was_cut) return base::bad_argument(std::string(kCutRow));
+  if ((is_cut && !record.has_line_end) || was_cut) return base::bad_argument(std::string(kCutRow));
   if (record.problem) return base::bad_argument(record.problem);
   for (const size_t place : record.stray_quotes)
     if (!is_free_text(header_, place))
@@ -176,12 +161,11 @@ Result<void> RowJudge::check_file() const {
 Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   LedgerRows& sums = plan_.in_ledger[row.ledger];
   const uint32_t scale = plan_.ledgers[row.ledger].scale;
-  const Decimals found = find_decimals(text.amount);
-  Decimals& above = decimals_[row.ledger];
-  above = sums.rows++ == 0 || found == above ? found : Decimals{};
-  if ((found.first == ',' || scale == 0) && has_two_readings(text.amount))
+  const char mark = find_decimal_mark(text.amount);
+  ++sums.rows;
+  if ((mark == ',' || scale == 0) && has_two_readings(text.amount))
     return base::bad_argument(explain_two_readings(text.amount));
-  row.amount = to_plain_amount(text.amount, found.first, scale);
+  row.amount = to_plain_amount(text.amount, mark, scale);
   const auto amount = parse_amount(row.amount, scale);
   const bool is_other_side = !text.postings.empty() && text.debit_account.empty();
   if (amount && !is_other_side && __builtin_add_overflow(sums.total, *amount, &sums.total))
@@ -217,9 +201,9 @@ Result<Order> RowJudge::read(PlannedRow& row) {
   const auto time = read_time(&OrderText::time, row),
              due = read_time(&OrderText::execution_date, row);
   OrderText text = header_.text_of(row.fields);
-  row.ledger = static_cast<uint32_t>(find_ledger(text.ledger));
-  if (row.ledger == plan_.ledgers.size())
-    return base::error_of(Code::ledger_missing, explain_missing_ledger(text.ledger));
+  const auto ledger = plan_.find_ledger(text.ledger);
+  if (!ledger) return base::error_of(Code::ledger_missing, explain_missing_ledger(text.ledger));
+  row.ledger = *ledger;
   if (auto read = read_amount(text, row); !read) return read.error();
   if (!time || !due) return (time ? due : time).error();
   row.time = *time;

@@ -1,12 +1,9 @@
 // Whether a row of a file can be sent, and what it says.
-//
-// A last row that may be cut is a reject: one with fewer fields, and one without a line end, unless
-// its last field is not read, or is an amount with as many decimals as those above, at least one,
-// or a ledger that stands above and that no longer name of a ledger begins with.
 #pragma once
 
 #include "cli/apply/apply_plan.h"
 #include "cli/apply/due_rows.h"
+#include "cli/apply/last_row.h"
 
 namespace casbook::cli {
 
@@ -19,7 +16,7 @@ class RowJudge {
         options_(options),
         book_(book),
         due_rows_(plan, options),
-        decimals_(plan.ledgers.size()) {}
+        last_row_(plan) {}
 
   // Returns what keeps its fields from being told apart, or from being whole.
   Result<void> check_fields(const CsvRecord& record);
@@ -34,10 +31,8 @@ class RowJudge {
   Result<void> check_file() const;
 
  private:
-  using Decimals = std::pair<char, size_t>;  // mark and count; {}: none
-
-  size_t find_ledger(std::string_view name) const;
-  bool is_whole(const CsvRecord& record) const;
+  char find_known_mark() const;
+  RowEnd judge_end(const CsvRecord& record);
   bool has_right_width(const CsvRecord& record);
   bool is_paid(const Order& order) const;
   Result<void> read_amount(const OrderText& text, PlannedRow& row);
@@ -48,7 +43,7 @@ class RowJudge {
   const FileOptions& options_;
   BookClient& book_;
   DueRows due_rows_;
-  std::vector<Decimals> decimals_;  // of every amount of a ledger; {} also when they differ
+  LastRow last_row_;
   size_t first_width_ = 0;
   // Each of these describes the first such amount with its line, or is empty.
   std::string first_with_comma_, first_with_point_;  // shows that this is the decimal mark

@@ -55,8 +55,7 @@ class Totals {
 
  private:
   Result<size_t> find_ledger(const std::string& name) const {
-    for (size_t place = 0; place < plan_.ledgers.size(); ++place)
-      if (name_of(place) == name) return place;
+    if (const auto place = plan_.find_ledger(name)) return size_t{*place};
     return bad_expectation("--expect-total", "the book has no ledger " + base::quoted(name));
   }
   // That of all rows; of a file without rows any will do.
@@ -86,9 +85,23 @@ class Totals {
   std::vector<std::optional<Amount>> expected_;  // by place in Plan::ledgers
 };
 
+Result<void> check_last_row(const Plan& plan, const ExpectedFile& expected) {
+  if (!plan.doubtful_end || expected.is_last_row_complete) return {};
+  const DoubtfulEnd& end = *plan.doubtful_end;
+  if (!expected.totals.empty() && !end.is_short_id) return {};
+  return Error{.code = Code::bad_argument,
+               .detail = "line " + std::to_string(end.line) +
+                         ": the file ends without a newline, so the value " +
+                         base::quoted(end.field) + " in column " + base::quoted(end.heading) +
+                         " may be truncated. This run paid nothing. If the value is complete, "
+                         "pass --last-row-complete" +
+                         (end.is_short_id ? "" : ", or give the file's total with --expect-total")};
+}
+
 }  // namespace
 
 Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
+  if (auto complete = check_last_row(plan, expected); !complete) return complete;
   if (expected.rows == kAnyRows && expected.totals.empty()) return {};
   if (expected.rows != kAnyRows && expected.rows != plan.rows)
     return bad_expectation("--expect-rows", "expected " + plural(expected.rows) +

@@ -46,7 +46,8 @@ size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record)
     std::string& field = record.fields[count - 1];
     size_t first = rest.find_first_not_of(' ');
     if (rest.starts_with("=\"")) first = 1;  // how exports keep a spreadsheet from seeing a number
-    if (first != rest.npos && rest[first] == '"') {
+    record.is_last_field_quoted = first != rest.npos && rest[first] == '"';
+    if (record.is_last_field_quoted) {
       const char* const begin = rest.data();
       rest.remove_prefix(first + 1);
       take_quoted(rest, field, record);

@@ -15,6 +15,7 @@ struct CsvRecord {
   const char* problem = nullptr;       // why its fields are not to be trusted, if so
   bool has_line_end = false;           // the last one may lack it, and may then be cut
   bool is_in_quotes = false;           // at the end of the text
+  bool is_last_field_quoted = false;
   std::vector<size_t> stray_quotes{};  // the fields that have a quote and are not quoted
 
   bool is_blank() const;

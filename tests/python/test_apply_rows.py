@@ -107,6 +107,17 @@ class WholeFiles(FileScene):
             self.expect_refused(first + tail, "truncated or damaged")
         self.assertEqual(self.apply(first + gzip.compress(b"") + second).counts(), (2001, 0))
 
+    def test_junk_is_refused_early(self):
+        start = f"{HEADER}\na,bank,alice,1,EUR\n"
+        for row in "x\n", "a,b,c,d,e\n":
+            self.expect_refused(start + row * 10_001, "are not payments. This run paid nothing. The first is line 3")
+        self.expect_refused(start + "\n" * 2_000_002, "empty rows")
+        wide = gzip.compress(f"a,bank,alice,1,EUR{' ' * 500_000}\n".encode())
+        self.expect_refused(gzip.compress(start.encode()) + wide * 1000, "200 times its size")
+        self.expect_refused(message("M", ("<a/>" + " " * 1000) * 17_000), "every 16 MiB")
+        self.expect_refused(message("M", batch([]).replace("\n", "<CdtTrfTxInf/>" * 10_001)), "are not payments")
+        self.assertEqual(self.apply(start + "x\n" * 10_000).counts("executed rejected"), (1, 10_000))
+
     def test_an_export_with_two_payments_under_one_id_is_refused(self):
         self.host.run("pay till --id rent --debit bank=500 --credit alice=500")
         self.host.run("hold place till --id h --debit alice --amount 1 --ttl 1h")

@@ -43,6 +43,7 @@ class Planner {
       note(*order, row);
     } else {
       row.reject = order.error().code, row.detail = order.error().detail;
+      if (auto counted = count_junk(row, !fields); !counted) return counted;
       spoil(row.reject, "this row must be paid together with line " + std::to_string(row.line) +
                             ", which is rejected");
     }
@@ -73,6 +74,19 @@ class Planner {
  private:
   void spoil(Code code, std::string why) {
     if (!fault_) fault_ = base::error_of(code, std::move(why));
+  }
+
+  // A rejected row is junk if its fields cannot be told apart, or if it has no amount.
+  Result<void> count_junk(const PlannedRow& row, bool is_broken) {
+    constexpr uint64_t kJunkRowsMax = 10'000;
+    const std::string_view amount = header_.text_of(row.fields).amount;
+    if (!is_broken && amount.find_first_of("0123456789") != amount.npos) return {};
+    if (junk_rows_++ == 0) first_junk_ = "line " + std::to_string(row.line) + ": " + row.detail;
+    if (junk_rows_ <= kJunkRowsMax || 2 * junk_rows_ <= plan_.rows) return {};
+    return base::bad_argument(
+        "FILE: more than 10,000 rows, and more than half of the rows up to line " +
+        std::to_string(row.line) + ", are not payments. This run paid nothing. The first is " +
+        first_junk_);
   }
 
   // Ends the step unless the row belongs to it. A row whose fields cannot be told apart may belong
@@ -191,6 +205,8 @@ class Planner {
   bool has_steps_ = false, is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
   uint64_t broken_line_ = 0;
+  uint64_t junk_rows_ = 0;
+  std::string first_junk_;
 
   // The step in the making.
   Step step_;

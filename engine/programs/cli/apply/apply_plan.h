@@ -67,7 +67,7 @@ struct PlanOptions {
 //
 // Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
 // RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
-// has two payments with one id; book_full.
+// has two payments with one id, or most rows are junk; book_full.
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book);
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.

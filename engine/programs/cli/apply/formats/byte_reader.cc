@@ -61,8 +61,22 @@ Result<size_t> ByteReader::unpack(std::span<char> into) {
         "FILE: the gzip data is truncated or damaged, or other data follows it. This run paid "
         "nothing");
   is_in_member_ = status == Z_OK;
+  packed_bytes_ += buffer_.size() - stream_->avail_in - taken_;
   taken_ = buffer_.size() - stream_->avail_in;
-  return into.size() - stream_->avail_out;
+  const size_t count = into.size() - stream_->avail_out;
+  unpacked_bytes_ += count;
+  if (auto modest = check_expansion(); !modest) return modest.error();
+  return count;
+}
+
+// Payments differ from each other, so they compress far less than the 1,000 to 1 that gzip allows.
+Result<void> ByteReader::check_expansion() const {
+  constexpr uint64_t kUncheckedBytes = 16 << 20;
+  constexpr uint64_t kExpansionMax = 200;
+  if (unpacked_bytes_ <= kUncheckedBytes + kExpansionMax * packed_bytes_) return {};
+  return base::bad_argument(
+      "FILE: expected gzip data that expands to at most 16 MiB plus 200 times its size. This run "
+      "paid nothing. If the file really holds payments, unpack it first");
 }
 
 Result<size_t> ByteReader::read(std::span<char> into) {

@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint64_t kXmlBytesMax = uint64_t{4} << 30;
 constexpr uint64_t kXmlTagBytesMax = 1 << 20;
+constexpr uint64_t kXmlBytesWithoutTransferMax = 16 << 20;
 constexpr size_t kXmlPathBytesMax = 512;  // bounds the depth
 constexpr size_t kXmlTextBytesMax = 64 << 10;
 constexpr uint32_t kPainScale = 5;  // the most decimals that an amount of ISO 20022 has
@@ -99,11 +100,14 @@ class PainReader {
     for (uint64_t bytes = 0;;) {
       const std::string_view text = input_.text();
       bytes += text.size(), bytes_since_tag_ += text.size();
+      bytes_since_transfer_ += text.size();
       if (XML_Parse(parser_.get(), text.data(), static_cast<int>(text.size()),
                     input_.is_at_end()) != XML_STATUS_OK)
         fail(explain_syntax());
       if (bytes > kXmlBytesMax || bytes_since_tag_ > kXmlTagBytesMax)
         fail("expected at most 4 GiB of XML, and 1 MiB in one tag or comment");
+      if (bytes_since_transfer_ > kXmlBytesWithoutTransferMax)
+        fail("expected a transfer (CdtTrfTxInf) in every 16 MiB of XML");
       if (!result_ || input_.is_at_end()) break;
       input_.take(text.size());
       if (auto more = input_.read_more(); !more) return more;
@@ -213,6 +217,7 @@ class PainReader {
   }
 
   void end_transfer() {
+    bytes_since_transfer_ = 0;
     if (message_.id.empty())
       return fail("GrpHdr/MsgId is missing, but the payment IDs are made from it");
     for (PainPart* part : {&message_, &batch_})
@@ -270,7 +275,7 @@ class PainReader {
   const std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser_;
   Result<void> result_;
   std::string path_, text_;  // path: from the message on, which is "M"
-  uint64_t bytes_since_tag_ = 0, envelope_elements_ = 0;
+  uint64_t bytes_since_tag_ = 0, bytes_since_transfer_ = 0, envelope_elements_ = 0;
   bool has_message_ = false;
   PainPart message_, batch_;
   PainTransfer transfer_;

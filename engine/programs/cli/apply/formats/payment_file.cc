@@ -15,6 +15,7 @@ namespace {
 constexpr size_t kTitleLinesMax = 50;
 constexpr size_t kTitleBytesMax = 32 << 10;  // with the header
 constexpr size_t kRowBytesMax = 1 << 20;
+constexpr uint64_t kEmptyRowsMax = 2'000'000;  // a spreadsheet may write all of its 1,048,576 rows
 constexpr const char* kExpectedHeader =
     "the columns payment_id, debit_account, credit_account, amount and ledger are required";
 
@@ -43,7 +44,13 @@ class TableReader {
       }
       decode(record);
       take(bytes);
-      if (record.is_blank() || is_header_again(record)) continue;
+      if (record.is_blank() || is_header_again(record)) {
+        if (++empty_rows_ <= kEmptyRowsMax + rows_) continue;
+        return refuse_line(record.line,
+                           "expected at most 2,000,000 more empty rows and repeated headers than "
+                           "payments. This run paid nothing");
+      }
+      ++rows_;
       if (is_other_header(record))
         return refuse_line(record.line,
                            "this header differs from the first one. Split the file here, and apply "
@@ -173,6 +180,7 @@ class TableReader {
   CsvDialect dialect_;
   CsvRecord header_;
   uint64_t line_ = 1;
+  uint64_t rows_ = 0, empty_rows_ = 0;
 };
 
 }  // namespace

@@ -16,6 +16,8 @@
 #include "cli/apply/apply_summary.h"
 #include "cli/apply/cluster_turn.h"
 #include "cli/apply/earlier_rejects.h"
+#include "cli/apply/id_uses.h"
+#include "cli/apply/objection.h"
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
@@ -166,8 +168,7 @@ Json first_accounts_json(std::span<const PlannedAccount> accounts) {
 // Applying the rejects file unchanged would only repeat a refusal that the book has recorded.
 void warn_of_spent_ids(const ApplySummary& summary) {
   std::string reasons;
-  for (const Code code : {Code::account_closed, Code::account_frozen, Code::insufficient_available,
-                          Code::ceiling_exceeded, Code::payee_missing, Code::linked_refused})
+  for (const Code code : kRecordedRefusals)
     if (summary.reasons.contains(code_name(code)))
       reasons.append(reasons.empty() ? "" : " or ").append(code_name(code));
   if (reasons.empty()) return;
@@ -390,6 +391,8 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   const auto lock = match_pain_rows(arguments, *target, common, *plan);
   if (!lock) return refuse(common, lock.error());
   if (auto checked = check_history(arguments, *target, *plan); !checked)
+    return refuse(common, checked.error());
+  if (auto checked = check_objection(*plan, *target); !checked)
     return refuse(common, checked.error());
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);

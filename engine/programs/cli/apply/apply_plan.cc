@@ -7,7 +7,9 @@
 #include "cli/apply/account_names.h"
 #include "cli/apply/apply_rows.h"
 #include "cli/apply/changed_ids.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/pain.h"
+#include "cli/apply/totals_rows.h"
 
 namespace casbook::cli {
 
@@ -22,13 +24,15 @@ class Planner {
         book_(book),
         judge_(plan, options.file, book),
         account_names_(plan, options, book),
-        changed_ids_(book) {}
+        changed_ids_(book),
+        totals_rows_(plan, book) {}
 
   Result<void> take(const CsvRecord& record) {
-    if (plan_.rows++ == 0)
-      has_steps_ = header_.has(&OrderText::link_id) || header_.has(&OrderText::postings) ||
-                   header_.has(&OrderText::payment_kind);
-    const auto fields = judge_.check_fields(record);
+    if (plan_.rows == 0) has_steps_ = header_.has_steps();
+    const auto is_total = has_steps_ ? Result(false) : totals_rows_.take(record);
+    if (is_total && *is_total) return {};
+    ++plan_.rows;
+    const auto fields = is_total ? judge_.check_fields(record) : is_total.error();
     if (has_steps_)
       if (auto begun = find_step(record, !fields); !begun) return begun;
     PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
@@ -201,6 +205,7 @@ class Planner {
   RowJudge judge_;
   AccountNames account_names_;
   ChangedIds changed_ids_;
+  TotalsRows totals_rows_;
   SpoolMap lists_, exported_ids_;
   bool has_steps_ = false, is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
@@ -227,7 +232,10 @@ size_t HashOfId::operator()(const ExternalId& id) const {
 }
 
 std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
-  const auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
+  auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
+  const auto is_alike = [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, name); };
+  if (found == ledgers.end() && std::ranges::count_if(ledgers, is_alike) == 1)
+    found = std::ranges::find_if(ledgers, is_alike);
   if (found == ledgers.end()) return {};
   return static_cast<uint32_t>(found - ledgers.begin());
 }

@@ -50,7 +50,8 @@ struct Plan {
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
 
-  // Returns the ledger's place in `ledgers`.
+  // Returns the ledger's place in `ledgers`. The letter case matters only if two ledgers differ in
+  // nothing else.
   std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/local_forms.h"
 #include "shared/time_text.h"
 
@@ -123,6 +124,9 @@ void RowJudge::take_stored_readings(PlannedRow& row) {
 void RowJudge::settle_amount(PlannedRow& row) {
   const size_t place = header_.find(&OrderText::amount);
   if (place >= row.fields.size()) return;
+  if (const auto [number, currency] = split_currency(row.fields[place]);
+      !currency.empty() && is_currency_of(currency, header_.text_of(row.fields).ledger))
+    row.fields[place] = std::string(number);
   const std::string_view amount = trim_blanks(row.fields[place]);
   const char said = plan_.form.decimal_mark, found = find_decimal_mark(amount);
   const auto note_first = [&](std::string& first) {
@@ -163,6 +167,10 @@ Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   const uint32_t scale = plan_.ledgers[row.ledger].scale;
   const char mark = find_decimal_mark(text.amount);
   ++sums.rows;
+  if (const std::string_view currency = split_currency(text.amount).currency; !currency.empty())
+    return base::bad_argument("amount " + base::quoted(text.amount) + " has the currency " +
+                              base::quoted(currency) + ", but the row's ledger is " +
+                              base::quoted(text.ledger));
   if ((mark == ',' || scale == 0) && has_two_readings(text.amount))
     return base::bad_argument(explain_two_readings(text.amount));
   row.amount = to_plain_amount(text.amount, mark, scale);

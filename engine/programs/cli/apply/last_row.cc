@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "cli/apply/account_names.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/local_forms.h"
 
 namespace casbook::cli {
@@ -50,7 +51,7 @@ bool LastRow::is_complete_amount(const OrderText& text, char decimal_mark) const
 
 RowEnd LastRow::judge_ledger(std::string_view name) const {
   const auto is_longer = [&](const LedgerInfo& other) {
-    return other.name.size() > name.size() && other.name.starts_with(name);
+    return other.name.size() > name.size() && is_same_code(other.name.substr(0, name.size()), name);
   };
   if (std::ranges::none_of(plan_.ledgers, is_longer)) return RowEnd::complete;
   return plan_.find_ledger(name) ? RowEnd::doubtful : RowEnd::cut;

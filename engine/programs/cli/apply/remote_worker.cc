@@ -45,10 +45,7 @@ class RemoteWorker {
 
   // The rows of such a file depend on their order, which pipelines to several groups do not keep.
   size_t count_steps_max() const {
-    const FileHeader& header = plan_.form.header;
-    const bool is_ordered = header.has(&OrderText::link_id) || header.has(&OrderText::postings) ||
-                            header.has(&OrderText::payment_kind);
-    return is_ordered && book_.is_sharded() ? 1 : kStepsInPipeline;
+    return plan_.form.header.has_steps() && book_.is_sharded() ? 1 : kStepsInPipeline;
   }
 
   Result<void> prepare(SpoolReader& steps) {

@@ -25,6 +25,7 @@ struct FileHeader {
   std::optional<size_t> date_beside_time;  // read where the time is one of day
   // Columns that may say that a row is not to be paid now, though their headings leave it open.
   std::vector<size_t> possible_due_dates, possible_statuses;
+  size_t supplied = 0;  // the first columns come from options: supplied_columns.h
   bool is_of_rejects = false;
   bool is_export = false;   // or the rejects of one
   bool is_escaped = false;  // casbook wrote it: shared/csv_cell.h
@@ -35,6 +36,10 @@ struct FileHeader {
   bool has_transfer_keys() const {
     return has(&OrderText::user_data) &&
            columns[find(&OrderText::user_data)].name == kTransferKeyColumn;
+  }
+  // Returns whether rows may belong together or refer to each other, and so must keep their order.
+  bool has_steps() const {
+    return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind);
   }
   // Returns the number of columns without those at the end that have no name.
   size_t count_named() const;

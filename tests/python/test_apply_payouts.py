@@ -1,6 +1,16 @@
 """Payout files as providers and spreadsheets write them."""
-from payment_files import HEADER, FileScene
+import random
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import main
+
+IBAN, PRINTED = "DE89370400440532013000", "DE89 3704 0044 0532 0130 00"
+PAYOUT = "--debit", "bank", "--ledger", "EUR", "--batch", "march"
+CHANGED = "is changed or missing in this file"
+
+
+def payouts(*rows, heading="Payee,Amount,Reference"):
+    return "".join(f"{row}\n" for row in (heading, *rows))
 
 
 class Currencies(FileScene):
@@ -35,6 +45,97 @@ class Totals(FileScene):
         self.expect_refused(content, 'line 4: this totals row has "5", but the rows above add up to 4.00')
         self.apply(self.ROWS)
         self.assertEqual(self.apply(content).counts("replayed rejected"), (2, 1))
+
+
+class Templates(FileScene):
+    def test_templates_need_no_editing(self):
+        self.open(IBAN)
+        for name, content in enumerate((
+                f"Name,Recipient type,IBAN,BIC,Currency,Amount,Payment reference\nAnn,INDIVIDUAL,{PRINTED},,EUR,1,Pay",
+                "Email/Phone,Amount,Currency code,Reference ID (optional),Note to recipient\nalice,2,EUR,,Pay\n",
+                "name,recipientEmail,amount,sourceCurrency,targetCurrency,amountCurrency\nB,bob,4,EUR,EUR,source\n",
+                "Payouts 2026\n\namount,currency,destination\n8,eur,bob\n16,,bob\n")):
+            applied = self.apply(content, *PAYOUT[:5], str(name))
+            self.assertEqual(applied.code, 0, applied)
+        self.assertEqual(self.received(), {IBAN: 1, "alice": 2, "bob": 28})
+        self.assertEqual(len(self.host.ask("payment search till --reference Pay")), 2)
+
+    def test_options_that_contradict_the_file_are_refused(self):
+        for content, reason in (
+                ("ID,Payee,Amount\n1,alice,1\n", '--batch: the file has its own payment_id in the column "ID"'),
+                ("Payer,Payee,Amount\nbob,alice,1\n", "--debit: the file has its own debit_account"),
+                ("Payee,Amount,targetCurrency\nalice,1,PHP\n", 'the column "targetCurrency" has "PHP"'),
+                ("Payee,Amount,link_id\nalice,1,L\n", "needs its own payment IDs"),
+                ("recipientId,recipientEmail,Amount\nbob,alice,1\n", "--column credit_account=HEADING"),
+                ("alice,1\nPayee,Amount\nbob,1\n", "above the header"),
+                ("Payee,Amount\nbob,1\nAmount,Payee\n1,bob\n", "this header differs"),
+                (message("M", batch([Transfer("alice", 1)])), "work only with a table")):
+            self.expect_refused(content, reason, *PAYOUT)
+        self.expect_refused("Payer,Payee,Amount,Currency\n", "If the file has no such column, pass --batch NAME")
+        ignored = "--column", "payment_id=", "--column", "debit_account="
+        applied = self.apply("ID,Payer,Payee,Amount\n1,bob,alice,1\n1,bob,alice,1\n1,bob\n", *PAYOUT, *ignored)
+        self.assertEqual((self.received(), applied.summary["columns_not_read"]), ({"alice": 2}, ["ID", "Payer"]))
+        self.assertIn("expected 4 fields, got 2", applied.errors)
+
+    def test_a_totals_row_opens_no_account_but_an_account_may_be_called_total(self):
+        self.apply(payouts("alice,1,", "Total,1,"), *PAYOUT, "--open-accounts")
+        self.assertEqual(self.received(), {"alice": 1})
+        self.open("Total")
+        self.apply(payouts("alice,1,", "Total,1,"), *PAYOUT)
+        self.assertEqual(self.received(), {"alice": 1, "Total": 1})
+
+
+class Batches(FileScene):
+    def test_ids_never_change(self):
+        self.apply(payouts("alice,1,Rent", "alice,1,Rent"), *PAYOUT, "--processes", "1")
+        self.apply(payouts("alice,1,Rent"), *PAYOUT[:5], "a name that is long")
+        self.assertEqual([payment["id"] for payment in self.host.ask("payment search till")],
+                         ["march/e1d812e95b6896ef-1", "march/e1d812e95b6896ef-2",
+                          "e561a89d73ecde40/e1d812e95b6896ef-1"])
+
+    def test_the_same_orders_in_another_form_are_replayed(self):
+        self.apply(payouts("alice,1,Rent", "bob,2,"), *PAYOUT)
+        again = self.apply("Note;Reference;Sum;Currency;To\nx;;2,00 €;eur;bob\ny; Rent ;1,0;EUR;alice\n", *PAYOUT)
+        self.assertEqual((again.code, again.counts()), (0, (0, 2)))
+
+    def test_a_changed_or_missing_paid_row_refuses_the_file(self):
+        self.apply(payouts("alice,1,Rent", "alice,1,Rent", "bob,2,"), *PAYOUT)
+        for rows in (("alice,1,Rent", "bob,2,"), ("alice,1,Rent", "alice,1,Rent", "bob,3,"),
+                     ("alice,1,Rent", "alice,1,rent", "bob,2,")):
+            self.expect_refused(payouts(*rows), CHANGED, *PAYOUT)
+
+    def test_random_corrections_pay_each_row_once(self):
+        chance = random.Random(43)
+        pool = "alice,1,", "alice,1,x", "bob,1,", "missing,1,", "bob,x,"
+        rows, codes = chance.choices(pool, k=5), set()
+        for _ in range(15):
+            edited = chance.sample(rows, len(rows) - chance.randrange(2)) + chance.choices(pool, k=chance.randrange(3))
+            applied = self.apply(payouts(*edited), *PAYOUT)
+            codes.add(applied.code)
+            rows = rows if applied.code == 2 else edited
+            owed = {payee: sum(row.startswith(f"{payee},1") for row in rows) for payee in ("alice", "bob")}
+            self.assertEqual(self.received(), {payee: amount for payee, amount in owed.items() if amount}, edited)
+        self.assertLessEqual({1, 2}, codes)
+
+    def test_an_unpayable_or_later_twin_does_not_swap_with_a_paid_row(self):
+        heading = "Payee,Amount,Status,Due date"
+        rows = ["alice,1,Failed,2020-01-01", "alice,1,Approved,2999-01-01", "alice,1,Approved,2020-01-01"]
+        self.assertEqual(self.apply(payouts(*rows, heading=heading), *PAYOUT).counts(), (1, 0))
+        content = payouts(*reversed(rows), heading=heading).replace("Approved", "Paid")
+        self.assertEqual(self.apply(content, *PAYOUT).counts(), (0, 1))
+        self.assertEqual(self.apply(content, *PAYOUT, "--column", "execution_date=").counts(), (1, 1))
+
+    def test_rejects_are_paid_as_they_are_but_not_after_an_edit(self):
+        content = payouts("alice,1,", "carol,2, Rent ", "bob,x,")
+        self.apply(content, *PAYOUT)
+        rejects = self.rejects.read_text()
+        edited = self.apply(rejects.replace(",carol,", ",bob,").replace(",x,", ",4,"))
+        self.assertEqual(edited.counts("executed rejected"), (0, 2))
+        self.assertIn('apply that file again with --batch "march"', edited.errors)
+        self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
+        self.assertEqual(self.apply(rejects, *PAYOUT).counts(), (0, 1))
+        self.assertEqual(self.apply(content.replace(",x,", ",4,"), *PAYOUT).counts(), (1, 2))
+        self.assertEqual(self.received(), {"alice": 1, "carol": 2, "bob": 4})
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
 #include "cli/apply/apply_summary.h"
+#include "cli/apply/batch_ids.h"
 #include "cli/apply/cluster_turn.h"
 #include "cli/apply/earlier_rejects.h"
 #include "cli/apply/id_uses.h"
@@ -57,7 +58,7 @@ Result<void> expect_whole_view(const RemoteBook& book, const std::string& what) 
 Error offer_unchecked_message(Error error) {
   if (error.code == Code::bad_argument || error.code == Code::no_permission)
     error.detail +=
-        ". This run paid nothing. If no other version of this message was or is being applied, "
+        ". This run paid nothing. If no other version of this file was or is being applied, "
         "pass --skip-message-check";
   return error;
 }
@@ -99,13 +100,15 @@ Result<MessageLock> lock_through_gateway(const ApplyArguments& arguments) {
   return MessageLock{.of_gateway = std::move(*turn)};
 }
 
-// Compares a pain.001 or its rejects with the book. Returns the lock of its messages, which must be
-// held until the rows are sent.
-Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const ApplyTarget& target,
+// Compares a pain.001, its rejects or a batch with the book. Returns the lock of its messages, which
+// must be held until the rows are sent.
+Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target,
                                     const Common& common, Plan& plan) {
   if (plan.message_tags.empty() || arguments.skips_message_check) return MessageLock{};
+  const bool is_batch = has_batch_ids(plan.form.header);
+  const std::string what = is_batch ? "a --batch" : "a pain.001";
   if (target.remote())
-    if (auto whole = expect_whole_view(*target.remote(), "comparing a pain.001 with earlier files");
+    if (auto whole = expect_whole_view(*target.remote(), "comparing " + what + " with earlier files");
         !whole)
       return offer_unchecked_message(whole.error());
   auto book = target.observe();
@@ -119,7 +122,7 @@ Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const Apply
   book = target.observe();
   if (!book) return book.error();
   const auto ids = KnownIds::open(target, **book);
-  const auto matched = plan.form.batches.empty()
+  const auto matched = is_batch ? expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
                            ? reject_paid_transfers(plan, **book, *ids)
                            : match_transfers(plan, **book, *ids, arguments.is_new_message);
   if (auto answered = (*book)->check_answered(); !answered) return answered.error();
@@ -190,7 +193,7 @@ void print_first_reasons(const ApplySummary& summary) {
 bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, RejectsFile& rejects,
                  const Common& common) {
   const FileHeader& header = plan.form.header;
-  for (const FileColumn& column : header.columns)
+  for (const FileColumn& column : std::span(header.columns).subspan(header.supplied))
     if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
       object["columns_not_read"].push_back(column.name);
   const auto written = rejects.finish();
@@ -388,7 +391,7 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
       return refuse(common, whole.error());
   auto plan = make_checked_plan(arguments, *target, common);
   if (!plan) return refuse(common, plan.error());
-  const auto lock = match_pain_rows(arguments, *target, common, *plan);
+  const auto lock = match_earlier_files(arguments, *target, common, *plan);
   if (!lock) return refuse(common, lock.error());
   if (auto checked = check_history(arguments, *target, *plan); !checked)
     return refuse(common, checked.error());

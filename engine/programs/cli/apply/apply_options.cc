@@ -31,6 +31,12 @@ constexpr const char* kApplyRules =
     "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
     "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
     "\n"
+    "A payout file may lack the payer, the ledger and the IDs: pass --debit, --ledger and "
+    "--batch.\n"
+    "Use one batch name for all versions of a file, and a new name for other orders. Rows may be\n"
+    "reordered, added or corrected, but a file in which a paid row is changed or missing is "
+    "refused.\n"
+    "\n"
     "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
     "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
     "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
@@ -69,8 +75,8 @@ constexpr const char* kApplyRules =
     "apply the same file there.\n"
     "\n"
     "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
-    "their level within --wait are reported as unanswered. --check and pain.001 need a user who\n"
-    "may read everything, and pain.001 also needs the lease casbook.apply.pain.001.\n"
+    "their level within --wait are reported as unanswered. --check, --batch and pain.001 need a\n"
+    "user who may read everything. The last two also need the lease casbook.apply.pain.001.\n"
     "\n"
     "Exit codes:\n"
     "  0  Every row was executed or replayed\n"
@@ -115,6 +121,22 @@ void add_form_options(CLI::App& command, FileOptions& file) {
       ->allow_extra_args(false);
 }
 
+void add_payout_options(CLI::App& command, FileOptions& file) {
+  const CLI::Validator is_named(
+      [](const std::string& name) { return trim_blanks(name).empty() ? "expected a name" : ""; },
+      "");
+  add_id(command, "--debit", file.debit_account,
+         "Payer of all rows, for a file without that column");
+  command.add_option("--ledger", file.ledger, "Ledger of the rows that name none")
+      ->type_name("NAME")
+      ->check(is_named);
+  command
+      .add_option("--batch", file.batch,
+                  "For a file without payment IDs, make them from this name and each row's content")
+      ->type_name("NAME")
+      ->check(is_named);
+}
+
 }  // namespace
 
 std::string describe_apply() { return kApplyForms + describe_columns() + kApplyRules; }
@@ -126,6 +148,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   command.add_flag("--check", arguments.plan.only_checks,
                    "Report what would happen, and pay nothing");
   add_form_options(command, arguments.plan.file);
+  add_payout_options(command, arguments.plan.file);
   add_whole_number(command, "--processes", arguments.plan.workers,
                    "Number of worker processes, 1 to 256")
       ->default_str(std::to_string(arguments.plan.workers));
@@ -157,7 +180,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                    "Confirm that release 0.2 paid no earlier version of this pain.001");
   command
       .add_flag("--skip-message-check", arguments.skips_message_check,
-                "Through a gateway, do not compare a pain.001 with earlier versions of it")
+                "Through a gateway, do not compare a pain.001 or a batch with earlier versions")
       ->excludes("--new-message");
   command
       .add_option("--paid-before", arguments.paid_before,

@@ -42,6 +42,7 @@ class Planner {
       if (auto resolved = account_names_.resolve(row); !resolved) return resolved;
     }
     const auto order = fields ? judge_.read(row) : fields.error();
+    if (!order && order.error().code == Code::io_error) return order.error();
     if (order) {
       if (auto single = expect_one_use(*order, row); !single) return single;
       note(*order, row);
@@ -66,6 +67,8 @@ class Planner {
     if (auto answered = book_.check_answered(); !answered) return answered;
     for (const PainBatch& batch : plan_.form.batches)
       plan_.message_tags.insert(tag_of_message(batch.message_id));
+    if (has_batch_ids(header_) && !header_.is_of_rejects)
+      plan_.message_tags.insert(tag_of_batch(options_.file.batch));
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
     if (is_book_full_ && options_.opens_accounts)
       return base::error_of(Code::book_full,

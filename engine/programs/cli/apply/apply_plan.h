@@ -46,7 +46,7 @@ struct Plan {
   std::vector<uint64_t> shares;  // rows of each worker
   uint64_t rows = 0;
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
-  std::unordered_set<uint64_t> message_tags;  // of a pain.001 or its rejects: formats/pain.h
+  std::unordered_set<uint64_t> message_tags;  // of a pain.001, its rejects, or a batch
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
 

@@ -84,6 +84,7 @@ bool RowJudge::has_right_width(const CsvRecord& record) {
 }
 
 Result<void> RowJudge::check_fields(const CsvRecord& record) {
+  if (!std::exchange(has_seen_row_, true) && has_batch_ids(header_)) batch_ids_.emplace(header_);
   const bool is_cut = judge_end(record) == RowEnd::cut;
   plan_.cut_line = is_cut ? record.line : 0;  // stays when no row follows
   const bool was_cut =
@@ -95,8 +96,9 @@ Result<void> RowJudge::check_fields(const CsvRecord& record) {
     if (!is_free_text(header_, place))
       return base::bad_argument("an unquoted field contains a quotation mark");
   if (has_right_width(record)) return {};
-  return base::bad_argument("expected " + std::to_string(header_.count_named()) + " fields, got " +
-                            std::to_string(record.fields.size()));
+  return base::bad_argument("expected " + std::to_string(header_.count_named() - header_.supplied) +
+                            " fields, got " +
+                            std::to_string(record.fields.size() - header_.supplied));
 }
 
 // A payment that the book has under another reading of the same bytes must not be paid again.
@@ -216,10 +218,18 @@ Result<Order> RowJudge::read(PlannedRow& row) {
   if (!time || !due) return (time ? due : time).error();
   row.time = *time;
   text.amount = row.amount, text.time = row.time;
+  if (batch_ids_) text.payment_id = "pending";
   auto order = parse_order(text, plan_.ledgers[row.ledger]);
   if (!order) return order;
+  const auto is_due = due_rows_.check(row, *due);
+  if (batch_ids_) {
+    // A row with a status that is not payable must not take the number of an identical row.
+    if (!is_due && is_due.error().code != Code::payment_from_future) return is_due.error();
+    if (auto assigned = batch_ids_->assign(row, *order, plan_.ledgers[row.ledger].name); !assigned)
+      return assigned.error();
+  }
   // A row that is paid must not be listed as unpaid: it could be paid again after the window.
-  if (auto is_due = due_rows_.check(row, *due); !is_due && !is_paid(*order)) return is_due.error();
+  if (!is_due && !is_paid(*order)) return is_due.error();
   return order;
 }
 

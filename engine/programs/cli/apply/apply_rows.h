@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/apply/apply_plan.h"
+#include "cli/apply/batch_ids.h"
 #include "cli/apply/due_rows.h"
 #include "cli/apply/last_row.h"
 
@@ -22,7 +23,8 @@ class RowJudge {
   Result<void> check_fields(const CsvRecord& record);
   // Rewrites ids that the book has under another reading of the file's code page.
   void take_stored_readings(PlannedRow& row);
-  // Fills ledger, amount and time of the row. The order points into it.
+  // Fills ledger, amount and time of the row, and its ID in a batch. The order points into it.
+  // io_error refuses the whole file.
   Result<Order> read(PlannedRow& row);
   // Rewrites the amount of a row where a rejects file would read it otherwise.
   void settle_amount(PlannedRow& row);
@@ -44,6 +46,8 @@ class RowJudge {
   BookClient& book_;
   DueRows due_rows_;
   LastRow last_row_;
+  std::optional<BatchIds> batch_ids_;
+  bool has_seen_row_ = false;
   size_t first_width_ = 0;
   // Each of these describes the first such amount with its line, or is empty.
   std::string first_with_comma_, first_with_point_;  // shows that this is the decimal mark

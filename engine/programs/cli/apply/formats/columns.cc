@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/apply/formats/csv.h"
@@ -15,18 +16,19 @@ struct KnownColumn {
   const char* name;
   OrderPart part;
   const char* other_names = "";
+  const char* option = nullptr;  // that stands in for the column
 };
 
 // The needed ones first.
 constexpr KnownColumn kKnownColumns[] = {
     {"payment_id", &OrderText::payment_id,
-     "id, payment, transaction id, transfer id, idempotency key"},
+     "id, payment, transaction id, transfer id, idempotency key", "--batch NAME"},
     {"debit_account", &OrderText::debit_account,
-     "debit, from, from account, payer, debtor, debtor account, source account"},
+     "debit, from, from account, payer, debtor, debtor account, source account", "--debit ACCOUNT"},
     {"credit_account", &OrderText::credit_account,
      "credit, to, to account, payee, creditor, creditor account, beneficiary"},
     {"amount", &OrderText::amount, "sum, value, payment amount"},
-    {"ledger", &OrderText::ledger, "currency, currency code, ccy"},
+    {"ledger", &OrderText::ledger, "currency, currency code, ccy", "--ledger NAME"},
     {"code", &OrderText::code},
     {"time", &OrderText::time, "date, timestamp"},
     {"reference", &OrderText::reference, "remittance, remittance information"},
@@ -72,11 +74,6 @@ std::optional<std::string> find_choice(std::span<const std::string> chosen,
   for (const std::string& choice : chosen)
     if (choice.starts_with(prefix)) return choice.substr(prefix.size());
   return {};
-}
-
-bool begins_as_rejects(std::span<const std::string> headings) {
-  return headings.size() >= std::size(kRejectColumns) &&
-         std::ranges::equal(headings.first(std::size(kRejectColumns)), kRejectColumns);
 }
 
 class HeaderParser {
@@ -201,11 +198,15 @@ class HeaderParser {
     for (size_t i = 0; i < free_.size() && others.size() < 200; ++i)
       if (places.empty() ? !free_[i].empty() : std::ranges::count(places, i) != 0)
         others += (others.empty() ? "" : ", ") + free_[i].substr(0, base::kQuoteBytesMax);
-    return base::bad_argument("header: column " + base::quoted(name) +
-                              (places.empty() ? " is missing" : " occurs twice") +
-                              (others.empty() ? ""
-                                              : ". Pass --column " + std::string(column.name) +
-                                                    "=HEADING with one of: " + others));
+    return base::bad_argument(
+        "header: column " + base::quoted(name) +
+        (places.empty() ? " is missing" : " occurs twice") +
+        (others.empty()
+             ? ""
+             : ". Pass --column " + std::string(column.name) + "=HEADING with one of: " + others) +
+        (places.empty() && column.option
+             ? std::string(". If the file has no such column, pass ") + column.option
+             : ""));
   }
 
   std::vector<std::string> free_;  // the headings; emptied when taken
@@ -245,12 +246,26 @@ Result<FileHeader> parse_header(std::span<const std::string> headings,
 size_t count_needed_columns(std::span<const std::string> headings,
                             std::span<const std::string> chosen) {
   if (begins_as_rejects(headings)) return kNeededColumns;
-  return std::count_if(
-      kKnownColumns, kKnownColumns + kNeededColumns, [&](const KnownColumn& column) {
-        const auto choice = find_choice(chosen, column);
-        return !(choice ? find_headings(headings, {*choice}) : find_column(headings, column))
-                    .empty();
-      });
+  return std::count_if(kKnownColumns, kKnownColumns + kNeededColumns,
+                       [&](const KnownColumn& column) {
+                         return find_heading(headings, chosen, column.name).has_value();
+                       });
+}
+
+bool begins_as_rejects(std::span<const std::string> headings) {
+  return headings.size() >= std::size(kRejectColumns) &&
+         std::ranges::equal(headings.first(std::size(kRejectColumns)), kRejectColumns);
+}
+
+std::optional<std::string> find_heading(std::span<const std::string> headings,
+                                        std::span<const std::string> chosen,
+                                        std::string_view column) {
+  const auto* const known = std::ranges::find(kKnownColumns, column, &KnownColumn::name);
+  CASBOOK_ASSERT(known != std::end(kKnownColumns));
+  const auto choice = find_choice(chosen, *known);
+  const auto places = choice ? find_headings(headings, {*choice}) : find_column(headings, *known);
+  if (places.empty()) return {};
+  return headings[places[0]];
 }
 
 std::string describe_columns() {

@@ -14,6 +14,8 @@ constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "
 constexpr std::string_view kNotRead = " (not read)";
 // The column in which a pain.001 and its rejects have the user data: pain.h.
 constexpr std::string_view kTransferKeyColumn = "transfer_key";
+// The column in which the rows of --batch and their rejects have its name: cli/apply/batch_ids.h.
+constexpr std::string_view kBatchColumn = "batch_of_generated_id";
 
 struct FileColumn {
   std::string name;          // under which it is read the same way without --column
@@ -52,6 +54,11 @@ Result<FileHeader> parse_header(std::span<const std::string> headings,
 // Counts the needed columns that these headings name.
 size_t count_needed_columns(std::span<const std::string> headings,
                             std::span<const std::string> chosen);
+// Returns the heading that would be read as `column`, which is one's own name such as "ledger".
+std::optional<std::string> find_heading(std::span<const std::string> headings,
+                                        std::span<const std::string> chosen,
+                                        std::string_view column);
+bool begins_as_rejects(std::span<const std::string> headings);
 constexpr size_t kNeededColumns = 5;
 // Returns the lines of the help: each column, and its other names.
 std::string describe_columns();

@@ -26,6 +26,19 @@ constexpr std::string_view kPaymentDateWords[] = {
     "payment",     "pay",        "value",      "due",      "requested", "requestedexecution",
     "scheduled",   "schedule",   "effective",  "transfer", "payout",    "send",
     "transaction", "settlement", "processing", "booking",  "posting"};
+constexpr std::string_view kPayoutPayeeHeadings[] = {"emailphone", "recipientemail", "recipientid",
+                                                     "recipient", "destination"};
+constexpr std::string_view kPayoutTextHeadings[] = {"paymentreference", "notetorecipient"};
+constexpr std::string_view kCurrencyWords[] = {
+    "currency", "ccy", "währung", "waehrung", "devise", "moneda", "valuta", "waluta", "měna"};
+
+std::vector<size_t> find_listed_headings(std::span<const std::string> headings,
+                                         HeadingWords listed) {
+  std::vector<size_t> places;
+  for (size_t i = 0; i < headings.size(); ++i)
+    if (std::ranges::count(listed, simplify_heading(headings[i])) > 0) places.push_back(i);
+  return places;
+}
 
 // Returns whether the heading is `word` with one of `qualifiers` before or after it.
 bool is_qualified(std::string_view heading, std::string_view word, HeadingWords qualifiers) {
@@ -70,6 +83,21 @@ std::vector<size_t> find_account_headings(std::span<const std::string> headings,
 
 std::vector<size_t> find_bank_headings(std::span<const std::string> headings, Side side) {
   return find_party_headings(headings, kBankWords, side, side == Side::credit);
+}
+
+std::vector<size_t> find_payout_payee_headings(std::span<const std::string> headings) {
+  const auto accounts = find_account_headings(headings, Side::credit, true);
+  return accounts.empty() ? find_listed_headings(headings, kPayoutPayeeHeadings) : accounts;
+}
+
+std::vector<size_t> find_payout_text_headings(std::span<const std::string> headings) {
+  return find_listed_headings(headings, kPayoutTextHeadings);
+}
+
+bool is_currency_heading(std::string_view heading) {
+  const std::string simple = simplify_heading(heading);
+  return std::ranges::any_of(
+      kCurrencyWords, [&](std::string_view word) { return simple.find(word) != simple.npos; });
 }
 
 bool is_payment_date_heading(std::string_view heading) {

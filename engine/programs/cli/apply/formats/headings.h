@@ -21,6 +21,13 @@ std::vector<size_t> find_account_headings(std::span<const std::string> headings,
 // names no party is the payee's.
 std::vector<size_t> find_bank_headings(std::span<const std::string> headings, Side side);
 
+// Returns the places of the headings under which payout templates have the payee's account, and the
+// text for the payee.
+std::vector<size_t> find_payout_payee_headings(std::span<const std::string> headings);
+std::vector<size_t> find_payout_text_headings(std::span<const std::string> headings);
+
+// Returns whether the column may hold a currency, like "sourceCurrency".
+bool is_currency_heading(std::string_view heading);
 // Returns whether the column may hold the day on which the row is to be paid, like "Value date".
 bool is_payment_date_heading(std::string_view heading);
 // Returns whether the column may hold a status or something else, like "State".

@@ -4,8 +4,10 @@
 
 #include "base/error.h"
 #include "base/visible_text.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/foreign.h"
 #include "cli/apply/formats/pain.h"
+#include "cli/apply/formats/supplied_columns.h"
 #include "shared/csv_cell.h"
 
 namespace casbook::cli {
@@ -22,7 +24,7 @@ constexpr const char* kExpectedHeader =
 class TableReader {
  public:
   TableReader(InputFile& input, const FileOptions& options, FileForm& form)
-      : input_(input), options_(options), form_(form) {}
+      : input_(input), form_(form), supplied_(options) {}
 
   Result<void> read(const RowSink& sink) {
     if (auto found = read_header(); !found) return found;
@@ -57,6 +59,9 @@ class TableReader {
                            "each part separately");
       if (form_.header.is_escaped)
         for (std::string& field : record.fields) field = unescape_cell(field);
+      supplied_.add_fields(form_.header, record);
+      if (auto completed = supplied_.complete_row(form_.header, record); !completed)
+        return completed;
       if (lacks_keys)
         if (auto added = add_key_fields(form_.header, keys, record); !added) return added;
       if (auto taken = sink(record); !taken) return taken;
@@ -83,12 +88,13 @@ class TableReader {
 
   // The rows below it may have payer and payee the other way round.
   bool is_other_header(const CsvRecord& record) const {
-    const size_t amount = form_.header.find(&OrderText::amount);
+    const size_t amount = form_.header.find(&OrderText::amount) - form_.header.supplied;
     if (amount < record.fields.size() &&
         record.fields[amount].find_first_of("0123456789") != std::string::npos)
       return false;
     // Its first heading may be spoilt by a byte-order mark.
-    return count_needed_columns(record.fields, options_.columns) + 1 >= kNeededColumns;
+    return supplied_.count_needed(record.fields) + 1 >=
+           std::max<size_t>(supplied_.count_unsupplied(), 3);
   }
 
   void decode(CsvRecord& record) {
@@ -120,7 +126,7 @@ class TableReader {
         const size_t bytes =
             read_record(head.substr(begin), {separator, dialect_.line_end}, record);
         decode(record);
-        const size_t columns = count_needed_columns(record.fields, options_.columns);
+        const size_t columns = supplied_.count_needed(record.fields);
         if (columns <= best.columns) continue;
         best = {columns, begin, begin + bytes};
         header_ = record, dialect_.separator = separator;
@@ -136,9 +142,13 @@ class TableReader {
     CsvRecord record;
     for (size_t bytes = 0; !titles.empty(); titles.remove_prefix(bytes), take(bytes)) {
       bytes = read_record(titles, dialect_, record);
+      supplied_.add_fields(form_.header, record);
       const OrderText text = form_.header.text_of(record.fields);
-      if (!text.payment_id.empty() && !text.debit_account.empty() && !text.ledger.empty() &&
-          text.amount.find_first_of("0123456789") == 0)
+      const bool has_generated_ids =
+          form_.header.find(&OrderText::payment_id) < form_.header.supplied;
+      const std::string_view name = has_generated_ids ? text.credit_account : text.payment_id;
+      if (!name.empty() && !text.debit_account.empty() && !text.ledger.empty() &&
+          split_currency(text.amount).number.find_first_of("0123456789") == 0)
         return refuse_line(
             line_, "this payment is above the header. Move the header to the top of the file");
     }
@@ -152,14 +162,14 @@ class TableReader {
     const size_t after_break = head.find_first_not_of('\r', head.find_first_of("\r\n"));
     if (after_break != head.npos && head[after_break] != '\n') dialect_.line_end = '\r';
     const Candidate found = find_header(head);
-    if (found.columns < kNeededColumns)
+    if (found.columns < supplied_.count_unsupplied())
       if (const std::string what = explain_foreign_file(input_.text()); !what.empty())
         return base::bad_argument("FILE: " + what);
     if (found.columns == 0)
       return base::bad_argument(
           std::string("header: the first 50 lines have no header, but ") + kExpectedHeader +
           ". If they have other headings, pass --column COLUMN=HEADING for each");
-    auto header = parse_header(header_.fields, options_.columns);
+    auto header = supplied_.make_header(header_.fields);
     if (!header)
       return base::bad_argument(
           header.error().detail +
@@ -175,8 +185,8 @@ class TableReader {
   }
 
   InputFile& input_;
-  const FileOptions& options_;
   FileForm& form_;
+  SuppliedColumns supplied_;
   CsvDialect dialect_;
   CsvRecord header_;
   uint64_t line_ = 1;
@@ -193,6 +203,9 @@ Result<void> read_payment_file(const std::string& path, FileOptions options, Fil
   if (!input) return input.error();
   const size_t first = input->text().find_first_not_of(" \t\r\n");
   if (first != std::string::npos && input->text()[first] == '<') {
+    if (!options.debit_account.empty() || !options.ledger.empty() || !options.batch.empty())
+      return base::bad_argument(
+          "--debit, --ledger and --batch work only with a table, but FILE is XML");
     input->take(first);
     return read_pain(*input, options, form, sink);
   }

@@ -14,6 +14,7 @@ struct FileOptions {
   std::string encoding, decimal, dates;
   std::string bank_codes;  // "use" or "ignore"
   std::vector<std::string> payable_statuses;
+  std::string debit_account, ledger, batch;  // for a table that lacks them: supplied_columns.h
 };
 
 // A PmtInf element of a pain.001 that has transfers.

@@ -93,6 +93,22 @@ class Files(ApplyCase):
         self.assertEqual(self.counts(path, till, options="--skip-message-check"), (1, 0))
         self.assertEqual(self.counts(path, self.host), (0, 1))
 
+    def test_batches_and_retries_are_continued_on_the_host(self) -> None:
+        rows = "Payee,Amount\nshop,2\nshop,2\n"
+        path, options = self.write(rows), "--debit alice --ledger eur --batch may"
+        self.assertIn("2 of the 2 rows", casbook(f"apply B {path} {options} --check-first", self.url, 2).stderr)
+        self.assertEqual(self.counts(path, self.url, 1, options), (0, 0))
+        casbook("pay B --id fund --debit bank --credit alice --amount 3", self.url, 0)
+        self.assertEqual(self.counts(path, self.url, 1, f"{options} --retry-refused"), (1, 0))
+        for book in self.url, self.host:
+            self.assertEqual(self.counts(path, book, 1, options), (0, 1))
+        changed = self.write(rows.replace("2", "1"))
+        self.assertIn("is changed or missing", casbook(f"apply B {changed} {options}", self.url, 2).stderr)
+        for more, reason in (("", "--skip-message-check"), ("--check-first", "--check-first needs"),
+                             ("--retry-refused", "--retry-refused needs")):
+            self.assertIn(reason, casbook(f"apply B {path} {options} {more}", url_of(self.gateway, user="till"), 2).stderr)
+        self.assertEqual(self.available("shop"), "2.00")
+
     def start_slow_run(self, content: str, *options: str, has_spare: bool = False) -> Any:
         """Returns the run, once it has paid something, and its gateway, which takes 200 requests a second."""
         slow = start_with_users(self.host, "default nopass read pay lease rate=200\n", "--socket", "none")

@@ -89,6 +89,20 @@ class RepeatedIds(Scene):
         for request in "CASBOOK.PAYMENT other", "CASBOOK.REFUND r2 EUR OF other":
             self.assertIn("payment_missing", wire(f"{request} POSITION {first}").lower())
 
+    def test_apply_finds_the_retry_of_a_row_whose_refusal_is_forgotten(self):
+        host = self.serve()
+        host.run("account set till alice --max-available 0")
+        path = self.write_file(("a", 1))
+        host.run(f"apply till {path}", 1)
+        host.run("account set till alice --max-available 9")
+        host.run(f"apply till {path} --retry-refused")
+        pay_until_forgotten(host, "a", "a~retry")
+        gateway = host.start_gateway("--listen", "127.0.0.1:0")
+        for book in "till", "redis://%s:%d" % gateway.address:
+            self.assertIn('payment "a~retry" was paid at', host.run(f"apply {book} {path}", 2).stderr)
+            self.assertEqual(host.ask(f"apply {book} {path} --paid-before skip --check-first", 1)[0]["rejected"], 1)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
+
     def test_apply_refuses_rows_that_the_history_shows_as_paid(self):
         host = self.serve()
         host.run(f"apply till {self.write_file(('a', 1), ('b', 2))}")

@@ -9,20 +9,21 @@
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_accounts.h"
-#include "cli/apply/apply_check.h"
 #include "cli/apply/apply_crew.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
 #include "cli/apply/apply_summary.h"
 #include "cli/apply/batch_ids.h"
 #include "cli/apply/cluster_turn.h"
+#include "cli/apply/dry_run.h"
 #include "cli/apply/earlier_rejects.h"
-#include "cli/apply/id_uses.h"
 #include "cli/apply/objection.h"
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
+#include "cli/apply/rejects_advice.h"
 #include "cli/apply/remote_turn.h"
+#include "cli/apply/retry_ids.h"
 #include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
 #include "cli/gateway_urls.h"
@@ -53,6 +54,14 @@ Result<void> expect_whole_view(const RemoteBook& book, const std::string& what) 
     return base::bad_argument(what + " does not work with the URL of a sharded deployment");
   if (book.reads_all()) return {};
   return base::bad_argument(what + " needs a gateway user with the permission read for everything");
+}
+
+Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const ApplyTarget& target) {
+  if (!target.remote()) return {};
+  if (arguments.plan.only_checks) return expect_whole_view(*target.remote(), "--check");
+  if (arguments.checks_first) return expect_whole_view(*target.remote(), "--check-first");
+  if (arguments.retries_refused) return expect_whole_view(*target.remote(), "--retry-refused");
+  return {};
 }
 
 Error offer_unchecked_message(Error error) {
@@ -123,7 +132,7 @@ Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const A
   if (!book) return book.error();
   const auto ids = KnownIds::open(target, **book);
   const auto matched = is_batch ? expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
-                           ? reject_paid_transfers(plan, **book, *ids)
+                           ? reject_paid_transfers(plan, **book, *ids, arguments.retries_refused)
                            : match_transfers(plan, **book, *ids, arguments.is_new_message);
   if (auto answered = (*book)->check_answered(); !answered) return answered.error();
   if (!matched) return matched.error();
@@ -137,12 +146,24 @@ Result<void> check_history(const ApplyArguments& arguments, const ApplyTarget& t
   return check_paid_before(plan, target, policy);
 }
 
+// Decides with the book's earlier answers which rows are sent, and under which IDs.
+Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, Plan& plan) {
+  if (auto checked = check_history(arguments, target, plan); !checked) return checked;
+  const auto retries = assign_retry_ids(plan, target, arguments.retries_refused);
+  if (!retries) return retries.error();
+  if (auto checked = check_objection(plan, target); !checked) return checked;
+  if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
+  return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
+}
+
 // The book is attached only while it is asked.
 Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
                                const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
   PlanOptions options = arguments.plan;
+  // A dry run predicts the result only for the order of the file.
+  if (arguments.checks_first || arguments.retries_refused) options.workers = 1;
   if (const Book* const local = (*book)->local()) {
     // A host that does not lead may have an empty book for now. The file is not to blame.
     if (!leads_in_time(*local, arguments) && local->ledgers().empty())
@@ -166,17 +187,6 @@ Json first_accounts_json(std::span<const PlannedAccount> accounts) {
   for (const PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
     list.push_back(account.id.value.text());
   return list;
-}
-
-// Applying the rejects file unchanged would only repeat a refusal that the book has recorded.
-void warn_of_spent_ids(const ApplySummary& summary) {
-  std::string reasons;
-  for (const Code code : kRecordedRefusals)
-    if (summary.reasons.contains(code_name(code)))
-      reasons.append(reasons.empty() ? "" : " or ").append(code_name(code));
-  if (reasons.empty()) return;
-  print_error("a refusal with " + reasons +
-              " is recorded under its payment ID. To try such a row again, give it a new ID");
 }
 
 void print_first_reasons(const ApplySummary& summary) {
@@ -210,14 +220,14 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   if (is_listed && is_check) print_error(rejects.path() + " lists the rows that would not be paid");
   if (is_listed && !is_check)
     print_error(rejects.path() + " lists the rows that were not paid" +
-                (summary.unanswered > 0 ? " or whose outcome is unknown" : "") +
-                ". Remove the causes, then apply that file");
+                (summary.unanswered > 0 ? " or whose outcome is unknown" : ""));
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
                 "are kept in " + path +
                 ": apply it if they still have to be paid, or else delete it");
   print_first_reasons(summary);
-  if (!is_check) warn_of_spent_ids(summary);
+  if (is_listed && !is_check)
+    for (const std::string& advice : advise_on_rejects(plan, summary)) print_error(advice);
   if (!written)
     print_error(written.error().detail +
                 ". Apply the same file again to get the list of unpaid rows");
@@ -240,12 +250,7 @@ void warn_of_full_window(const Book& book, const ApplySummary& summary) {
 
 ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
                     RejectsFile& rejects, const Common& common) {
-  const auto book = target.observe();
-  if (!book) return refuse(common, book.error());
-  auto opening = options_by_ledger(plan, arguments.limits);
-  if (!opening) return refuse(common, opening.error());
-  if (!arguments.plan.opens_accounts) opening->clear();
-  const auto would = forecast(plan, target, **book, *opening, rejects);
+  const auto would = run_dry(arguments, target, plan, rejects, {});
   if (!would) return refuse(common, would.error());
   const ApplySummary& summary = would->summary;
   Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
@@ -268,7 +273,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
-  if ((*book)->local()) warn_of_full_window(*(*book)->local(), summary);
+  if (const auto book = target.observe(); book && (*book)->local()) warn_of_full_window(*(*book)->local(), summary);
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
                                                              : ExitCode::environment;
 }
@@ -341,7 +346,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
   const std::string leader =
       has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const auto summary = sum_up(plan, board, leader, rejects);
+  const auto summary = sum_up(plan, board, leader, rejects, {});
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
@@ -386,17 +391,14 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   const Access access = arguments.plan.only_checks ? Access::read : Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
   if (!target) return refuse(common, target.error());
-  if (target->remote() && arguments.plan.only_checks)
-    if (auto whole = expect_whole_view(*target->remote(), "--check"); !whole)
-      return refuse(common, whole.error());
+  if (auto possible = expect_dry_run_possible(arguments, *target); !possible)
+    return refuse(common, possible.error());
   auto plan = make_checked_plan(arguments, *target, common);
   if (!plan) return refuse(common, plan.error());
   const auto lock = match_earlier_files(arguments, *target, common, *plan);
   if (!lock) return refuse(common, lock.error());
-  if (auto checked = check_history(arguments, *target, *plan); !checked)
-    return refuse(common, checked.error());
-  if (auto checked = check_objection(*plan, *target); !checked)
-    return refuse(common, checked.error());
+  if (auto settled = settle_plan(arguments, *target, *plan); !settled)
+    return refuse(common, settled.error());
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
   const Position token = lock->of_gateway ? lock->of_gateway->token() : Position{};

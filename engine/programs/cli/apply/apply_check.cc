@@ -11,18 +11,19 @@ namespace {
 // Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
 class Forecaster {
  public:
-  Forecaster(const Plan& plan, DrySource& source, DryBook& dry)
-      : plan_(plan), source_(source), dry_(dry), ids_(plan.rows) {
+  Forecaster(const Plan& plan, DrySource& source, DryBook& dry, const UnpaidSink& sink)
+      : plan_(plan), source_(source), dry_(dry), sink_(sink), ids_(plan.rows) {
     forecast_.to_pay.resize(plan.ledgers.size());
   }
 
   Result<Forecast> run(RejectsFile& rejects) {
-    for (SpoolReader steps(plan_.steps.file(), 0, plan_.steps.bytes()); !steps.is_at_end();) {
+    for (SpoolReader steps(plan_.steps.file(), 0, plan_.steps.bytes()); !steps.is_at_end();
+         ++place_) {
       const auto bytes = steps.next();
       if (!bytes) return bytes.error();
       step_.decode(*bytes);
       if (step_.worker == Step::kRejected)
-        forecast_.summary.add_unpaid(plan_, step_, {}, rejects);
+        count_unpaid({}, rejects);
       else if (auto counted = count_step(rejects); !counted)
         return counted.error();
     }
@@ -30,6 +31,11 @@ class Forecaster {
   }
 
  private:
+  void count_unpaid(const Error& why, RejectsFile& rejects) {
+    forecast_.summary.add_unpaid(plan_, step_, why, rejects);
+    if (sink_) sink_(place_, step_, why_unpaid(step_, step_.rows[0], why));
+  }
+
   Result<void> count_step(RejectsFile& rejects) {
     const auto find = [this](const AccountId& id) { return dry_.find_account(id); };
     if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
@@ -41,8 +47,7 @@ class Forecaster {
     if (!is_new) {
       const Error& error = is_new.error();
       if (!is_about_row(error)) return error;
-      forecast_.summary.add_unpaid(
-          plan_, step_,
+      count_unpaid(
           base::error_of(error.code, describe_refusal(error, step_, plan_.form.header, requests_)),
           rejects);
       return {};
@@ -164,9 +169,11 @@ class Forecaster {
   const Plan& plan_;
   DrySource& source_;
   DryBook& dry_;
+  const UnpaidSink& sink_;
   SpoolMap ids_;  // {content, code or kNotKept, line}
   Forecast forecast_;
   Step step_;
+  uint64_t place_ = 0;  // of step_ among the steps
   std::vector<Request> requests_;
   bool is_duplicate_ = false;
 };
@@ -174,14 +181,15 @@ class Forecaster {
 }  // namespace
 
 Result<Forecast> forecast(const Plan& plan, const ApplyTarget& target, BookClient& book,
-                          std::span<const AccountOptions> opening, RejectsFile& rejects) {
+                          std::span<const AccountOptions> opening, RejectsFile& rejects,
+                          const UnpaidSink& sink) {
   std::optional<lookup::PaymentFinder> finder;
   if (book.local()) finder.emplace(*book.local(), target.book(), target.directory());
   const auto source = finder ? open_local_dry_source(*book.local(), *finder)
                              : open_remote_dry_source(*target.remote(), plan);
   if (!source) return source.error();
   DryBook dry(plan, book, **source, opening);
-  auto would = Forecaster(plan, **source, dry).run(rejects);
+  auto would = Forecaster(plan, **source, dry, sink).run(rejects);
   if (auto answered = book.check_answered(); !answered) return answered.error();
   return would;
 }

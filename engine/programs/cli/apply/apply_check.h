@@ -17,6 +17,7 @@ struct Forecast {
 // `opening`: the options of new accounts by ledger; empty: none are opened.
 // `book` is the target's.
 Result<Forecast> forecast(const Plan& plan, const ApplyTarget& target, BookClient& book,
-                          std::span<const AccountOptions> opening, RejectsFile& rejects);
+                          std::span<const AccountOptions> opening, RejectsFile& rejects,
+                          const UnpaidSink& sink);
 
 }  // namespace casbook::cli

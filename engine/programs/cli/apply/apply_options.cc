@@ -52,8 +52,11 @@ constexpr const char* kApplyRules =
     "\n"
     "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
     "their line and the reason. You can correct that file and apply it. A refusal such as\n"
-    "insufficient_available is recorded under the payment ID, so that row needs a new ID. Rows of\n"
-    "an earlier rejects file that are not in FILE are kept under a numbered name.\n"
+    "insufficient_available is recorded under the payment ID. Once the cause is gone, apply "
+    "either\n"
+    "file with --retry-refused, which pays each such row at most once, under the ID ID~retry. "
+    "Rows\n"
+    "of an earlier rejects file that are not in FILE are kept under a numbered name.\n"
     "\n"
     "An interrupted download can leave a truncated file. A last row that lacks fields is not\n"
     "paid. A last row without a newline is paid, unless it ends in a value that may be truncated\n"
@@ -75,8 +78,10 @@ constexpr const char* kApplyRules =
     "apply the same file there.\n"
     "\n"
     "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
-    "their level within --wait are reported as unanswered. --check, --batch and pain.001 need a\n"
-    "user who may read everything. The last two also need the lease casbook.apply.pain.001.\n"
+    "their level within --wait are reported as unanswered. --check, --check-first, "
+    "--retry-refused,\n"
+    "--batch and pain.001 need a user who may read everything. The last two also need the lease\n"
+    "casbook.apply.pain.001.\n"
     "\n"
     "Exit codes:\n"
     "  0  Every row was executed or replayed\n"
@@ -89,6 +94,7 @@ constexpr const char* kApplyRules =
     "  casbook apply demo payments.csv --check\n"
     "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
     "  casbook apply demo payments.csv --processes 4\n"
+    "  casbook apply demo payments.csv --check-first --retry-refused\n"
     "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
     "  casbook apply demo payments.csv --rejects failed.csv --json\n"
     "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
@@ -147,6 +153,12 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       ->type_name("");
   command.add_flag("--check", arguments.plan.only_checks,
                    "Report what would happen, and pay nothing");
+  command
+      .add_flag("--check-first", arguments.checks_first,
+                "Pay nothing if --check would find a row that is not paid")
+      ->excludes("--check");
+  command.add_flag("--retry-refused", arguments.retries_refused,
+                   "Try again the rows that the book has refused, for example for lack of funds");
   add_form_options(command, arguments.plan.file);
   add_payout_options(command, arguments.plan.file);
   add_whole_number(command, "--processes", arguments.plan.workers,

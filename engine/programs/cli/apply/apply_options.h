@@ -16,6 +16,8 @@ struct ApplyArguments {
   LimitsText limits;  // of the accounts that it opens
   ExpectedFile expected;
   LevelOptions level;  // its timeout also limits each wait for a leader
+  bool checks_first = false;
+  bool retries_refused = false;
   bool is_new_message = false;
   bool skips_message_check = false;
   std::string paid_before = "refuse";

@@ -88,7 +88,16 @@ std::string describe_refused_posting(const Error& error, const Step& step, const
 OrderText PlannedRow::text(const FileHeader& header) const {
   OrderText all = header.text_of(fields);
   all.amount = amount, all.time = time;
+  if (!retry_id.empty()) all.payment_id = retry_id;
   return all;
+}
+
+void Step::reject(const Error& why) {
+  worker = kRejected;
+  for (PlannedRow& row : rows) {
+    row.reject = why.code;
+    row.detail = why.detail;
+  }
 }
 
 void Step::encode(std::string& bytes) const {
@@ -98,7 +107,8 @@ void Step::encode(std::string& bytes) const {
     put_count(bytes, row.line), put_count(bytes, row.ledger);
     put_count(bytes, static_cast<uint64_t>(row.reject)), put_count(bytes, row.fields.size());
     for (const std::string& field : row.fields) put_text(bytes, field);
-    for (const std::string* text : {&row.amount, &row.time, &row.detail}) put_text(bytes, *text);
+    for (const std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
+      put_text(bytes, *text);
   }
 }
 
@@ -109,7 +119,8 @@ void Step::decode(std::string_view bytes) {
     row.line = take_count(bytes), row.ledger = static_cast<uint32_t>(take_count(bytes));
     row.reject = static_cast<Code>(take_count(bytes)), row.fields.resize(take_count(bytes));
     for (std::string& field : row.fields) take_text(bytes, field);
-    for (std::string* text : {&row.amount, &row.time, &row.detail}) take_text(bytes, *text);
+    for (std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
+      take_text(bytes, *text);
   }
 }
 

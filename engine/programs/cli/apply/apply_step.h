@@ -13,6 +13,7 @@ struct PlannedRow {
   uint32_t ledger = 0;              // place in Plan::ledgers
   Code reject{};                    // why it is not sent, if so
   std::string detail;
+  std::string retry_id;  // replaces the ID in `fields` when the row is sent: retry_ids.h
 
   OrderText text(const FileHeader& header) const;
 };
@@ -23,6 +24,8 @@ struct Step {
   uint32_t worker = kRejected;
   std::vector<PlannedRow> rows;
 
+  // Keeps all its rows from being sent.
+  void reject(const Error& why);
   // For a spool, which only this run reads.
   void encode(std::string& bytes) const;
   void decode(std::string_view bytes);

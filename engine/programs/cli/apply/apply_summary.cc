@@ -43,6 +43,15 @@ class RefusalReader {
 
 }  // namespace
 
+Error why_unpaid(const Step& step, const PlannedRow& row, const Error& refusal) {
+  return step.worker == Step::kRejected ? Error{.code = row.reject, .detail = row.detail} : refusal;
+}
+
+std::string describe_unpaid(uint64_t line, const Error& why) {
+  return "line " + std::to_string(line) + ": " + code_name(why.code) + ": " +
+         (why.detail.empty() ? code_text(why.code) : why.detail);
+}
+
 ExitCode ApplySummary::exit_code() const {
   if (unanswered > 0) return ExitCode::outcome_unknown;
   return refused + rejected > 0 ? ExitCode::refused : ExitCode::done;
@@ -56,14 +65,13 @@ void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& w
    : why.code == Code::outcome_unknown ? unanswered
                                        : refused) += step.rows.size();
   for (const PlannedRow& row : step.rows) {
-    const Error error = is_reject ? Error{.code = row.reject, .detail = row.detail} : why;
+    const Error error = why_unpaid(step, row, why);
     ++reasons[code_name(error.code)];
     rejects.add(plan.form.header, row, error);
     // The command says once what holds for all rows that were left.
     if (first_reasons.size() < kReasonsShown && error.code != Code::outcome_unknown &&
         error.code != Code::not_leader)
-      first_reasons.push_back("line " + std::to_string(row.line) + ": " + code_name(error.code) +
-                              ": " + (error.detail.empty() ? code_text(error.code) : error.detail));
+      first_reasons.push_back(describe_unpaid(row.line, error));
   }
 }
 
@@ -74,7 +82,7 @@ Json ApplySummary::json(const Plan& plan) const {
 }
 
 Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
-                            RejectsFile& rejects) {
+                            RejectsFile& rejects, const UnpaidSink& sink) {
   const Error left = why_left(plan, board, leader);
   ApplySummary summary;
   std::vector<RefusalReader> refusals;
@@ -86,7 +94,7 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
   }
   Step step;
   SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes());
-  while (!steps.is_at_end() && summary.executed + summary.replayed + summary.unpaid() < plan.rows) {
+  for (uint64_t place = 0; !steps.is_at_end() && summary.executed + summary.replayed + summary.unpaid() < plan.rows; ++place) {
     const auto bytes = steps.next();
     if (!bytes) return bytes.error();
     const uint32_t worker = Step::worker_of(*bytes);
@@ -97,6 +105,7 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
     if (!*why) continue;
     step.decode(*bytes);
     summary.add_unpaid(plan, step, **why, rejects);
+    if (sink) sink(place, step, why_unpaid(step, step.rows[0], **why));
   }
   return summary;
 }

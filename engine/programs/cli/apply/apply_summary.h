@@ -13,6 +13,13 @@ namespace casbook::cli {
 
 struct ApplyBoard;
 
+// Gets each step that moves no money, with its place among the plan's steps. It may be empty.
+using UnpaidSink = std::function<void(uint64_t place, const Step& step, const Error& why)>;
+
+// Returns why a row moved no money. A reject has its own reason.
+Error why_unpaid(const Step& step, const PlannedRow& row, const Error& refusal);
+std::string describe_unpaid(uint64_t line, const Error& why);
+
 struct ApplySummary {
   uint64_t executed = 0, replayed = 0;
   uint64_t refused = 0;     // by the book
@@ -32,6 +39,6 @@ struct ApplySummary {
 // Counts, and writes a line of the rejects file for each row that moved no money, in file order.
 // `leader`: who leads, if rows were left for that. They are refused where no row at all was sent.
 Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
-                            RejectsFile& rejects);
+                            RejectsFile& rejects, const UnpaidSink& sink);
 
 }  // namespace casbook::cli

@@ -11,6 +11,7 @@
 #include "base/quote.h"
 #include "cli/apply/formats/headings.h"
 #include "cli/apply/formats/local_forms.h"
+#include "cli/apply/retry_ids.h"
 
 namespace casbook::cli {
 
@@ -128,13 +129,21 @@ Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, KnownIds
   if (!read) return read;
   const std::string prefix = prefix_of_batch(batch);
   std::vector<PaymentId> missing;
+  std::vector<PaymentId> unseen_retries;  // they are UUIDs, which do not show their batch
   const auto scanned = ids.scan({.message_ids = {prefix}}, [&](const KnownId& known) {
     if (known.id.value.kind() != ExternalId::Kind::text) return;
-    const std::string id = known.id.value.text();
+    const std::string id(strip_retry_suffix(known.id.value.text()));
     if (!is_id_of_batch(id, prefix) || in_file.contains(id)) return;
-    if (known.is_executed) missing.push_back(known.id);
+    if (known.is_executed)
+      missing.push_back(known.id);
+    else if (const PaymentId retry = make_retry_id(known.id);
+             retry.value.kind() != ExternalId::Kind::text)
+      unseen_retries.push_back(retry);
   });
   if (!scanned) return scanned.error();
+  ids.prefetch(unseen_retries);
+  for (const PaymentId& retry : unseen_retries)
+    if (ids.find_position(retry) != Position{}) missing.push_back(retry);
   if (missing.empty()) return {};
   return base::bad_argument(
       "--batch: another file was applied as the batch " + base::quoted(batch) + ". Its payment " +

@@ -30,8 +30,6 @@ Result<std::vector<IdUse>> find_id_uses(const ApplyTarget& target, BookClient& b
       uses.push_back(use_of_answer(*answer));
     else if (answer.error().code == Code::payment_missing)
       uses.push_back(IdUse::unused);
-    else if (answer.error().code == Code::outcome_unknown)
-      uses.push_back(IdUse::taken);
     else
       return answer.error();
   }

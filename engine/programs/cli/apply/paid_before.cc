@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/apply/paid_history.h"
+#include "cli/apply/retry_ids.h"
 #include "cli/payment_json.h"
 #include "shared/time_text.h"
 
@@ -58,10 +59,18 @@ class PaidBeforeCheck {
     return requests_;
   }
 
+  // Returns the IDs under which the book may have paid the request and forgotten it.
+  std::span<const PaymentId> list_ids(const Request& request) {
+    ids_ = {request.payment.id(), make_retry_id(request.payment.id())};
+    const bool may_be_retried =
+        request.kind == PaymentKind::payment && history_.may_be_forgotten(ids_[1]);
+    return std::span(ids_).first(may_be_retried ? 2 : 1);
+  }
+
   Result<void> collect(const Step& step) {
     bool has_space = true;
     for (const Request& request : list_forgotten(step, [](const AccountId&) { return Account{}; }))
-      has_space &= history_.add(request.payment.id());
+      for (const PaymentId& id : list_ids(request)) has_space &= history_.add(id);
     return has_space ? Result<void>() : search();
   }
 
@@ -86,15 +95,17 @@ class PaidBeforeCheck {
     for (const Request& request : list_forgotten(step, find)) {
       const Payment& payment = request.payment;
       const auto postings = std::span(payment.postings()).first(payment.posting_count());
-      const auto paid =
-          paid_.find(describe_movement(payment.id(), request.kind, request.related, postings));
-      if (!paid) failure_ = paid.error();
-      if (paid && !*paid && is_message()) expect_unused(payment.id(), step);
-      if (!paid || !*paid) continue;
-      const auto [position, time_ms, unused] = **paid;
-      return reject(step, "payment " + base::quoted(payment.id().value.text()) + " was paid at " +
-                              format_time(static_cast<int64_t>(time_ms)) + " (position " +
-                              std::to_string(position) + "), and its ID has left the window");
+      for (const PaymentId& id : list_ids(request)) {
+        const auto paid =
+            paid_.find(describe_movement(id, request.kind, request.related, postings));
+        if (!paid) failure_ = paid.error();
+        if (paid && !*paid && is_message()) expect_unused(id, step);
+        if (!paid || !*paid) continue;
+        const auto [position, time_ms, unused] = **paid;
+        return reject(step, "payment " + base::quoted(id.value.text()) + " was paid at " +
+                                format_time(static_cast<int64_t>(time_ms)) + " (position " +
+                                std::to_string(position) + "), and its ID has left the window");
+      }
     }
   }
 
@@ -116,16 +127,13 @@ class PaidBeforeCheck {
   void reject(Step& step, const std::string& why) {
     if (paid_rows_ == 0) first_paid_ = "line " + std::to_string(step.rows[0].line) + ": " + why;
     paid_rows_ += step.rows.size();
-    step.worker = Step::kRejected;
-    for (PlannedRow& row : step.rows) {
-      row.reject = Code::payment_too_old;
-      row.detail = why;
-    }
+    step.reject(base::error_of(Code::payment_too_old, why));
   }
 
   Plan& plan_;
   PaidHistory& history_;
   std::vector<Request> requests_;
+  std::array<PaymentId, 2> ids_;
   SpoolMap paid_;  // from describe_movement() to position and time
   bool has_found_ = false;
   Result<void> failure_;
@@ -134,6 +142,8 @@ class PaidBeforeCheck {
 };
 
 }  // namespace
+
+bool is_paid_before(const Step& step) { return step.rows[0].reject == Code::payment_too_old; }
 
 Result<void> check_paid_before(Plan& plan, const ApplyTarget& target, PaidBefore policy) {
   const auto book = target.observe();

@@ -8,9 +8,11 @@ namespace casbook::cli {
 
 enum class PaidBefore { refuse, skip, pay };
 
-// Looks for executed payments that have the ID and the postings of a step, and whose IDs have left
-// the window. With `skip`, such steps become rejects. If the history cannot be opened, the plan
-// gets a warning. Errors: bad_argument with `refuse`; damaged; those of the disk.
+// Looks for executed payments that have the ID or the retry ID and the postings of a step, and
+// whose IDs have left the window. With `skip`, such steps become rejects. If the history cannot be
+// opened, the plan gets a warning. Errors: bad_argument with `refuse`; damaged; those of the disk.
 Result<void> check_paid_before(Plan& plan, const ApplyTarget& target, PaidBefore policy);
+// Returns whether that check has rejected the step.
+bool is_paid_before(const Step& step);
 
 }  // namespace casbook::cli

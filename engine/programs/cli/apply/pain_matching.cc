@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/apply/formats/pain.h"
+#include "cli/apply/retry_ids.h"
 #include "shared/output.h"
 #include "shared/time_text.h"
 
@@ -209,7 +210,7 @@ class TransferMatcher {
       if (tagged.contains(known.position)) return true;
       if (known.id.value.kind() == ExternalId::Kind::text) {
         const std::string text = known.id.value.text();
-        return messages.contains(message_of_transfer_id(text).value_or(""));
+        return messages.contains(message_of_transfer_id(strip_retry_suffix(text)).value_or(""));
       }
       return may_be_hashed_transfer_id(known.id) &&
              std::ranges::binary_search(probed, known.position);
@@ -405,8 +406,9 @@ Result<void> match_transfers(Plan& plan, BookClient& book, KnownIds& ids, bool i
   return TransferMatcher(plan, book, ids).run(is_new_message);
 }
 
-Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids) {
-  std::vector<RowContent> keyed;  // of the steps whose id is unused; `row` counts steps
+Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
+                                   bool retries_refused) {
+  std::vector<RowContent> keyed;  // of the steps that may be paid; `row` counts steps
   std::map<std::pair<uint64_t, Position>, uint32_t>
       unkeyed;  // of the others, with the id's position
   std::multimap<KeyAndPayee, uint32_t> unsent;
@@ -415,13 +417,14 @@ Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids) 
     const uint32_t row = index++;
     auto payment = payment_of_row(plan, book, step.rows[0]);
     if (!payment || payment->user_data()[1] == 0) return {};
-    if (const Position known = ids.find_position(payment->id()); known != Position{}) {
-      for (const uint64_t hash : ids.hash_contents(payment->user_data(0, 0)))
-        unkeyed[{hash, known}] = row;
-    } else {
+    const Position known = ids.find_position(payment->id());
+    if (known == Position{} || retries_refused) {
       for (const uint64_t hash : ids.hash_contents(*payment)) keyed.push_back({hash, row});
       unsent.insert({{payment->user_data(), payment->postings()[1].account.index}, row});
     }
+    if (known != Position{})
+      for (const uint64_t hash : ids.hash_contents(payment->user_data(0, 0)))
+        unkeyed[{hash, known}] = row;
     return {};
   });
   if (!read) return read;
@@ -444,12 +447,12 @@ Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids) 
       step.rows[0].fields[plan.form.header.find(&OrderText::user_data)].clear();
     const auto paid = paid_as.find(index++);
     if (paid == paid_as.end()) return;
-    step.worker = Step::kRejected;
-    for (PlannedRow& row : step.rows) {
-      row.reject = Code::payment_conflict;
-      row.detail = "this transfer was already paid as " + base::quoted(paid->second.value.text()) +
-                   ": delete the row, or clear its transfer_key to pay it a second time";
-    }
+    const PaymentId own = *PaymentId::parse(step.rows[0].text(plan.form.header).payment_id);
+    if (paid->second == own || paid->second == make_retry_id(own)) return;  // it is replayed
+    step.reject(base::error_of(
+        Code::payment_conflict,
+        "this transfer was already paid as " + base::quoted(paid->second.value.text()) +
+            ": delete the row, or clear its transfer_key to pay it a second time"));
   });
 }
 

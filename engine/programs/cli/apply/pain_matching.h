@@ -25,6 +25,8 @@ namespace casbook::cli {
 Result<void> match_transfers(Plan& plan, BookClient& book, KnownIds& ids, bool is_new_message);
 
 // For the rejects file of a pain.001: rejects each row that has since been paid under another id.
-Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids);
+// With `retries_refused`, this includes the rows whose own id is in use.
+Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
+                                   bool retries_refused);
 
 }  // namespace casbook::cli

@@ -1,0 +1,115 @@
+"""A refused row is retried without a new ID and is paid once, and --check-first pays all rows or none."""
+import time
+import uuid
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
+from scene import main
+
+RETRY = "--retry-refused"
+
+
+class PoorPayer(FileScene):
+    """The account firm cannot be overdrawn."""
+
+    def setUp(self):
+        super().setUp()
+        self.host.run("account open till firm --ledger EUR --min-available 0")
+        self.fundings = 0
+
+    def fund(self, amount):
+        self.fundings += 1
+        self.host.run(f"pay till --id fund-{self.fundings} --debit bank={amount} --credit firm={amount}")
+
+
+class Retries(PoorPayer):
+    def test_a_row_is_paid_once_by_any_sequence_of_runs(self):
+        timed = uuid.UUID(int=int(time.time() * 1000) << 80 | 7 << 76 | 2 << 62 | 43)
+        for number, id in enumerate(("a", "b" * 35, "c" * 128, timed), 1):
+            content = f"{HEADER}\n{id},firm,alice,5,EUR\n"
+            self.assertIn(f"apply the rejects file with {RETRY}", self.apply(content).errors)
+            rejects = self.rejects.read_text()
+            for _ in range(2):  # a retry without funds does not use up the retry ID
+                held_back = self.apply(rejects, RETRY)
+                self.assertEqual(held_back.counts("rejected reasons"), (1, {"insufficient_available": 1}))
+            self.fund(5)
+            self.assertEqual(self.apply(content).counts("refused"), (1,))
+            self.assertEqual(self.apply(content, RETRY, "--check").counts("would_execute"), (1,))
+            self.assertEqual(self.apply(rejects, RETRY).counts(), (1, 0))
+            for again, *options in (rejects, RETRY), (content, RETRY), (rejects,), (content,):
+                self.assertEqual(self.apply(again, *options).counts(), (0, 1))
+            self.assertEqual(self.received(), {"alice": 5 * number})
+        ids = [payment["id"] for payment in self.host.ask("payment search till --account alice")]
+        self.assertEqual(ids[:3], ["a~retry", "20126ee6-91c1-807d-b540-8b5ff103d55a",
+                                   "3a14adf3-3477-848e-bb53-7dad44d9d005"])  # these may never change
+        self.assertEqual(ids[3][:15], str(timed)[:15])
+
+    def test_only_the_funded_rows_are_retried(self):
+        content = HEADER + "\n" + "".join(f"{id},firm,alice,2,EUR\n" for id in "abc")
+        self.apply(content)
+        for counts in (1, 0, 2), (2, 1, 0):
+            self.fund(3)
+            self.assertEqual(self.apply(content, RETRY).counts("executed replayed rejected"), counts)
+        self.assertEqual(self.received(), {"alice": 6})
+
+    def test_a_list_is_retried_as_a_whole(self):
+        content = (f"{HEADER},link_id,postings\na,bank,bob,1,EUR,L,\n"
+                   "b,firm,,4,EUR,L,3\nb,,alice,3,EUR,L,3\nb,,bob,1,EUR,L,3\n")
+        self.apply(content)
+        rejects = self.rejects.read_text()
+        self.assertEqual(self.apply(rejects, RETRY).counts("executed rejected"), (0, 4))
+        self.fund(8)
+        self.assertEqual(self.apply(rejects, RETRY).counts(), (4, 0))
+        self.assertEqual((self.apply(content, RETRY).counts(), self.apply(content).counts()), ((0, 4), (0, 4)))
+        self.assertEqual(self.received(), {"alice": 3, "bob": 2, "firm": 4})
+
+    def test_a_refused_retry_and_a_hold_need_a_new_id(self):
+        content = f"{HEADER},payment_kind,hold_ttl\na,firm,alice,1,EUR,,\nh,firm,,1,EUR,hold,1h\n"
+        self.apply(content)
+        self.command(*"pay till --id a~retry --debit firm=1 --credit alice=1".split())
+        self.fund(2)
+        applied = self.apply(content, RETRY)
+        self.assertEqual(applied.counts("executed refused"), (0, 2))
+        self.assertIn("has also refused the retry of 1 of the rows", applied.errors)
+        self.assertIn("A refused hold, capture or refund needs a new ID", applied.errors)
+
+    def test_a_retried_row_of_a_batch_may_not_be_changed(self):
+        for name in "short", "a-name-of-16-byt":
+            options = "--debit", "firm", "--ledger", "EUR", "--batch", name, RETRY
+            self.apply("Payee,Amount\nalice,5\n", *options)
+            self.fund(5)
+            self.assertEqual(self.apply("Payee,Amount\nalice,5\n", *options).counts(), (1, 0))
+            self.assertEqual(self.apply("Payee,Amount\nalice,5\n", *options).counts(), (0, 1))
+            self.expect_refused("Payee,Amount\nalice,4\n", "is changed or missing", *options)
+
+    def test_a_transfer_is_paid_by_its_retry_or_by_a_correction_but_not_by_both(self):
+        def pain(*transfers):
+            return message("M", batch(list(transfers), payer="firm"))
+        alice, bob = Transfer("alice", 5, "E1"), Transfer("bob", 7, "E2")
+        self.apply(pain(alice, bob))
+        rejects = self.rejects.read_text()
+        self.fund(100)
+        self.assertEqual(self.apply(pain(alice, bob._replace(amount=6))).counts("executed refused"), (1, 1))
+        for counts in (1, 0, 1), (0, 1, 1):
+            self.assertEqual(self.apply(rejects, RETRY).counts("executed replayed rejected"), counts)
+        self.assertEqual(self.apply(pain(bob._replace(amount=6), alice), RETRY).counts(), (0, 2))
+        self.expect_refused(pain(bob._replace(amount=6), alice._replace(amount=4)), "is changed or missing", RETRY)
+        self.assertEqual(self.received(), {"alice": 5, "bob": 6, "firm": 89})
+
+
+class CheckFirst(PoorPayer):
+    def test_one_failing_row_refuses_the_file_and_uses_up_no_id(self):
+        content = f"{HEADER}\na,bank,new,1,EUR\nb,bank,firm,2,EUR\nc,firm,alice,3,EUR\n"
+        before = self.host.ask("status till")[0]["position"]
+        for text, reason in (content, "line 4: insufficient_available"), (content.replace(",3,", ",x,"), "line 4: bad"):
+            applied = self.apply(text, "--check-first", "--open-accounts")
+            self.assertEqual(applied.code, 2)
+            self.assertIn(f"1 of the 3 rows would not be paid, so this run paid nothing. The first is {reason}",
+                          applied.errors)
+        self.assertEqual(self.host.ask("status till")[0]["position"], before)
+        self.fund(1)
+        for counts in (3, 0), (0, 3):
+            self.assertEqual(self.apply(content, "--check-first", "--open-accounts").counts(), counts)
+
+
+if __name__ == "__main__":
+    main()

@@ -93,6 +93,13 @@ class Files(ApplyCase):
         self.assertEqual(self.counts(path, till, options="--skip-message-check"), (1, 0))
         self.assertEqual(self.counts(path, self.host), (0, 1))
 
+    def test_an_unchecked_message_replays_a_transfer_with_the_older_reference(self) -> None:
+        older = "M/B/1,bank,alice,100,EUR,Invoice,17765714161803213859_6393746288336508775"
+        self.counts(self.write(f"{HEADER},reference,user_data\n{older}\n"), self.host)
+        path = self.write(message("M", batch([ALICE, SHOP])))
+        self.assertEqual(self.counts(path, url_of(self.gateway, user="blind"), 0, "--skip-message-check"), (1, 1))
+        self.assertEqual(self.counts(path, self.url), (0, 2))
+
     def test_batches_and_retries_are_continued_on_the_host(self) -> None:
         rows = "Payee,Amount\nshop,2\nshop,2\n"
         path, options = self.write(rows), "--debit alice --ledger eur --batch may"

@@ -2,6 +2,7 @@
 import collections
 import os
 import random
+import re
 
 from payment_files import FileScene, Transfer, batch, message
 from scene import BUILD, Process, main, until
@@ -216,6 +217,8 @@ class PaidByRelease02(Corrections):
         self.as_older(super().start_book)  # release 0.2 cannot open a book of a later format
 
     def apply_first(self, content):
+        if not self.older:  # it stored the text alone, as this release does without an EndToEndId
+            content = re.sub("<EndToEndId>.*?</EndToEndId>", "", content)
         applied = self.as_older(self.apply, content, *([] if self.older else ["--column", "user_data="]))
         self.resizes = getattr(self, "resizes", 0) + 1
         self.as_older(self.host.run, f"resize till --accounts {64 + self.resizes}")

@@ -16,13 +16,15 @@ class Transfer(NamedTuple):
     end_to_end_id: str | None = "NOTPROVIDED"
     text: str = "Invoice"
     bank: str = ""
+    invoices: tuple[str, ...] = ()
 
     def xml(self) -> str:
         own = f"<EndToEndId>{self.end_to_end_id}</EndToEndId>" if self.end_to_end_id else ""
         agent = f"<CdtrAgt><FinInstnId><ClrSysMmbId><MmbId>{self.bank}</MmbId></ClrSysMmbId></FinInstnId></CdtrAgt>"
+        invoices = "".join(f"<Strd><RfrdDocInf><Nb>{each}</Nb></RfrdDocInf></Strd>" for each in self.invoices)
         return (f"<CdtTrfTxInf><PmtId>{own}</PmtId><Amt><InstdAmt Ccy='EUR'>{self.amount}</InstdAmt></Amt>"
                 f"{agent if self.bank else ''}<CdtrAcct><Id><Othr><Id>{self.payee}</Id></Othr></Id></CdtrAcct>"
-                f"<RmtInf><Ustrd>{self.text}</Ustrd></RmtInf></CdtTrfTxInf>\n")
+                f"<RmtInf><Ustrd>{self.text}</Ustrd>{invoices}</RmtInf></CdtTrfTxInf>\n")
 
 
 def batch(transfers: list[Transfer], name: str = "B", day: str = "2020-01-06", payer: str = "bank") -> str:

@@ -20,6 +20,10 @@ struct AnsweredStep {
 
 // Returns whether an error refuses the row, and is not a failure of the environment.
 bool is_about_row(const Error& error);
+template <class T>
+bool is_conflict(const Result<T>& answer) {
+  return !answer && answer.error().code == Code::payment_conflict;
+}
 AnsweredStep answer_step(uint64_t end, const Step& step, const FileHeader& header,
                          std::span<const Request> requests, const Result<Receipt>& receipt);
 // Precondition: the worker's earlier steps are recorded. Errors: io_error.

@@ -41,9 +41,14 @@ class Forecaster {
     if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, find, requests_); !made)
       return made;
     is_duplicate_ = false;
-    const auto is_new = answer();
+    auto is_new = answer();
     const size_t rows = step_.rows.size();
     forecast_.duplicates += is_duplicate_ ? rows : 0;
+    if (is_conflict(is_new))
+      if (const auto other = make_other_request(step_, requests_)) {
+        requests_[0] = *other;
+        if (auto again = answer(); !is_conflict(again)) is_new = std::move(again);
+      }
     if (!is_new) {
       const Error& error = is_new.error();
       if (!is_about_row(error)) return error;

@@ -36,6 +36,7 @@ class Planner {
     if (has_steps_)
       if (auto begun = find_step(record, !fields); !begun) return begun;
     PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
+    row.other_form = record.other_form;
     judge_.settle_amount(row);
     if (fields) {
       judge_.take_stored_readings(row);
@@ -65,6 +66,7 @@ class Planner {
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
+    for (const std::string& warning : plan_.form.warnings) plan_.warnings.push_back(warning);
     for (const PainBatch& batch : plan_.form.batches)
       plan_.message_tags.insert(tag_of_message(batch.message_id));
     if (has_batch_ids(header_) && !header_.is_of_rejects)

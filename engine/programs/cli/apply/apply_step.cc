@@ -109,6 +109,10 @@ void Step::encode(std::string& bytes) const {
     for (const std::string& field : row.fields) put_text(bytes, field);
     for (const std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
       put_text(bytes, *text);
+    put_count(bytes, row.other_form.has_value());
+    if (!row.other_form) continue;
+    put_text(bytes, row.other_form->reference);
+    put_count(bytes, row.other_form->key_word);
   }
 }
 
@@ -121,6 +125,11 @@ void Step::decode(std::string_view bytes) {
     for (std::string& field : row.fields) take_text(bytes, field);
     for (std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
       take_text(bytes, *text);
+    row.other_form.reset();
+    if (take_count(bytes) == 0) continue;
+    row.other_form = OtherForm{};
+    take_text(bytes, row.other_form->reference);
+    row.other_form->key_word = take_count(bytes);
   }
 }
 
@@ -162,6 +171,20 @@ Result<void> make_requests(const Step& step, const FileHeader& header,
     return base::bad_argument(
         "link_id: expected at most 64 postings in one list of linked payments");
   return {};
+}
+
+Payment in_other_form(Payment payment, const OtherForm& form) {
+  payment.reference(form.reference);
+  if (payment.user_data()[1] != 0) payment.user_data(payment.user_data()[0], form.key_word);
+  return payment;
+}
+
+std::optional<Request> make_other_request(const Step& step, std::span<const Request> requests) {
+  CASBOOK_ASSERT(!step.rows.empty() && !requests.empty());
+  if (step.rows.size() != 1 || !step.rows[0].other_form) return {};
+  Request other = requests[0];
+  other.payment = in_other_form(other.payment, *step.rows[0].other_form);
+  return other;
 }
 
 std::string describe_refusal(const Error& error, const Step& step, const FileHeader& header,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/apply/formats/columns.h"
+#include "cli/apply/formats/csv.h"
 
 namespace casbook::cli {
 
@@ -14,6 +15,7 @@ struct PlannedRow {
   Code reject{};                    // why it is not sent, if so
   std::string detail;
   std::string retry_id;  // replaces the ID in `fields` when the row is sent: retry_ids.h
+  std::optional<OtherForm> other_form;
 
   OrderText text(const FileHeader& header) const;
 };
@@ -37,6 +39,11 @@ struct Step {
 Result<void> make_requests(const Step& step, const FileHeader& header,
                            std::span<const LedgerInfo> ledgers, const FindAccount& find,
                            std::vector<Request>& requests);
+// Returns the payment as another release would have made it. A payment without a key gets none.
+Payment in_other_form(Payment payment, const OtherForm& form);
+// For a step that has got payment_conflict: returns the request that is replayed if another release
+// has paid the same transfer. Its ID is in use, so sending it moves no money.
+std::optional<Request> make_other_request(const Step& step, std::span<const Request> requests);
 // Words a refusal for the rejects file: of which payment of a list, of which account.
 std::string describe_refusal(const Error& error, const Step& step, const FileHeader& header,
                              std::span<const Request> requests);

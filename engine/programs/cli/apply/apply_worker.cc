@@ -151,7 +151,10 @@ class Worker {
 
   Result<void> send(uint64_t end, const std::optional<Result<Receipt>>& answer) {
     if (level_ != Level::memory && unconfirmed_.empty()) durable_before_ = book_.durable_position();
-    const auto receipt = answer ? take(*answer) : pay();
+    auto receipt = answer ? take(*answer) : pay();
+    if (is_conflict(receipt))
+      if (const auto other = make_other_request(step_, requests_))
+        if (auto again = sender_.send(*other); !is_conflict(again)) receipt = std::move(again);
     if (!receipt) {
       const Error& error = receipt.error();
       if (is_forwarding_ && error.code == Code::outcome_unknown) mine_.has_sent.store_relaxed(1);

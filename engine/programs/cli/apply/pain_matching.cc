@@ -25,6 +25,7 @@ constexpr size_t kIdsInPrefetch = 8192;
 struct RowContent {
   uint64_t content = 0;
   uint32_t row = 0;
+  bool is_other_form = false;
   auto operator<=>(const RowContent&) const = default;  // NOLINT(modernize-use-nullptr): none here
 };
 
@@ -83,7 +84,7 @@ class TransferMatcher {
     uint32_t batch = 0;
     uint32_t answer = kNoAnswer;  // place in answers_
     bool has_position_id = true;  // false if --column took its id from another field
-    bool is_future = false, is_matched_without_key = false;
+    bool is_future = false, is_matched_without_key = false, is_matched_in_other_form = false;
 
     bool is_open() const {
       return answer == kNoAnswer && (has_position_id || own_position == Position{});
@@ -156,11 +157,21 @@ class TransferMatcher {
          .is_future = row.reject == Code::payment_from_future});
     auto payment = payment_of_row(plan_, book_, row);
     if (!payment) return;
+    add_contents(*payment, {.row = index});
+    if (row.other_form)
+      add_contents(in_other_form(*payment, *row.other_form), {.row = index, .is_other_form = true});
+  }
+
+  void add_contents(Payment payment, RowContent row) {
+    const auto add_to = [&](std::vector<RowContent>& contents) {
+      for (const uint64_t hash : ids_.hash_contents(payment))
+        contents.push_back({hash, row.row, row.is_other_form});
+    };
     if (header_.has_transfer_keys()) {
-      for (const uint64_t hash : ids_.hash_contents(*payment)) keyed_.push_back({hash, index});
-      payment->user_data(0, 0);
+      add_to(keyed_);
+      payment.user_data(0, 0);
     }
-    for (const uint64_t hash : ids_.hash_contents(*payment)) unkeyed_.push_back({hash, index});
+    add_to(unkeyed_);
   }
 
   // An id that is a hash does not show its message. So this tries the ids of the file's batches,
@@ -238,7 +249,9 @@ class TransferMatcher {
     return is_keyed || (!transfer.is_future && transfer.due_ms <= answer.time_ms + kZoneAheadMsMax);
   }
 
-  void match(Transfer& transfer, Answer& answer, bool is_keyed) {
+  void match(const RowContent& row, Answer& answer, bool is_keyed) {
+    Transfer& transfer = transfers_[row.row];
+    transfer.is_matched_in_other_form = row.is_other_form;
     transfer.answer = static_cast<uint32_t>(&answer - answers_.data());
     transfer.is_matched_without_key = !is_keyed;
     answer.is_matched = true;
@@ -246,13 +259,13 @@ class TransferMatcher {
 
   void match_at_own_position(bool is_executed, bool is_keyed) {
     for (const RowContent& row : is_keyed ? keyed_ : unkeyed_) {
-      Transfer& transfer = transfers_[row.row];
+      const Transfer& transfer = transfers_[row.row];
       const std::pair wanted(row.content, transfer.own_position);
       const auto answer = std::ranges::lower_bound(answers_, wanted, {}, order_of);
       if (answer == answers_.end() || order_of(*answer) != wanted) continue;
       if (transfer.is_open() && !answer->is_matched && answer->is_executed == is_executed &&
           may_be_same(transfer, *answer, is_keyed))
-        match(transfer, *answer, is_keyed);
+        match(row, *answer, is_keyed);
     }
   }
 
@@ -265,9 +278,9 @@ class TransferMatcher {
       if (content != answer.content) rows = find_rows(is_keyed ? keyed_ : unkeyed_, answer.content);
       content = answer.content;
       for (; !rows.empty() && !answer.is_matched; rows = rows.subspan(1)) {
-        Transfer& transfer = transfers_[rows.front().row];
+        const Transfer& transfer = transfers_[rows.front().row];
         if (transfer.is_open() && may_be_same(transfer, answer, is_keyed))
-          match(transfer, answer, is_keyed);
+          match(rows.front(), answer, is_keyed);
       }
     }
   }
@@ -329,10 +342,21 @@ class TransferMatcher {
     }
   }
 
+  void take_other_form(PlannedRow& row) const {
+    CASBOOK_ASSERT(row.other_form.has_value());
+    row.fields[header_.find(&OrderText::reference)] = row.other_form->reference;
+    if (header_.has_transfer_keys()) {
+      std::string& key = row.fields[header_.find(&OrderText::user_data)];
+      key = key.substr(0, key.find('_') + 1) + std::to_string(row.other_form->key_word);
+    }
+    row.other_form.reset();
+  }
+
   void assign_id(const Transfer& transfer, Step& step, PlannedRow& row) {
     std::string& id = row.fields[header_.find(&OrderText::payment_id)];
     const bool is_matched = transfer.answer != kNoAnswer;
     const bool is_keyed = is_matched ? !transfer.is_matched_without_key : transfer.has_position_id;
+    if (transfer.is_matched_in_other_form) take_other_form(row);
     if (!is_keyed && header_.has_transfer_keys())
       row.fields[header_.find(&OrderText::user_data)].clear();
     if (!is_matched) {
@@ -420,6 +444,9 @@ Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
     const Position known = ids.find_position(payment->id());
     if (known == Position{} || retries_refused) {
       for (const uint64_t hash : ids.hash_contents(*payment)) keyed.push_back({hash, row});
+      if (const auto& other = step.rows[0].other_form)
+        for (const uint64_t hash : ids.hash_contents(in_other_form(*payment, *other)))
+          keyed.push_back({hash, row});
       unsent.insert({{payment->user_data(), payment->postings()[1].account.index}, row});
     }
     if (known != Position{})

@@ -2,7 +2,8 @@
 //
 // A transfer's id is its position in the file, so in a corrected file a transfer has the id that
 // another one had before. Transfers are therefore recognised by their content, which includes the
-// transfer key (formats/pain.h). Release 0.2 paid without that key.
+// transfer key (formats/pain.h). Release 0.2 paid without that key. Earlier releases also stored
+// another reference (formats/remittance.h), so each transfer is looked for in both forms.
 //
 //  1. Each answer of the book is matched to at most one transfer, which is sent under that answer's
 //     id and so is replayed.

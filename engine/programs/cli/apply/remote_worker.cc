@@ -86,7 +86,8 @@ class RemoteWorker {
   Result<void> send(std::span<const Prepared> pipeline) {
     std::vector<std::span<const Request>> steps;
     for (const Prepared& prepared : pipeline) steps.emplace_back(prepared.requests);
-    const auto receipts = book_.send_steps(steps);
+    auto receipts = book_.send_steps(steps);
+    send_other_forms(pipeline, receipts);
     for (size_t i = 0; i < receipts.size(); ++i) {
       if (!receipts[i] && !is_refusal_of_row(receipts[i].error()))
         return Error{.code = Code::outcome_unknown, .detail = describe(receipts[i].error())};
@@ -97,6 +98,25 @@ class RemoteWorker {
         return recorded;
     }
     return {};
+  }
+
+  void send_other_forms(std::span<const Prepared> pipeline, std::span<Result<Receipt>> receipts) {
+    std::vector<size_t> places;
+    std::vector<Request> others;
+    for (size_t i = 0; i < receipts.size(); ++i) {
+      if (!is_conflict(receipts[i])) continue;
+      auto other = make_other_request(pipeline[i].step, pipeline[i].requests);
+      if (!other) continue;
+      places.push_back(i);
+      others.push_back(std::move(*other));
+    }
+    if (others.empty()) return;
+    std::vector<std::span<const Request>> steps;
+    steps.reserve(others.size());
+    for (const Request& other : others) steps.emplace_back(&other, 1);
+    auto again = book_.send_steps(steps);
+    for (size_t i = 0; i < again.size(); ++i)
+      if (!is_conflict(again[i])) receipts[places[i]] = std::move(again[i]);
   }
 
   bool is_refusal_of_row(const Error& error) const {

@@ -3,11 +3,18 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace casbook::cli {
+
+// The content under which another release may have paid a transfer of a pain.001: remittance.h.
+struct OtherForm {
+  std::string reference;
+  uint64_t key_word = 0;  // the second word of the transfer key
+};
 
 struct CsvRecord {
   uint64_t line = 0;  // of its first byte, from 1
@@ -17,6 +24,7 @@ struct CsvRecord {
   bool is_in_quotes = false;           // at the end of the text
   bool is_last_field_quoted = false;
   std::vector<size_t> stray_quotes{};  // the fields that have a quote and are not quoted
+  std::optional<OtherForm> other_form{};
 
   bool is_blank() const;
 };

@@ -1,13 +1,17 @@
 #include "cli/apply/formats/pain.h"
 
 #include <algorithm>
+#include <charconv>
+#include <unordered_map>
 
 #include <expat.h>
 
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/foreign.h"
+#include "cli/apply/formats/remittance.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -48,7 +52,9 @@ struct PainPart {
 
 struct PainTransfer {
   uint64_t line = 0;
-  std::string end_to_end_id, amount, currency, creditor, remittance;
+  std::string end_to_end_id, amount, currency, creditor;
+  std::string transfer_currency;  // of an EqvtAmt
+  Remittance remittance;
   PainAgent agent;
 };
 
@@ -63,12 +69,19 @@ std::optional<Sum> parse_pain_sum(const std::string& text) {
   return Sum{*whole} * 100'000 + *part;
 }
 
-// The standard counts 140 characters, the book bytes.
-std::string shorten_reference(std::string text) {
-  size_t bytes = std::min<size_t>(text.size(), kReferenceBytesMax);
-  while (bytes > 0 && (text[bytes] & 0xc0) == 0x80) --bytes;
-  text.resize(bytes);
-  return text;
+std::optional<Remittance::Part> find_remittance_part(std::string_view path) {
+  using Part = Remittance::Part;
+  if (path == "/RmtInf/Ustrd") return Part::text;
+  if (path == "/RmtInf/Strd/AddtlRmtInf") return Part::structured_text;
+  if (path == "/RmtInf/Strd/CdtrRefInf/Ref") return Part::creditor_reference;
+  if (path == "/RmtInf/Strd/RfrdDocInf/Nb") return Part::document_number;
+  return {};
+}
+
+uint64_t second_word_of(std::string_view key) {
+  uint64_t word = 0;
+  std::from_chars(key.data() + key.find('_') + 1, key.data() + key.size(), word);
+  return word;
 }
 
 class PainReader {
@@ -112,6 +125,7 @@ class PainReader {
       input_.take(text.size());
       if (auto more = input_.read_more(); !more) return more;
     }
+    form_.warnings = losses_.list_warnings();
     if (result_ && !has_message_) return base::bad_argument("FILE: " + foreign_);
     return result_;
   }
@@ -175,9 +189,8 @@ class PainReader {
     if (path.starts_with(kTransfer)) {
       path.remove_prefix(kTransfer.size());
       if (path == "/PmtId/EndToEndId") return &transfer_.end_to_end_id;
-      if (path == "/Amt/InstdAmt") return &transfer_.amount;
-      if (path == "/RmtInf/Ustrd" || path == "/RmtInf/Strd/CdtrRefInf/Ref")
-        return &transfer_.remittance;
+      if (path == "/Amt/InstdAmt" || path == "/Amt/EqvtAmt/Amt") return &transfer_.amount;
+      if (path == "/Amt/EqvtAmt/CcyOfTrf") return &transfer_.transfer_currency;
       if (path.starts_with(kCreditorAgent))
         return transfer_.agent.find_field(path.substr(kCreditorAgent.size()));
       return is_account(path, "/CdtrAcct") ? &transfer_.creditor : nullptr;
@@ -195,20 +208,24 @@ class PainReader {
   }
 
   void store(std::string& field) {
-    text_.erase(text_.find_last_not_of(" \t\r\n") + 1).erase(0, text_.find_first_not_of(" \t\r\n"));
-    if (text_.empty()) return;
-    if (&field == &transfer_.remittance)
-      field = shorten_reference(field.empty() ? text_ : field + " " + text_);
-    else if (!field.empty() ||
-             (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
+    if (!field.empty() || (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
       fail(path_.substr(3) + " occurs twice, or after the transfers of its batch");
     else
       field = text_;
   }
 
+  void store_text() {
+    text_.erase(text_.find_last_not_of(" \t\r\n") + 1).erase(0, text_.find_first_not_of(" \t\r\n"));
+    if (text_.empty()) return;
+    if (std::string* const field = find_field()) return store(*field);
+    if (!path_.starts_with(kTransfer)) return;
+    if (const auto part = find_remittance_part(std::string_view(path_).substr(kTransfer.size())))
+      transfer_.remittance.add(*part, text_);
+  }
+
   void end() {
     if (path_.empty() || !result_) return;
-    if (std::string* const field = find_field()) store(*field);
+    store_text();
     if (path_ == kTransfer) end_transfer();
     if (path_ == "/M/PmtInf") end_batch();
     if (path_ == "/M") check_totals(message_);
@@ -226,24 +243,72 @@ class PainReader {
     form_.batches.back().transfers = batch_.count;
     const std::string id = make_transfer_id(form_.batches.back(), batch_.count);
     const std::string own = transfer_.end_to_end_id == "NOTPROVIDED" ? "" : transfer_.end_to_end_id;
-    CsvRecord row{
-        .line = transfer_.line,
-        .fields = {id, batch_.debtor, transfer_.creditor, transfer_.amount, transfer_.currency,
-                   transfer_.remittance.empty() ? own : transfer_.remittance, batch_.date,
-                   own.empty() ? id : own, batch_.agent.code(), transfer_.agent.code()},
-        .has_line_end = true};
+    CsvRecord row{.line = transfer_.line,
+                  .fields = {id, batch_.debtor, transfer_.creditor, transfer_.amount,
+                             transfer_.currency, "", batch_.date, own.empty() ? id : own,
+                             batch_.agent.code(), transfer_.agent.code(), ""},
+                  .has_line_end = true};
     if (transfer_.amount.find(',') != std::string::npos)
       return fail("InstdAmt: expected a decimal point, not a comma");
-    const auto key = keys_.take(message_.id, own,
-                                {.debit_account = batch_.debtor,
-                                 .credit_account = transfer_.creditor,
-                                 .amount = transfer_.amount,
-                                 .reference = transfer_.remittance,
-                                 .execution_date = batch_.date,
-                                 .credit_bank = transfer_.agent.code()});
-    if (!key) return stop(key.error());
-    row.fields.push_back(*key);
+    if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
+    check_currencies(row);
     if (auto taken = sink_(row); !taken) stop(taken.error());
+  }
+
+  Result<void> fill_reference_and_key(const std::string& end_to_end_id, CsvRecord& row) {
+    const Remittance& remittance = transfer_.remittance;
+    OrderText transfer{.debit_account = batch_.debtor,
+                       .credit_account = transfer_.creditor,
+                       .amount = transfer_.amount,
+                       .reference = remittance.older_text(),
+                       .execution_date = batch_.date,
+                       .credit_bank = transfer_.agent.code()};
+    auto key = keys_.take(message_.id, end_to_end_id, transfer);
+    if (!key) return key.error();
+    const std::string& older =
+        remittance.older_text().empty() ? end_to_end_id : remittance.older_text();
+    row.fields[kReferenceField] = older;
+    row.fields.back() = *key;
+    // --column may have made this field the payment ID, which must stay what it was.
+    if (form_.header.columns[kReferenceField].part != &OrderText::reference) return {};
+    const StoredReference reference = remittance.make_reference(end_to_end_id);
+    losses_.add(transfer_.line, reference);
+    if (reference.text == older) return {};
+    row.other_form = {older, second_word_of(*key)};
+    row.fields[kReferenceField] = reference.text;
+    if (!remittance.is_structured()) return {};
+    // Transfers that differ only in an invoice number are not identical, and may be reordered.
+    transfer.reference = reference.text;
+    key = structured_keys_.take(message_.id, end_to_end_id, transfer);
+    if (!key) return key.error();
+    row.fields.back() = *key;
+    return {};
+  }
+
+  void object(const std::string& why) {
+    if (form_.objection.empty())
+      form_.objection = "line " + std::to_string(transfer_.line) + ": " + why;
+  }
+
+  void check_currencies(CsvRecord& row) {
+    const std::string& currency = transfer_.currency;
+    if (!transfer_.transfer_currency.empty() &&
+        !is_same_code(transfer_.transfer_currency, currency)) {
+      row.problem = "EqvtAmt asks for a conversion, but casbook does not convert currencies";
+      row.fields[kAmountField].clear();  // or the rejects file would pay it without a conversion
+      return object("EqvtAmt asks to convert " + base::quoted(currency) + " to " +
+                    base::quoted(transfer_.transfer_currency) +
+                    ", but casbook does not convert currencies. Remove the transfer, or give its "
+                    "InstdAmt in the currency of both accounts");
+    }
+    if (currency.empty()) return;
+    const std::string debtor = batch_.agent.code() + '\0' + batch_.debtor;
+    const std::string& first = debtor_currencies_.try_emplace(debtor, currency).first->second;
+    if (!is_same_code(first, currency))
+      object("the debtor account " + base::quoted(batch_.debtor) + " pays in both " +
+             base::quoted(first) + " and " + base::quoted(currency) +
+             ", but an account has one ledger, and casbook does not convert currencies. Use a "
+             "batch with its own debtor account for each currency");
   }
 
   void end_batch() {
@@ -265,6 +330,7 @@ class PainReader {
            format_sum(part.sum, kPainScale));
   }
 
+  static constexpr size_t kAmountField = 3, kReferenceField = 5;
   static constexpr std::string_view kTransfer = "/M/PmtInf/CdtTrfTxInf";
   static constexpr std::string_view kDebtorAgent = "/M/PmtInf/DbtrAgt", kCreditorAgent = "/CdtrAgt";
 
@@ -280,7 +346,9 @@ class PainReader {
   PainPart message_, batch_;
   PainTransfer transfer_;
   SpoolMap batches_;
-  TransferKeys keys_;
+  TransferKeys keys_, structured_keys_;
+  ReferenceLosses losses_;
+  std::unordered_map<std::string, std::string> debtor_currencies_;  // by bank and account
 };
 
 }  // namespace
@@ -357,6 +425,20 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
   row.fields.insert(row.fields.end(), {"", "", *key});
   row.has_line_end = true;  // nothing that is paid can be cut off
   return {};
+}
+
+void add_other_form(const FileHeader& header, CsvRecord& row) {
+  row.other_form.reset();
+  const auto column = std::ranges::find(header.columns, "end_to_end_id", &FileColumn::name);
+  if (column == header.columns.end() || row.fields.size() != header.columns.size()) return;
+  const std::string& own = row.fields[column - header.columns.begin()];
+  const OrderText text = header.text_of(row.fields);
+  if (own == text.payment_id || text.reference.empty() || own == text.reference ||
+      has_end_to_end_id(text.reference) || text.user_data.find('_') == text.user_data.npos)
+    return;
+  Remittance remittance;
+  remittance.add(Remittance::Part::text, std::string(text.reference));
+  row.other_form = {remittance.make_reference(own).text, second_word_of(text.user_data)};
 }
 
 Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& form,

@@ -41,6 +41,9 @@ class TransferKeys {
 bool try_add_key_columns(FileHeader& header);
 // Adds those fields to a row. The key stays empty if the id is a hash, which hides the MsgId.
 Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRecord& row);
+// For a row of a rejects file whose reference lacks the EndToEndId, notes the reference that the
+// transfer gets from its pain.001 today.
+void add_other_form(const FileHeader& header, CsvRecord& row);
 
 // bad_argument: other XML; a DOCTYPE, and so any entity; beyond a limit of size or depth; NbOfTxs
 // or CtrlSum that do not fit; two batches under one id.

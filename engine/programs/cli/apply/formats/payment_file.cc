@@ -29,6 +29,7 @@ class TableReader {
   Result<void> read(const RowSink& sink) {
     if (auto found = read_header(); !found) return found;
     const bool lacks_keys = try_add_key_columns(form_.header);
+    const bool has_keys = form_.header.is_of_rejects && form_.header.has_transfer_keys();
     TransferKeys keys;
     CsvRecord record;
     // Progress: each round takes a row or reads a piece.
@@ -64,6 +65,7 @@ class TableReader {
         return completed;
       if (lacks_keys)
         if (auto added = add_key_fields(form_.header, keys, record); !added) return added;
+      if (has_keys) add_other_form(form_.header, record);
       if (auto taken = sink(record); !taken) return taken;
     }
     return {};

@@ -30,6 +30,7 @@ struct FileForm {
   std::optional<CodePage> code_page;  // named, or from the first field on that is no UTF-8
   std::string first_decoded;          // that field
   std::vector<PainBatch> batches;     // of a pain.001, in the order of its rows
+  std::vector<std::string> warnings;  // a few, for stderr
   std::string objection;              // the first reason not to begin this file: see objection.h
 };
 

@@ -98,7 +98,8 @@ class Files(ApplyCase):
         self.counts(self.write(f"{HEADER},reference,user_data\n{older}\n"), self.host)
         path = self.write(message("M", batch([ALICE, SHOP])))
         self.assertEqual(self.counts(path, url_of(self.gateway, user="blind"), 0, "--skip-message-check"), (1, 1))
-        self.assertEqual(self.counts(path, self.url), (0, 2))
+        self.assertEqual(self.counts(path, self.url, 0, f"--status-report {path}.status"), (0, 2))
+        self.assertIn("<GrpSts>ACSC</GrpSts>", path.with_suffix(".status").read_text())
 
     def test_batches_and_retries_are_continued_on_the_host(self) -> None:
         rows = "Payee,Amount\nshop,2\nshop,2\n"

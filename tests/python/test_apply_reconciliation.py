@@ -1,6 +1,10 @@
-"""A pain.001 keeps its identifiers, and is refused if it needs a conversion of currencies."""
-from payment_files import FileScene, Transfer, batch, message
-from scene import main
+"""A pain.001 keeps its identifiers, gets a status report, and is refused if it needs a conversion of currencies."""
+import os
+import unittest
+from xml.etree import ElementTree
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
+from scene import main, need, run
 
 ALICE, BOB = Transfer("alice", 100, "E1"), Transfer("bob", 300, "E3")
 INSTRUCTED = "<InstdAmt Ccy='EUR'>300</InstdAmt>"
@@ -78,6 +82,52 @@ class Currencies(FileScene):
                             'the debtor account "bank" pays in both "EUR" and "USD"', "--open-accounts")
         separate = message("M", batch([ALICE]), dollars.replace("bank", "bank-usd"))
         self.assertEqual(self.apply(separate, "--open-accounts").counts(), (2, 0))
+
+
+class StatusReports(FileScene):
+    NAMES = {"": "urn:iso:std:iso:20022:tech:xsd:pain.002.001.10"}
+
+    def report_on_mixed_file(self):
+        self.host.run("account open till firm --ledger EUR --min-available 0")
+        content = message("M&amp;1", batch([ALICE, Transfer("&lt;" + "ö" * 19, 1, None), Transfer("bob", 0, "é" * 36)]),
+                          batch([BOB], "later", day="2999-01-01"), batch([BOB], "", payer="firm"))
+        content = content.replace("<PmtId>", "<PmtId><InstrId>I1</InstrId>", 1).replace("\n", "")
+        content = content.replace("<Document>", "<Document xmlns='urn:iso:std:iso:20022:tech:xsd:pain.001.001.03'>")
+        self.assertEqual(self.apply(content, "--status-report", "status.xml").code, 1)
+        return self.folder / "status.xml"
+
+    def texts(self, path, *elements):
+        root = ElementTree.parse(path)
+        return [[each.text for each in root.iterfind(f".//{element}", self.NAMES)] for element in elements]
+
+    def test_each_transfer_has_its_status_and_reason(self):
+        path = self.report_on_mixed_file()
+        self.assertEqual(self.texts(path, "OrgnlMsgId", "OrgnlMsgNmId", "OrgnlNbOfTxs", "GrpSts"),
+                         [["M&1"], ["pain.001.001.03"], ["5"], ["PART"]])
+        self.assertEqual(self.texts(path, "OrgnlPmtInfId", "PmtInfSts"),
+                         [["B", "later", "NOTPROVIDED"], ["PART", "PDNG", "RJCT"]])
+        self.assertEqual(self.texts(path, "TxSts", "Rsn/Cd"),
+                         [["ACSC", "RJCT", "RJCT", "PDNG", "RJCT"], ["AC01", "NARR", "NARR", "AM04"]])
+        self.assertEqual(self.texts(path, "OrgnlInstrId", "OrgnlEndToEndId", "AcctSvcrRef"),
+                         [["I1"], ["E1", "é" * 35, "E3", "E3"], ["M&1/B/1"]])
+
+    def test_a_replayed_transfer_is_paid(self):
+        self.apply(pain(ALICE))
+        self.apply(pain(BOB, ALICE), "--status-report", "status.xml")
+        self.assertEqual(self.texts(self.folder / "status.xml", "GrpSts", "AcctSvcrRef"), [["ACSC"], ["M/B/2", "M/B/1"]])
+
+    def test_a_report_that_cannot_be_written_is_found_before_anything_is_paid(self):
+        for content, path, code in ((f"{HEADER}\na,bank,alice,1,EUR\n", "status.xml", 2), (pain(ALICE), "orders", 2),
+                                    (pain(ALICE), "./orders.rejects.csv", 2), (pain(ALICE), "missing/status.xml", 3)):
+            applied = self.apply(content, "--status-report", path)
+            self.assertEqual((applied.code, self.received()), (code, {}))
+            self.assertIn("--status-report: ", applied.errors)
+
+    @unittest.skipUnless(os.environ.get("CASBOOK_PAIN_002_SCHEMA"), "CASBOOK_PAIN_002_SCHEMA names no schema")
+    def test_the_report_follows_the_schema(self):
+        checked = run(need("xmllint"), "--noout", "--schema", os.environ["CASBOOK_PAIN_002_SCHEMA"],
+                      self.report_on_mixed_file())
+        self.assertIn("validates", checked.stderr)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 // apply: the payments of a file, by several processes, each exactly once.
 #include <cmath>
-#include <filesystem>
 #include <numeric>
 
 #include "api/book_impl.h"
@@ -24,6 +23,7 @@
 #include "cli/apply/rejects_advice.h"
 #include "cli/apply/remote_turn.h"
 #include "cli/apply/retry_ids.h"
+#include "cli/apply/status_report.h"
 #include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
 #include "cli/gateway_urls.h"
@@ -162,6 +162,7 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   const auto book = target.observe();
   if (!book) return book.error();
   PlanOptions options = arguments.plan;
+  options.file.keeps_transfer_names = !arguments.status_report.empty();
   // A dry run predicts the result only for the order of the file.
   if (arguments.checks_first || arguments.retries_refused) options.workers = 1;
   if (const Book* const local = (*book)->local()) {
@@ -174,6 +175,8 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   auto plan = make_plan(arguments.file, options, **book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
+  if (!arguments.status_report.empty())
+    if (auto reportable = expect_reportable(*plan); !reportable) return reportable.error();
   if (!plan->form.first_decoded.empty())
     print_error("the file is not valid UTF-8, so it is read as " + plan->form.code_page->name() +
                 ", which gives \"" + plan->form.first_decoded +
@@ -330,6 +333,10 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   ApplyBoard board(plan.shares.size());
   for (ScratchFile& file : board.refusals)
     if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
+  std::optional<StatusReport> status_report;
+  if (!arguments.status_report.empty())
+    if (auto made = status_report.emplace(plan, arguments.status_report).open(); !made)
+      return refuse(common, made.error());
   const auto opened = arguments.plan.opens_accounts
                           ? open_missing_accounts(target, plan, arguments.limits)
                           : std::vector<PlannedAccount>{};
@@ -346,7 +353,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
   const std::string leader =
       has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const auto summary = sum_up(plan, board, leader, rejects, {});
+  const auto summary = sum_up(plan, board, leader, rejects, status_report ? status_report->collect_unpaid() : UnpaidSink());
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
@@ -362,24 +369,14 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     object["accounts_opened"] = opened->size();
     object["first_opened"] = first_accounts_json(*opened);
   }
+  const auto reported = status_report ? status_report->write(static_cast<bool>(level)) : Result<void>();
+  if (!reported) print_error(reported.error().detail + ". Apply the same file again to get it");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_workers(crew, *summary, leader);
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
-  if (!crew.failures.empty() || !is_listed) return ExitCode::environment;
+  if (!crew.failures.empty() || !is_listed || !reported) return ExitCode::environment;
   return level ? summary->exit_code() : ExitCode::outcome_unknown;
-}
-
-// Returns "" for none.
-std::string find_rejects_path(const ApplyArguments& arguments) {
-  std::error_code is_missing;
-  if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
-  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
-                         arguments.file.starts_with("/dev/fd/");
-  if (is_stream) return "stdin.rejects.csv";
-  return std::filesystem::is_directory(arguments.file, is_missing)
-             ? ""
-             : arguments.file + ".rejects.csv";
 }
 
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {

@@ -144,6 +144,15 @@ void add_payout_options(CLI::App& command, FileOptions& file) {
       ->check(is_named);
 }
 
+// Neither file needs to exist.
+bool is_same_path(const std::string& one, const std::string& other) {
+  std::error_code unknown;
+  const auto resolve = [&](const std::string& path) {
+    return std::filesystem::weakly_canonical(std::filesystem::absolute(path, unknown), unknown);
+  };
+  return std::filesystem::equivalent(one, other, unknown) || resolve(one) == resolve(other);
+}
+
 }  // namespace
 
 std::string describe_apply() { return kApplyForms + describe_columns() + kApplyRules; }
@@ -175,6 +184,11 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                   "File that receives the unpaid and unanswered rows")
       ->type_name("PATH")
       ->default_str("FILE.rejects.csv");
+  command
+      .add_option("--status-report", arguments.status_report,
+                  "For a pain.001, write the status of each transfer to this file, as a pain.002")
+      ->type_name("PATH")
+      ->excludes("--check");
   add_whole_number(command, "--expect-rows", arguments.expected.rows,
                    "Pay nothing unless the file has this many rows after its header");
   command
@@ -204,6 +218,17 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                    "Accept IDs that look as if a spreadsheet had damaged them");
 }
 
+std::string find_rejects_path(const ApplyArguments& arguments) {
+  std::error_code is_missing;
+  if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
+  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
+                         arguments.file.starts_with("/dev/fd/");
+  if (is_stream) return "stdin.rejects.csv";
+  return std::filesystem::is_directory(arguments.file, is_missing)
+             ? ""
+             : arguments.file + ".rejects.csv";
+}
+
 Result<void> check_apply_arguments(const ApplyArguments& arguments) {
   constexpr uint64_t kProcessesMax = 256;
   if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
@@ -216,6 +241,10 @@ Result<void> check_apply_arguments(const ApplyArguments& arguments) {
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return base::bad_argument("--rejects: expected a path other than FILE");
+  for (const std::string& other : {arguments.file, find_rejects_path(arguments)})
+    if (!arguments.status_report.empty() && is_same_path(arguments.status_report, other))
+      return base::bad_argument(
+          "--status-report: expected a path other than FILE and the rejects file");
   return {};
 }
 

@@ -11,7 +11,7 @@
 namespace casbook::cli {
 
 struct ApplyArguments {
-  std::string book, file, rejects;
+  std::string book, file, rejects, status_report;
   PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
   LimitsText limits;  // of the accounts that it opens
   ExpectedFile expected;
@@ -27,6 +27,8 @@ struct ApplyArguments {
 std::string describe_apply();
 // `arguments` must outlive `command`.
 void add_apply_options(CLI::App& command, ApplyArguments& arguments);
+// Returns "" if no rejects file is to be written.
+std::string find_rejects_path(const ApplyArguments& arguments);
 // Returns bad_argument for a value or a combination that the parser cannot refuse by itself.
 Result<void> check_apply_arguments(const ApplyArguments& arguments);
 

@@ -52,7 +52,7 @@ struct PainPart {
 
 struct PainTransfer {
   uint64_t line = 0;
-  std::string end_to_end_id, amount, currency, creditor;
+  std::string instruction_id, end_to_end_id, amount, currency, creditor;
   std::string transfer_currency;  // of an EqvtAmt
   Remittance remittance;
   PainAgent agent;
@@ -86,8 +86,9 @@ uint64_t second_word_of(std::string_view key) {
 
 class PainReader {
  public:
-  PainReader(InputFile& input, FileForm& form, const RowSink& sink)
+  PainReader(InputFile& input, const FileOptions& options, FileForm& form, const RowSink& sink)
       : input_(input),
+        options_(options),
         form_(form),
         sink_(sink),
         foreign_(explain_foreign_xml(input.text())),
@@ -160,6 +161,7 @@ class PainReader {
     name.remove_prefix(name.find(':') + 1);
     text_.clear(), bytes_since_tag_ = 0;
     if (path_.empty()) {
+      note_version(attributes);
       if (name == "CstmrCdtTrfInitn" || name.starts_with("pain.001"))
         path_ = "/M", message_ = {}, has_message_ = true, envelope_elements_ = 0;
       else if (name == "CdtTrfTxInf" && has_message_)
@@ -179,6 +181,15 @@ class PainReader {
       if (std::string_view(attributes[0]) == "Ccy") transfer_.currency = attributes[1];
   }
 
+  void note_version(const char** attributes) {
+    for (; *attributes; attributes += 2) {
+      const std::string_view value = attributes[1];
+      const size_t start = value.rfind("pain.001.");
+      if (std::string_view(attributes[0]).starts_with("xmlns") && start != value.npos)
+        form_.message_version = value.substr(start, std::size("pain.001.001.09") - 1);
+    }
+  }
+
   std::string* find_field() {
     const auto is_account = [](std::string_view path, std::string_view name) {
       if (!path.starts_with(name)) return false;
@@ -188,6 +199,7 @@ class PainReader {
     std::string_view path = path_;
     if (path.starts_with(kTransfer)) {
       path.remove_prefix(kTransfer.size());
+      if (path == "/PmtId/InstrId") return &transfer_.instruction_id;
       if (path == "/PmtId/EndToEndId") return &transfer_.end_to_end_id;
       if (path == "/Amt/InstdAmt" || path == "/Amt/EqvtAmt/Amt") return &transfer_.amount;
       if (path == "/Amt/EqvtAmt/CcyOfTrf") return &transfer_.transfer_currency;
@@ -252,6 +264,9 @@ class PainReader {
       return fail("InstdAmt: expected a decimal point, not a comma");
     if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
     check_currencies(row);
+    if (options_.keeps_transfer_names)
+      for (const std::string* name : {&transfer_.instruction_id, &transfer_.end_to_end_id})
+        if (auto kept = form_.transfer_names.add(*name); !kept) return stop(kept.error());
     if (auto taken = sink_(row); !taken) stop(taken.error());
   }
 
@@ -335,6 +350,7 @@ class PainReader {
   static constexpr std::string_view kDebtorAgent = "/M/PmtInf/DbtrAgt", kCreditorAgent = "/CdtrAgt";
 
   InputFile& input_;
+  const FileOptions& options_;
   FileForm& form_;
   const RowSink& sink_;
   const std::string foreign_;
@@ -460,7 +476,8 @@ Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& f
   if (header->has(&OrderText::time) && header->has_transfer_keys())
     header->columns.back() = {header->columns.back().name.append(kNotRead)};
   form.header = std::move(*header), form.decimal_mark = '.', form.separator = 0;
-  return PainReader(input, form, sink).read();
+  if (auto read = PainReader(input, options, form, sink).read(); !read) return read;
+  return options.keeps_transfer_names ? form.transfer_names.flush() : Result<void>();
 }
 
 }  // namespace casbook::cli

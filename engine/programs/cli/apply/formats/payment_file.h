@@ -5,6 +5,7 @@
 #include "cli/apply/formats/columns.h"
 #include "cli/apply/formats/csv.h"
 #include "cli/apply/formats/encoding.h"
+#include "cli/apply/formats/spool.h"
 
 namespace casbook::cli {
 
@@ -15,6 +16,7 @@ struct FileOptions {
   std::string bank_codes;  // "use" or "ignore"
   std::vector<std::string> payable_statuses;
   std::string debit_account, ledger, batch;  // for a table that lacks them: supplied_columns.h
+  bool keeps_transfer_names = false;         // in FileForm
 };
 
 // A PmtInf element of a pain.001 that has transfers.
@@ -30,6 +32,8 @@ struct FileForm {
   std::optional<CodePage> code_page;  // named, or from the first field on that is no UTF-8
   std::string first_decoded;          // that field
   std::vector<PainBatch> batches;     // of a pain.001, in the order of its rows
+  std::string message_version = "pain.001";  // from its namespace, such as pain.001.001.09
+  Spool transfer_names;  // if wanted, two items for each transfer: InstrId and EndToEndId
   std::vector<std::string> warnings;  // a few, for stderr
   std::string objection;              // the first reason not to begin this file: see objection.h
 };

@@ -1,0 +1,45 @@
+// The ISO 20022 pain.002.001.10 that tells the sender of a pain.001 what became of each transfer.
+#pragma once
+
+#include <fstream>
+#include <map>
+
+#include "cli/apply/apply_summary.h"
+
+namespace casbook::cli {
+
+// Returns bad_argument unless the plan is of exactly one pain.001 message with transfers.
+Result<void> expect_reportable(const Plan& plan);
+
+class StatusReport {
+ public:
+  // Precondition: the plan is reportable, and has kept its transfer names.
+  StatusReport(const Plan& plan, std::string path);
+
+  // Empties the file, so that a report of an earlier run cannot be taken for this one. Call it
+  // before anything is paid. Errors: io_error.
+  Result<void> open();
+  // Returns the sink for sum_up(). It must not outlive the report.
+  UnpaidSink collect_unpaid();
+  // `is_settled` is false if a recovery may have undone payments. Errors: io_error.
+  Result<void> write(bool is_settled);
+
+ private:
+  enum class Status { paid, pending, rejected };
+  using StatusCounts = std::array<uint64_t, 3>;  // by Status
+
+  Status find_status(uint64_t place) const;
+  Result<std::vector<StatusCounts>> count_statuses() const;
+  void write_head(const StatusCounts& counts);
+  Result<void> write_transfer(uint64_t place, const PlannedRow& row, SpoolReader& names);
+  void put(const char* element, std::string_view text, size_t characters_max = 35);
+  Error cannot_write() const;
+
+  const Plan& plan_;
+  const std::string path_;
+  std::ofstream file_;
+  std::map<uint64_t, Error> unpaid_;  // by the place of the step
+  bool is_settled_ = true;
+};
+
+}  // namespace casbook::cli

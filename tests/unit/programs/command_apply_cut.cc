@@ -83,7 +83,8 @@ TEST_F(CommandApplyCut, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
   EXPECT_EQ(apply(ids, {"--expect-total", "2"}).exit_code, 2);
   EXPECT_EQ(available("bob"), "0.00");
   EXPECT_EQ(apply(text, {"--expect-total", "62"}).object().at("executed"), 2);
-  EXPECT_EQ(apply(text, {"--last-row-complete"}).object().at("replayed"), 2);
+  EXPECT_EQ(apply(text).object().at("replayed"), 2);
+  EXPECT_EQ(apply(text + "\nc,bank,bob,CZK,5", {"--last-row-complete"}).object().at("executed"), 1);
   EXPECT_EQ(apply(ids + "1", {"--expect-total", "2"}).object().at("executed"), 2);
 }
 

@@ -228,6 +228,10 @@ Result<Order> RowJudge::read(PlannedRow& row) {
     if (auto assigned = batch_ids_->assign(row, *order, plan_.ledgers[row.ledger].name); !assigned)
       return assigned.error();
   }
+  // Sending a row whose ID is paid moves no money, so a file that was applied before needs no
+  // option.
+  if (plan_.doubtful_end && !plan_.doubtful_end->is_short_id && is_paid(*order))
+    plan_.doubtful_end.reset();
   // A row that is paid must not be listed as unpaid: it could be paid again after the window.
   if (!is_due && !is_paid(*order)) return is_due.error();
   return order;

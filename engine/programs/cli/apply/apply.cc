@@ -1,8 +1,6 @@
 // apply: the payments of a file, by several processes, each exactly once.
 #include <cmath>
-#include <filesystem>
 #include <numeric>
-#include <thread>
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
@@ -10,16 +8,22 @@
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_accounts.h"
-#include "cli/apply/apply_check.h"
 #include "cli/apply/apply_crew.h"
 #include "cli/apply/apply_leader.h"
+#include "cli/apply/apply_options.h"
 #include "cli/apply/apply_summary.h"
+#include "cli/apply/batch_ids.h"
 #include "cli/apply/cluster_turn.h"
+#include "cli/apply/dry_run.h"
 #include "cli/apply/earlier_rejects.h"
+#include "cli/apply/objection.h"
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
+#include "cli/apply/rejects_advice.h"
 #include "cli/apply/remote_turn.h"
+#include "cli/apply/retry_ids.h"
+#include "cli/apply/status_report.h"
 #include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
 #include "cli/gateway_urls.h"
@@ -29,96 +33,6 @@
 namespace casbook::cli {
 
 namespace {
-
-constexpr const char* kApplyForms =
-    "FILE is a table such as CSV, or an ISO 20022 pain.001 message. Use - for standard input.\n"
-    "A table may be separated by commas, semicolons or tabs, and may have decimal commas, title\n"
-    "rows and extra columns. It may be in UTF-8, UTF-16 or a code page, and compressed with gzip.\n"
-    "An ambiguous amount or date is not paid: see --decimal and --dates.\n"
-    "\n"
-    "The header must name the first five of these columns, in any order and letter case:\n";
-
-constexpr const char* kApplyRules =
-    "  code            A number of your own, for reconciliation\n"
-    "  execution_date  The first day on which the row may be paid\n"
-    "  payment_kind    One of payment, hold (has no credit account), capture, hold_void, refund\n"
-    "  related_id      The ID of the hold to capture, or of the payment to refund\n"
-    "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
-    "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
-    "  postings        The number of rows, each with one account, that make up this payment\n"
-    "  debit_bank      The payer's bank, such as a sort code or BIC. The account is BANK/NUMBER\n"
-    "  credit_bank     The payee's bank, in the same form as debit_bank\n"
-    "The column user_data holds two numbers, such as 7_0. A row with it cannot also have a time.\n"
-    "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
-    "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
-    "\n"
-    "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
-    "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
-    "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
-    "Transfers under a new MsgId are new payments.\n"
-    "\n"
-    "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
-    "hours by default). After that, the file is refused if the history on this host shows one of\n"
-    "its rows as paid, with the same ID, accounts and amounts: see --paid-before. Without that\n"
-    "history, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
-    "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
-    "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
-    "A worker process that is killed is replaced.\n"
-    "\n"
-    "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
-    "their line and the reason. You can correct that file and apply it. A refusal such as\n"
-    "insufficient_available is recorded under the payment ID, so that row needs a new ID. Rows of\n"
-    "an earlier rejects file that are not in FILE are kept under a numbered name.\n"
-    "\n"
-    "An interrupted download can leave a truncated file. An incomplete last row is not paid. A\n"
-    "last row without a newline is paid only if its last field cannot be truncated, for example\n"
-    "an amount with as many decimals as the earlier rows. A file that is truncated between two\n"
-    "rows looks complete: pass --expect-rows or --expect-total to have it refused.\n"
-    "\n"
-    "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
-    "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
-    "time under the correct IDs. The loss of leading zeros cannot be detected.\n"
-    "\n"
-    "By default the command waits for the strongest level that the book offers, and warns if the\n"
-    "payments reach only a lower one. With --durable or --quorum, a row that does not reach that\n"
-    "level is reported as unanswered. In a cluster, the default counts a row as answered once a\n"
-    "majority has it. The command waits through an election. With cluster.forward, it works on "
-    "any\n"
-    "host. Without that key, it stops if another host becomes the leader, and names that host:\n"
-    "apply the same file there.\n"
-    "\n"
-    "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
-    "their level within --wait are reported as unanswered. --check and pain.001 need a user who\n"
-    "may read everything, and pain.001 also needs the lease casbook.apply.pain.001.\n"
-    "\n"
-    "Exit codes:\n"
-    "  0  Every row was executed or replayed\n"
-    "  1  Some rows were refused or rejected\n"
-    "  2  The whole file was refused, and this run paid nothing\n"
-    "  3  A file or the book could not be read or written, or a worker process failed\n"
-    "  4  The outcome of some rows is unknown, as after SIGINT: apply the same file again\n"
-    "\n"
-    "Examples:\n"
-    "  casbook apply demo payments.csv --check\n"
-    "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
-    "  casbook apply demo payments.csv --processes 4\n"
-    "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
-    "  casbook apply demo payments.csv --rejects failed.csv --json\n"
-    "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
-    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
-
-constexpr uint64_t kProcessesMax = 256;
-
-struct ApplyArguments {
-  std::string book, file, rejects;
-  PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
-  LimitsText limits;  // of the accounts that it opens
-  ExpectedFile expected;
-  LevelOptions level;  // its timeout also limits each wait for a leader
-  bool is_new_message = false;
-  bool skips_message_check = false;
-  std::string paid_before = "refuse";
-};
 
 bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
   return await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
@@ -142,10 +56,18 @@ Result<void> expect_whole_view(const RemoteBook& book, const std::string& what) 
   return base::bad_argument(what + " needs a gateway user with the permission read for everything");
 }
 
+Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const ApplyTarget& target) {
+  if (!target.remote()) return {};
+  if (arguments.plan.only_checks) return expect_whole_view(*target.remote(), "--check");
+  if (arguments.checks_first) return expect_whole_view(*target.remote(), "--check-first");
+  if (arguments.retries_refused) return expect_whole_view(*target.remote(), "--retry-refused");
+  return {};
+}
+
 Error offer_unchecked_message(Error error) {
   if (error.code == Code::bad_argument || error.code == Code::no_permission)
     error.detail +=
-        ". This run paid nothing. If no other version of this message was or is being applied, "
+        ". This run paid nothing. If no other version of this file was or is being applied, "
         "pass --skip-message-check";
   return error;
 }
@@ -187,13 +109,15 @@ Result<MessageLock> lock_through_gateway(const ApplyArguments& arguments) {
   return MessageLock{.of_gateway = std::move(*turn)};
 }
 
-// Compares a pain.001 or its rejects with the book. Returns the lock of its messages, which must be
-// held until the rows are sent.
-Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const ApplyTarget& target,
+// Compares a pain.001, its rejects or a batch with the book. Returns the lock of its messages, which
+// must be held until the rows are sent.
+Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target,
                                     const Common& common, Plan& plan) {
   if (plan.message_tags.empty() || arguments.skips_message_check) return MessageLock{};
+  const bool is_batch = has_batch_ids(plan.form.header);
+  const std::string what = is_batch ? "a --batch" : "a pain.001";
   if (target.remote())
-    if (auto whole = expect_whole_view(*target.remote(), "comparing a pain.001 with earlier files");
+    if (auto whole = expect_whole_view(*target.remote(), "comparing " + what + " with earlier files");
         !whole)
       return offer_unchecked_message(whole.error());
   auto book = target.observe();
@@ -207,8 +131,8 @@ Result<MessageLock> match_pain_rows(const ApplyArguments& arguments, const Apply
   book = target.observe();
   if (!book) return book.error();
   const auto ids = KnownIds::open(target, **book);
-  const auto matched = plan.form.batches.empty()
-                           ? reject_paid_transfers(plan, **book, *ids)
+  const auto matched = is_batch ? expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
+                           ? reject_paid_transfers(plan, **book, *ids, arguments.retries_refused)
                            : match_transfers(plan, **book, *ids, arguments.is_new_message);
   if (auto answered = (*book)->check_answered(); !answered) return answered.error();
   if (!matched) return matched.error();
@@ -222,12 +146,25 @@ Result<void> check_history(const ApplyArguments& arguments, const ApplyTarget& t
   return check_paid_before(plan, target, policy);
 }
 
+// Decides with the book's earlier answers which rows are sent, and under which IDs.
+Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, Plan& plan) {
+  if (auto checked = check_history(arguments, target, plan); !checked) return checked;
+  const auto retries = assign_retry_ids(plan, target, arguments.retries_refused);
+  if (!retries) return retries.error();
+  if (auto checked = check_objection(plan, target); !checked) return checked;
+  if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
+  return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
+}
+
 // The book is attached only while it is asked.
 Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
                                const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
   PlanOptions options = arguments.plan;
+  options.file.keeps_transfer_names = !arguments.status_report.empty();
+  // A dry run predicts the result only for the order of the file.
+  if (arguments.checks_first || arguments.retries_refused) options.workers = 1;
   if (const Book* const local = (*book)->local()) {
     // A host that does not lead may have an empty book for now. The file is not to blame.
     if (!leads_in_time(*local, arguments) && local->ledgers().empty())
@@ -238,6 +175,8 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   auto plan = make_plan(arguments.file, options, **book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
+  if (!arguments.status_report.empty())
+    if (auto reportable = expect_reportable(*plan); !reportable) return reportable.error();
   if (!plan->form.first_decoded.empty())
     print_error("the file is not valid UTF-8, so it is read as " + plan->form.code_page->name() +
                 ", which gives \"" + plan->form.first_decoded +
@@ -251,18 +190,6 @@ Json first_accounts_json(std::span<const PlannedAccount> accounts) {
   for (const PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
     list.push_back(account.id.value.text());
   return list;
-}
-
-// Applying the rejects file unchanged would only repeat a refusal that the book has recorded.
-void warn_of_spent_ids(const ApplySummary& summary) {
-  std::string reasons;
-  for (const Code code : {Code::account_closed, Code::account_frozen, Code::insufficient_available,
-                          Code::ceiling_exceeded, Code::payee_missing, Code::linked_refused})
-    if (summary.reasons.contains(code_name(code)))
-      reasons.append(reasons.empty() ? "" : " or ").append(code_name(code));
-  if (reasons.empty()) return;
-  print_error("a refusal with " + reasons +
-              " is recorded under its payment ID. To try such a row again, give it a new ID");
 }
 
 void print_first_reasons(const ApplySummary& summary) {
@@ -279,7 +206,7 @@ void print_first_reasons(const ApplySummary& summary) {
 bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, RejectsFile& rejects,
                  const Common& common) {
   const FileHeader& header = plan.form.header;
-  for (const FileColumn& column : header.columns)
+  for (const FileColumn& column : std::span(header.columns).subspan(header.supplied))
     if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
       object["columns_not_read"].push_back(column.name);
   const auto written = rejects.finish();
@@ -296,14 +223,14 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   if (is_listed && is_check) print_error(rejects.path() + " lists the rows that would not be paid");
   if (is_listed && !is_check)
     print_error(rejects.path() + " lists the rows that were not paid" +
-                (summary.unanswered > 0 ? " or whose outcome is unknown" : "") +
-                ". Remove the causes, then apply that file");
+                (summary.unanswered > 0 ? " or whose outcome is unknown" : ""));
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
                 "are kept in " + path +
                 ": apply it if they still have to be paid, or else delete it");
   print_first_reasons(summary);
-  if (!is_check) warn_of_spent_ids(summary);
+  if (is_listed && !is_check)
+    for (const std::string& advice : advise_on_rejects(plan, summary)) print_error(advice);
   if (!written)
     print_error(written.error().detail +
                 ". Apply the same file again to get the list of unpaid rows");
@@ -326,12 +253,7 @@ void warn_of_full_window(const Book& book, const ApplySummary& summary) {
 
 ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
                     RejectsFile& rejects, const Common& common) {
-  const auto book = target.observe();
-  if (!book) return refuse(common, book.error());
-  auto opening = options_by_ledger(plan, arguments.limits);
-  if (!opening) return refuse(common, opening.error());
-  if (!arguments.plan.opens_accounts) opening->clear();
-  const auto would = forecast(plan, target, **book, *opening, rejects);
+  const auto would = run_dry(arguments, target, plan, rejects, {});
   if (!would) return refuse(common, would.error());
   const ApplySummary& summary = would->summary;
   Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
@@ -354,7 +276,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
-  if ((*book)->local()) warn_of_full_window(*(*book)->local(), summary);
+  if (const auto book = target.observe(); book && (*book)->local()) warn_of_full_window(*(*book)->local(), summary);
   return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
                                                              : ExitCode::environment;
 }
@@ -411,6 +333,10 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   ApplyBoard board(plan.shares.size());
   for (ScratchFile& file : board.refusals)
     if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
+  std::optional<StatusReport> status_report;
+  if (!arguments.status_report.empty())
+    if (auto made = status_report.emplace(plan, arguments.status_report).open(); !made)
+      return refuse(common, made.error());
   const auto opened = arguments.plan.opens_accounts
                           ? open_missing_accounts(target, plan, arguments.limits)
                           : std::vector<PlannedAccount>{};
@@ -427,7 +353,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
   const std::string leader =
       has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const auto summary = sum_up(plan, board, leader, rejects);
+  const auto summary = sum_up(plan, board, leader, rejects, status_report ? status_report->collect_unpaid() : UnpaidSink());
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
@@ -443,136 +369,47 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     object["accounts_opened"] = opened->size();
     object["first_opened"] = first_accounts_json(*opened);
   }
+  const auto reported = status_report ? status_report->write(static_cast<bool>(level)) : Result<void>();
+  if (!reported) print_error(reported.error().detail + ". Apply the same file again to get it");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_workers(crew, *summary, leader);
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
-  if (!crew.failures.empty() || !is_listed) return ExitCode::environment;
+  if (!crew.failures.empty() || !is_listed || !reported) return ExitCode::environment;
   return level ? summary->exit_code() : ExitCode::outcome_unknown;
 }
 
-// Returns "" for none.
-std::string find_rejects_path(const ApplyArguments& arguments) {
-  std::error_code is_missing;
-  if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
-  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
-                         arguments.file.starts_with("/dev/fd/");
-  if (is_stream) return "stdin.rejects.csv";
-  return std::filesystem::is_directory(arguments.file, is_missing)
-             ? ""
-             : arguments.file + ".rejects.csv";
-}
-
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
-  if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
-    return refuse_usage(common, "--processes: expected 1 to " + std::to_string(kProcessesMax));
-  const std::chrono::milliseconds wait = arguments.level.timeout;
-  if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
-    return refuse_usage(common, "--wait: expected 100ms to 24h");
-  if (arguments.skips_message_check && !is_url(arguments.book))
-    return refuse_usage(common, "--skip-message-check works only with a gateway's URL");
-  std::error_code is_missing;
-  if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
-    return refuse_usage(common, "--rejects: expected a path other than FILE");
+  if (auto sound = check_apply_arguments(arguments); !sound)
+    return refuse_usage(common, sound.error().detail);
   RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
   const Access access = arguments.plan.only_checks ? Access::read : Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
   if (!target) return refuse(common, target.error());
-  if (target->remote() && arguments.plan.only_checks)
-    if (auto whole = expect_whole_view(*target->remote(), "--check"); !whole)
-      return refuse(common, whole.error());
+  if (auto possible = expect_dry_run_possible(arguments, *target); !possible)
+    return refuse(common, possible.error());
   auto plan = make_checked_plan(arguments, *target, common);
   if (!plan) return refuse(common, plan.error());
-  const auto lock = match_pain_rows(arguments, *target, common, *plan);
+  const auto lock = match_earlier_files(arguments, *target, common, *plan);
   if (!lock) return refuse(common, lock.error());
-  if (auto checked = check_history(arguments, *target, *plan); !checked)
-    return refuse(common, checked.error());
+  if (auto settled = settle_plan(arguments, *target, *plan); !settled)
+    return refuse(common, settled.error());
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
   const Position token = lock->of_gateway ? lock->of_gateway->token() : Position{};
   return send_plan(arguments, *target, *plan, token, rejects, common);
 }
 
-void add_form_options(CLI::App& command, FileOptions& file) {
-  command
-      .add_option("--column", file.columns,
-                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
-      ->type_name("COLUMN=HEADING")
-      ->allow_extra_args(false);
-  command
-      .add_option("--decimal", file.decimal,
-                  "Decimal separator, for amounts such as 1.234 or 1,234")
-      ->check(CLI::IsMember({"point", "comma"}));
-  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
-      ->check(CLI::IsMember({"dmy", "mdy"}));
-  command
-      .add_option("--encoding", file.encoding,
-                  "Encoding of FILE, such as windows-1250 (default: detected)")
-      ->type_name("NAME");
-  command
-      .add_option("--bank-codes", file.bank_codes,
-                  "Identify accounts as BANK/NUMBER (use), or by NUMBER alone (ignore)")
-      ->check(CLI::IsMember({"use", "ignore"}));
-  command
-      .add_option("--pay-status", file.payable_statuses,
-                  "Pay only rows with this status. Repeat the option for each status")
-      ->type_name("STATUS")
-      ->allow_extra_args(false);
-}
-
 }  // namespace
 
 void add_apply_command(Menu& menu) {
   auto arguments = std::make_shared<ApplyArguments>();
-  const std::string help = kApplyForms + describe_columns() + kApplyRules;
+  const std::string help = describe_apply();
   const CommandText text{"apply", "Pay the rows of a CSV or pain.001 file", help.c_str()};
   CLI::App& command = add_with_book(menu, menu.root(), text, arguments, apply);
-  command.add_option("FILE", arguments->file, "Table with a header row, or pain.001 message")
-      ->required()
-      ->type_name("");
-  command.add_flag("--check", arguments->plan.only_checks,
-                   "Report what would happen, and pay nothing");
-  add_form_options(command, arguments->plan.file);
-  add_whole_number(command, "--processes", arguments->plan.workers,
-                   "Number of worker processes, 1 to 256")
-      ->default_str(std::to_string(arguments->plan.workers));
-  CLI::Option* open = command.add_flag("--open-accounts", arguments->plan.opens_accounts,
-                                       "Open each missing account, in the ledger of its row");
-  add_amount(command, "--min-available", arguments->limits.min_available,
-             "Lowest available balance of the accounts that are opened (default: no limit)")
-      ->needs(open);
-  command
-      .add_option("--rejects", arguments->rejects,
-                  "File that receives the unpaid and unanswered rows")
-      ->type_name("PATH")
-      ->default_str("FILE.rejects.csv");
-  add_whole_number(command, "--expect-rows", arguments->expected.rows,
-                   "Pay nothing unless the file has this many rows after its header");
-  command
-      .add_option(
-          "--expect-total", arguments->expected.totals,
-          "Pay nothing unless the amounts add up to this. Repeat the option for each ledger")
-      ->type_name("[LEDGER=]AMOUNT")
-      ->allow_extra_args(false);
-  add_duration(command, "--wait,--timeout", arguments->level.timeout,
-               "Longest time to wait for a level, or for a cluster's leader")
-      ->default_str("5s");
-  add_level_flags(command, arguments->level);
-  command.add_flag("--new-message", arguments->is_new_message,
-                   "Confirm that release 0.2 paid no earlier version of this pain.001");
-  command
-      .add_flag("--skip-message-check", arguments->skips_message_check,
-                "Through a gateway, do not compare a pain.001 with earlier versions of it")
-      ->excludes("--new-message");
-  command
-      .add_option("--paid-before", arguments->paid_before,
-                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
-      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
-      ->default_str("refuse");
-  command.add_flag("--ids-as-written", arguments->plan.ids_as_written,
-                   "Accept IDs that look as if a spreadsheet had damaged them");
+  add_apply_options(command, *arguments);
 }
 
 }  // namespace casbook::cli

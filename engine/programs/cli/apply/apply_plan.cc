@@ -7,7 +7,9 @@
 #include "cli/apply/account_names.h"
 #include "cli/apply/apply_rows.h"
 #include "cli/apply/changed_ids.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/pain.h"
+#include "cli/apply/totals_rows.h"
 
 namespace casbook::cli {
 
@@ -22,27 +24,32 @@ class Planner {
         book_(book),
         judge_(plan, options.file, book),
         account_names_(plan, options, book),
-        changed_ids_(book) {}
+        changed_ids_(book),
+        totals_rows_(plan, book) {}
 
   Result<void> take(const CsvRecord& record) {
-    if (plan_.rows++ == 0)
-      has_steps_ = header_.has(&OrderText::link_id) || header_.has(&OrderText::postings) ||
-                   header_.has(&OrderText::payment_kind);
-    const auto fields = judge_.check_fields(record);
+    if (plan_.rows == 0) has_steps_ = header_.has_steps();
+    const auto is_total = has_steps_ ? Result(false) : totals_rows_.take(record);
+    if (is_total && *is_total) return {};
+    ++plan_.rows;
+    const auto fields = is_total ? judge_.check_fields(record) : is_total.error();
     if (has_steps_)
       if (auto begun = find_step(record, !fields); !begun) return begun;
     PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
+    row.other_form = record.other_form;
     judge_.settle_amount(row);
     if (fields) {
       judge_.take_stored_readings(row);
       if (auto resolved = account_names_.resolve(row); !resolved) return resolved;
     }
     const auto order = fields ? judge_.read(row) : fields.error();
+    if (!order && order.error().code == Code::io_error) return order.error();
     if (order) {
       if (auto single = expect_one_use(*order, row); !single) return single;
       note(*order, row);
     } else {
       row.reject = order.error().code, row.detail = order.error().detail;
+      if (auto counted = count_junk(row, !fields); !counted) return counted;
       spoil(row.reject, "this row must be paid together with line " + std::to_string(row.line) +
                             ", which is rejected");
     }
@@ -59,8 +66,11 @@ class Planner {
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
+    for (const std::string& warning : plan_.form.warnings) plan_.warnings.push_back(warning);
     for (const PainBatch& batch : plan_.form.batches)
       plan_.message_tags.insert(tag_of_message(batch.message_id));
+    if (has_batch_ids(header_) && !header_.is_of_rejects)
+      plan_.message_tags.insert(tag_of_batch(options_.file.batch));
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
     if (is_book_full_ && options_.opens_accounts)
       return base::error_of(Code::book_full,
@@ -73,6 +83,19 @@ class Planner {
  private:
   void spoil(Code code, std::string why) {
     if (!fault_) fault_ = base::error_of(code, std::move(why));
+  }
+
+  // A rejected row is junk if its fields cannot be told apart, or if it has no amount.
+  Result<void> count_junk(const PlannedRow& row, bool is_broken) {
+    constexpr uint64_t kJunkRowsMax = 10'000;
+    const std::string_view amount = header_.text_of(row.fields).amount;
+    if (!is_broken && amount.find_first_of("0123456789") != amount.npos) return {};
+    if (junk_rows_++ == 0) first_junk_ = "line " + std::to_string(row.line) + ": " + row.detail;
+    if (junk_rows_ <= kJunkRowsMax || 2 * junk_rows_ <= plan_.rows) return {};
+    return base::bad_argument(
+        "FILE: more than 10,000 rows, and more than half of the rows up to line " +
+        std::to_string(row.line) + ", are not payments. This run paid nothing. The first is " +
+        first_junk_);
   }
 
   // Ends the step unless the row belongs to it. A row whose fields cannot be told apart may belong
@@ -187,10 +210,13 @@ class Planner {
   RowJudge judge_;
   AccountNames account_names_;
   ChangedIds changed_ids_;
+  TotalsRows totals_rows_;
   SpoolMap lists_, exported_ids_;
   bool has_steps_ = false, is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
   uint64_t broken_line_ = 0;
+  uint64_t junk_rows_ = 0;
+  std::string first_junk_;
 
   // The step in the making.
   Step step_;
@@ -208,6 +234,15 @@ size_t HashOfId::operator()(const ExternalId& id) const {
   const ExternalId form = id.canonical();
   return base::hash_bytes(form.words().data(), sizeof(form.words()),
                           static_cast<uint64_t>(form.kind()));
+}
+
+std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
+  auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
+  const auto is_alike = [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, name); };
+  if (found == ledgers.end() && std::ranges::count_if(ledgers, is_alike) == 1)
+    found = std::ranges::find_if(ledgers, is_alike);
+  if (found == ledgers.end()) return {};
+  return static_cast<uint32_t>(found - ledgers.begin());
 }
 
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book) {

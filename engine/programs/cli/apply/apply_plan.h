@@ -27,6 +27,13 @@ struct LedgerRows {
   Amount total = 0;  // stays at its largest value when the sum exceeds it
 };
 
+// The last field of a file without a final line end, if it may be truncated: see last_row.h.
+struct DoubtfulEnd {
+  uint64_t line = 0;
+  std::string heading, field;
+  bool is_short_id = false;  // it is a payment ID, and shorter than the one above
+};
+
 // Made before the workers are forked, and only read from then on. What grows with the file is in
 // the spool; the new accounts are bounded by the room in the book.
 struct Plan {
@@ -39,8 +46,13 @@ struct Plan {
   std::vector<uint64_t> shares;  // rows of each worker
   uint64_t rows = 0;
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
-  std::unordered_set<uint64_t> message_tags;  // of a pain.001 or its rejects: formats/pain.h
+  std::unordered_set<uint64_t> message_tags;  // of a pain.001, its rejects, or a batch
   std::vector<std::string> warnings;          // a few, for stderr
+  std::optional<DoubtfulEnd> doubtful_end;
+
+  // Returns the ledger's place in `ledgers`. The letter case matters only if two ledgers differ in
+  // nothing else.
+  std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
 
 struct PlanOptions {
@@ -56,7 +68,7 @@ struct PlanOptions {
 //
 // Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
 // RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
-// has two payments with one id; book_full.
+// has two payments with one id, or most rows are junk; book_full.
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, BookClient& book);
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.

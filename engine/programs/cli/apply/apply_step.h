@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/apply/formats/columns.h"
+#include "cli/apply/formats/csv.h"
 
 namespace casbook::cli {
 
@@ -13,6 +14,8 @@ struct PlannedRow {
   uint32_t ledger = 0;              // place in Plan::ledgers
   Code reject{};                    // why it is not sent, if so
   std::string detail;
+  std::string retry_id;  // replaces the ID in `fields` when the row is sent: retry_ids.h
+  std::optional<OtherForm> other_form;
 
   OrderText text(const FileHeader& header) const;
 };
@@ -23,6 +26,8 @@ struct Step {
   uint32_t worker = kRejected;
   std::vector<PlannedRow> rows;
 
+  // Keeps all its rows from being sent.
+  void reject(const Error& why);
   // For a spool, which only this run reads.
   void encode(std::string& bytes) const;
   void decode(std::string_view bytes);
@@ -34,6 +39,11 @@ struct Step {
 Result<void> make_requests(const Step& step, const FileHeader& header,
                            std::span<const LedgerInfo> ledgers, const FindAccount& find,
                            std::vector<Request>& requests);
+// Returns the payment as another release would have made it. A payment without a key gets none.
+Payment in_other_form(Payment payment, const OtherForm& form);
+// For a step that has got payment_conflict: returns the request that is replayed if another release
+// has paid the same transfer. Its ID is in use, so sending it moves no money.
+std::optional<Request> make_other_request(const Step& step, std::span<const Request> requests);
 // Words a refusal for the rejects file: of which payment of a list, of which account.
 std::string describe_refusal(const Error& error, const Step& step, const FileHeader& header,
                              std::span<const Request> requests);

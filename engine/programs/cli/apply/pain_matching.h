@@ -2,7 +2,8 @@
 //
 // A transfer's id is its position in the file, so in a corrected file a transfer has the id that
 // another one had before. Transfers are therefore recognised by their content, which includes the
-// transfer key (formats/pain.h). Release 0.2 paid without that key.
+// transfer key (formats/pain.h). Release 0.2 paid without that key. Earlier releases also stored
+// another reference (formats/remittance.h), so each transfer is looked for in both forms.
 //
 //  1. Each answer of the book is matched to at most one transfer, which is sent under that answer's
 //     id and so is replayed.
@@ -25,6 +26,8 @@ namespace casbook::cli {
 Result<void> match_transfers(Plan& plan, BookClient& book, KnownIds& ids, bool is_new_message);
 
 // For the rejects file of a pain.001: rejects each row that has since been paid under another id.
-Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids);
+// With `retries_refused`, this includes the rows whose own id is in use.
+Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
+                                   bool retries_refused);
 
 }  // namespace casbook::cli

@@ -14,6 +14,8 @@ constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "
 constexpr std::string_view kNotRead = " (not read)";
 // The column in which a pain.001 and its rejects have the user data: pain.h.
 constexpr std::string_view kTransferKeyColumn = "transfer_key";
+// The column in which the rows of --batch and their rejects have its name: cli/apply/batch_ids.h.
+constexpr std::string_view kBatchColumn = "batch_of_generated_id";
 
 struct FileColumn {
   std::string name;          // under which it is read the same way without --column
@@ -25,6 +27,7 @@ struct FileHeader {
   std::optional<size_t> date_beside_time;  // read where the time is one of day
   // Columns that may say that a row is not to be paid now, though their headings leave it open.
   std::vector<size_t> possible_due_dates, possible_statuses;
+  size_t supplied = 0;  // the first columns come from options: supplied_columns.h
   bool is_of_rejects = false;
   bool is_export = false;   // or the rejects of one
   bool is_escaped = false;  // casbook wrote it: shared/csv_cell.h
@@ -35,6 +38,10 @@ struct FileHeader {
   bool has_transfer_keys() const {
     return has(&OrderText::user_data) &&
            columns[find(&OrderText::user_data)].name == kTransferKeyColumn;
+  }
+  // Returns whether rows may belong together or refer to each other, and so must keep their order.
+  bool has_steps() const {
+    return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind);
   }
   // Returns the number of columns without those at the end that have no name.
   size_t count_named() const;
@@ -47,6 +54,11 @@ Result<FileHeader> parse_header(std::span<const std::string> headings,
 // Counts the needed columns that these headings name.
 size_t count_needed_columns(std::span<const std::string> headings,
                             std::span<const std::string> chosen);
+// Returns the heading that would be read as `column`, which is one's own name such as "ledger".
+std::optional<std::string> find_heading(std::span<const std::string> headings,
+                                        std::span<const std::string> chosen,
+                                        std::string_view column);
+bool begins_as_rejects(std::span<const std::string> headings);
 constexpr size_t kNeededColumns = 5;
 // Returns the lines of the help: each column, and its other names.
 std::string describe_columns();

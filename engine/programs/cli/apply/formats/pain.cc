@@ -1,13 +1,17 @@
 #include "cli/apply/formats/pain.h"
 
 #include <algorithm>
+#include <charconv>
+#include <unordered_map>
 
 #include <expat.h>
 
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
+#include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/foreign.h"
+#include "cli/apply/formats/remittance.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -16,6 +20,7 @@ namespace {
 
 constexpr uint64_t kXmlBytesMax = uint64_t{4} << 30;
 constexpr uint64_t kXmlTagBytesMax = 1 << 20;
+constexpr uint64_t kXmlBytesWithoutTransferMax = 16 << 20;
 constexpr size_t kXmlPathBytesMax = 512;  // bounds the depth
 constexpr size_t kXmlTextBytesMax = 64 << 10;
 constexpr uint32_t kPainScale = 5;  // the most decimals that an amount of ISO 20022 has
@@ -47,7 +52,9 @@ struct PainPart {
 
 struct PainTransfer {
   uint64_t line = 0;
-  std::string end_to_end_id, amount, currency, creditor, remittance;
+  std::string instruction_id, end_to_end_id, amount, currency, creditor;
+  std::string transfer_currency;  // of an EqvtAmt
+  Remittance remittance;
   PainAgent agent;
 };
 
@@ -62,18 +69,26 @@ std::optional<Sum> parse_pain_sum(const std::string& text) {
   return Sum{*whole} * 100'000 + *part;
 }
 
-// The standard counts 140 characters, the book bytes.
-std::string shorten_reference(std::string text) {
-  size_t bytes = std::min<size_t>(text.size(), kReferenceBytesMax);
-  while (bytes > 0 && (text[bytes] & 0xc0) == 0x80) --bytes;
-  text.resize(bytes);
-  return text;
+std::optional<Remittance::Part> find_remittance_part(std::string_view path) {
+  using Part = Remittance::Part;
+  if (path == "/RmtInf/Ustrd") return Part::text;
+  if (path == "/RmtInf/Strd/AddtlRmtInf") return Part::structured_text;
+  if (path == "/RmtInf/Strd/CdtrRefInf/Ref") return Part::creditor_reference;
+  if (path == "/RmtInf/Strd/RfrdDocInf/Nb") return Part::document_number;
+  return {};
+}
+
+uint64_t second_word_of(std::string_view key) {
+  uint64_t word = 0;
+  std::from_chars(key.data() + key.find('_') + 1, key.data() + key.size(), word);
+  return word;
 }
 
 class PainReader {
  public:
-  PainReader(InputFile& input, FileForm& form, const RowSink& sink)
+  PainReader(InputFile& input, const FileOptions& options, FileForm& form, const RowSink& sink)
       : input_(input),
+        options_(options),
         form_(form),
         sink_(sink),
         foreign_(explain_foreign_xml(input.text())),
@@ -99,15 +114,19 @@ class PainReader {
     for (uint64_t bytes = 0;;) {
       const std::string_view text = input_.text();
       bytes += text.size(), bytes_since_tag_ += text.size();
+      bytes_since_transfer_ += text.size();
       if (XML_Parse(parser_.get(), text.data(), static_cast<int>(text.size()),
                     input_.is_at_end()) != XML_STATUS_OK)
         fail(explain_syntax());
       if (bytes > kXmlBytesMax || bytes_since_tag_ > kXmlTagBytesMax)
         fail("expected at most 4 GiB of XML, and 1 MiB in one tag or comment");
+      if (bytes_since_transfer_ > kXmlBytesWithoutTransferMax)
+        fail("expected a transfer (CdtTrfTxInf) in every 16 MiB of XML");
       if (!result_ || input_.is_at_end()) break;
       input_.take(text.size());
       if (auto more = input_.read_more(); !more) return more;
     }
+    form_.warnings = losses_.list_warnings();
     if (result_ && !has_message_) return base::bad_argument("FILE: " + foreign_);
     return result_;
   }
@@ -142,6 +161,7 @@ class PainReader {
     name.remove_prefix(name.find(':') + 1);
     text_.clear(), bytes_since_tag_ = 0;
     if (path_.empty()) {
+      note_version(attributes);
       if (name == "CstmrCdtTrfInitn" || name.starts_with("pain.001"))
         path_ = "/M", message_ = {}, has_message_ = true, envelope_elements_ = 0;
       else if (name == "CdtTrfTxInf" && has_message_)
@@ -161,6 +181,15 @@ class PainReader {
       if (std::string_view(attributes[0]) == "Ccy") transfer_.currency = attributes[1];
   }
 
+  void note_version(const char** attributes) {
+    for (; *attributes; attributes += 2) {
+      const std::string_view value = attributes[1];
+      const size_t start = value.rfind("pain.001.");
+      if (std::string_view(attributes[0]).starts_with("xmlns") && start != value.npos)
+        form_.message_version = value.substr(start, std::size("pain.001.001.09") - 1);
+    }
+  }
+
   std::string* find_field() {
     const auto is_account = [](std::string_view path, std::string_view name) {
       if (!path.starts_with(name)) return false;
@@ -170,10 +199,10 @@ class PainReader {
     std::string_view path = path_;
     if (path.starts_with(kTransfer)) {
       path.remove_prefix(kTransfer.size());
+      if (path == "/PmtId/InstrId") return &transfer_.instruction_id;
       if (path == "/PmtId/EndToEndId") return &transfer_.end_to_end_id;
-      if (path == "/Amt/InstdAmt") return &transfer_.amount;
-      if (path == "/RmtInf/Ustrd" || path == "/RmtInf/Strd/CdtrRefInf/Ref")
-        return &transfer_.remittance;
+      if (path == "/Amt/InstdAmt" || path == "/Amt/EqvtAmt/Amt") return &transfer_.amount;
+      if (path == "/Amt/EqvtAmt/CcyOfTrf") return &transfer_.transfer_currency;
       if (path.starts_with(kCreditorAgent))
         return transfer_.agent.find_field(path.substr(kCreditorAgent.size()));
       return is_account(path, "/CdtrAcct") ? &transfer_.creditor : nullptr;
@@ -191,20 +220,24 @@ class PainReader {
   }
 
   void store(std::string& field) {
-    text_.erase(text_.find_last_not_of(" \t\r\n") + 1).erase(0, text_.find_first_not_of(" \t\r\n"));
-    if (text_.empty()) return;
-    if (&field == &transfer_.remittance)
-      field = shorten_reference(field.empty() ? text_ : field + " " + text_);
-    else if (!field.empty() ||
-             (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
+    if (!field.empty() || (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
       fail(path_.substr(3) + " occurs twice, or after the transfers of its batch");
     else
       field = text_;
   }
 
+  void store_text() {
+    text_.erase(text_.find_last_not_of(" \t\r\n") + 1).erase(0, text_.find_first_not_of(" \t\r\n"));
+    if (text_.empty()) return;
+    if (std::string* const field = find_field()) return store(*field);
+    if (!path_.starts_with(kTransfer)) return;
+    if (const auto part = find_remittance_part(std::string_view(path_).substr(kTransfer.size())))
+      transfer_.remittance.add(*part, text_);
+  }
+
   void end() {
     if (path_.empty() || !result_) return;
-    if (std::string* const field = find_field()) store(*field);
+    store_text();
     if (path_ == kTransfer) end_transfer();
     if (path_ == "/M/PmtInf") end_batch();
     if (path_ == "/M") check_totals(message_);
@@ -213,6 +246,7 @@ class PainReader {
   }
 
   void end_transfer() {
+    bytes_since_transfer_ = 0;
     if (message_.id.empty())
       return fail("GrpHdr/MsgId is missing, but the payment IDs are made from it");
     for (PainPart* part : {&message_, &batch_})
@@ -221,24 +255,75 @@ class PainReader {
     form_.batches.back().transfers = batch_.count;
     const std::string id = make_transfer_id(form_.batches.back(), batch_.count);
     const std::string own = transfer_.end_to_end_id == "NOTPROVIDED" ? "" : transfer_.end_to_end_id;
-    CsvRecord row{
-        .line = transfer_.line,
-        .fields = {id, batch_.debtor, transfer_.creditor, transfer_.amount, transfer_.currency,
-                   transfer_.remittance.empty() ? own : transfer_.remittance, batch_.date,
-                   own.empty() ? id : own, batch_.agent.code(), transfer_.agent.code()},
-        .has_line_end = true};
+    CsvRecord row{.line = transfer_.line,
+                  .fields = {id, batch_.debtor, transfer_.creditor, transfer_.amount,
+                             transfer_.currency, "", batch_.date, own.empty() ? id : own,
+                             batch_.agent.code(), transfer_.agent.code(), ""},
+                  .has_line_end = true};
     if (transfer_.amount.find(',') != std::string::npos)
       return fail("InstdAmt: expected a decimal point, not a comma");
-    const auto key = keys_.take(message_.id, own,
-                                {.debit_account = batch_.debtor,
-                                 .credit_account = transfer_.creditor,
-                                 .amount = transfer_.amount,
-                                 .reference = transfer_.remittance,
-                                 .execution_date = batch_.date,
-                                 .credit_bank = transfer_.agent.code()});
-    if (!key) return stop(key.error());
-    row.fields.push_back(*key);
+    if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
+    check_currencies(row);
+    if (options_.keeps_transfer_names)
+      for (const std::string* name : {&transfer_.instruction_id, &transfer_.end_to_end_id})
+        if (auto kept = form_.transfer_names.add(*name); !kept) return stop(kept.error());
     if (auto taken = sink_(row); !taken) stop(taken.error());
+  }
+
+  Result<void> fill_reference_and_key(const std::string& end_to_end_id, CsvRecord& row) {
+    const Remittance& remittance = transfer_.remittance;
+    OrderText transfer{.debit_account = batch_.debtor,
+                       .credit_account = transfer_.creditor,
+                       .amount = transfer_.amount,
+                       .reference = remittance.older_text(),
+                       .execution_date = batch_.date,
+                       .credit_bank = transfer_.agent.code()};
+    auto key = keys_.take(message_.id, end_to_end_id, transfer);
+    if (!key) return key.error();
+    const std::string& older =
+        remittance.older_text().empty() ? end_to_end_id : remittance.older_text();
+    row.fields[kReferenceField] = older;
+    row.fields.back() = *key;
+    // --column may have made this field the payment ID, which must stay what it was.
+    if (form_.header.columns[kReferenceField].part != &OrderText::reference) return {};
+    const StoredReference reference = remittance.make_reference(end_to_end_id);
+    losses_.add(transfer_.line, reference);
+    if (reference.text == older) return {};
+    row.other_form = {older, second_word_of(*key)};
+    row.fields[kReferenceField] = reference.text;
+    if (!remittance.is_structured()) return {};
+    // Transfers that differ only in an invoice number are not identical, and may be reordered.
+    transfer.reference = reference.text;
+    key = structured_keys_.take(message_.id, end_to_end_id, transfer);
+    if (!key) return key.error();
+    row.fields.back() = *key;
+    return {};
+  }
+
+  void object(const std::string& why) {
+    if (form_.objection.empty())
+      form_.objection = "line " + std::to_string(transfer_.line) + ": " + why;
+  }
+
+  void check_currencies(CsvRecord& row) {
+    const std::string& currency = transfer_.currency;
+    if (!transfer_.transfer_currency.empty() &&
+        !is_same_code(transfer_.transfer_currency, currency)) {
+      row.problem = "EqvtAmt asks for a conversion, but casbook does not convert currencies";
+      row.fields[kAmountField].clear();  // or the rejects file would pay it without a conversion
+      return object("EqvtAmt asks to convert " + base::quoted(currency) + " to " +
+                    base::quoted(transfer_.transfer_currency) +
+                    ", but casbook does not convert currencies. Remove the transfer, or give its "
+                    "InstdAmt in the currency of both accounts");
+    }
+    if (currency.empty()) return;
+    const std::string debtor = batch_.agent.code() + '\0' + batch_.debtor;
+    const std::string& first = debtor_currencies_.try_emplace(debtor, currency).first->second;
+    if (!is_same_code(first, currency))
+      object("the debtor account " + base::quoted(batch_.debtor) + " pays in both " +
+             base::quoted(first) + " and " + base::quoted(currency) +
+             ", but an account has one ledger, and casbook does not convert currencies. Use a "
+             "batch with its own debtor account for each currency");
   }
 
   void end_batch() {
@@ -260,22 +345,26 @@ class PainReader {
            format_sum(part.sum, kPainScale));
   }
 
+  static constexpr size_t kAmountField = 3, kReferenceField = 5;
   static constexpr std::string_view kTransfer = "/M/PmtInf/CdtTrfTxInf";
   static constexpr std::string_view kDebtorAgent = "/M/PmtInf/DbtrAgt", kCreditorAgent = "/CdtrAgt";
 
   InputFile& input_;
+  const FileOptions& options_;
   FileForm& form_;
   const RowSink& sink_;
   const std::string foreign_;
   const std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser_;
   Result<void> result_;
   std::string path_, text_;  // path: from the message on, which is "M"
-  uint64_t bytes_since_tag_ = 0, envelope_elements_ = 0;
+  uint64_t bytes_since_tag_ = 0, bytes_since_transfer_ = 0, envelope_elements_ = 0;
   bool has_message_ = false;
   PainPart message_, batch_;
   PainTransfer transfer_;
   SpoolMap batches_;
-  TransferKeys keys_;
+  TransferKeys keys_, structured_keys_;
+  ReferenceLosses losses_;
+  std::unordered_map<std::string, std::string> debtor_currencies_;  // by bank and account
 };
 
 }  // namespace
@@ -354,6 +443,20 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
   return {};
 }
 
+void add_other_form(const FileHeader& header, CsvRecord& row) {
+  row.other_form.reset();
+  const auto column = std::ranges::find(header.columns, "end_to_end_id", &FileColumn::name);
+  if (column == header.columns.end() || row.fields.size() != header.columns.size()) return;
+  const std::string& own = row.fields[column - header.columns.begin()];
+  const OrderText text = header.text_of(row.fields);
+  if (own == text.payment_id || text.reference.empty() || own == text.reference ||
+      has_end_to_end_id(text.reference) || text.user_data.find('_') == text.user_data.npos)
+    return;
+  Remittance remittance;
+  remittance.add(Remittance::Part::text, std::string(text.reference));
+  row.other_form = {remittance.make_reference(own).text, second_word_of(text.user_data)};
+}
+
 Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& form,
                        const RowSink& sink) {
   const std::string headings[] = {"payment_id",
@@ -373,7 +476,8 @@ Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& f
   if (header->has(&OrderText::time) && header->has_transfer_keys())
     header->columns.back() = {header->columns.back().name.append(kNotRead)};
   form.header = std::move(*header), form.decimal_mark = '.', form.separator = 0;
-  return PainReader(input, form, sink).read();
+  if (auto read = PainReader(input, options, form, sink).read(); !read) return read;
+  return options.keeps_transfer_names ? form.transfer_names.flush() : Result<void>();
 }
 
 }  // namespace casbook::cli

@@ -1,0 +1,251 @@
+#include "cli/apply/apply_options.h"
+
+#include <filesystem>
+
+#include "base/error.h"
+#include "cli/gateway_urls.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr const char* kApplyForms =
+    "FILE is a table such as CSV, or an ISO 20022 pain.001 message. Use - for standard input.\n"
+    "A table may be separated by commas, semicolons or tabs, and may have decimal commas, title\n"
+    "rows and extra columns. It may be in UTF-8, UTF-16 or a code page, and compressed with gzip.\n"
+    "An ambiguous amount or date is not paid: see --decimal and --dates.\n"
+    "\n"
+    "The header must name the first five of these columns, in any order and letter case:\n";
+
+constexpr const char* kApplyRules =
+    "  code            A number of your own, for reconciliation\n"
+    "  execution_date  The first day on which the row may be paid\n"
+    "  payment_kind    One of payment, hold (has no credit account), capture, hold_void, refund\n"
+    "  related_id      The ID of the hold to capture, or of the payment to refund\n"
+    "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
+    "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
+    "  postings        The number of rows, each with one account, that make up this payment\n"
+    "  debit_bank      The payer's bank, such as a sort code or BIC. The account is BANK/NUMBER\n"
+    "  credit_bank     The payee's bank, in the same form as debit_bank\n"
+    "The column user_data holds two numbers, such as 7_0. A row with it cannot also have a time.\n"
+    "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
+    "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
+    "\n"
+    "A payout file may lack the payer, the ledger and the IDs: pass --debit, --ledger and "
+    "--batch.\n"
+    "Use one batch name for all versions of a file, and a new name for other orders. Rows may be\n"
+    "reordered, added or corrected, but a file in which a paid row is changed or missing is "
+    "refused.\n"
+    "\n"
+    "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
+    "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
+    "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
+    "Transfers under a new MsgId are new payments. The reference keeps EndToEndId, the creditor\n"
+    "reference and invoice numbers, which casbook payment search --reference finds.\n"
+    "\n"
+    "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
+    "hours by default). After that, the file is refused if the history on this host shows one of\n"
+    "its rows as paid, with the same ID, accounts and amounts: see --paid-before. Without that\n"
+    "history, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
+    "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
+    "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
+    "A worker process that is killed is replaced.\n"
+    "\n"
+    "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
+    "their line and the reason. You can correct that file and apply it. A refusal such as\n"
+    "insufficient_available is recorded under the payment ID. Once the cause is gone, apply "
+    "either\n"
+    "file with --retry-refused, which pays each such row at most once, under the ID ID~retry. "
+    "Rows\n"
+    "of an earlier rejects file that are not in FILE are kept under a numbered name.\n"
+    "\n"
+    "An interrupted download can leave a truncated file. A last row that lacks fields is not\n"
+    "paid. A last row without a newline is paid, unless it ends in a value that may be truncated\n"
+    "and decides what is paid, such as the amount 52 or an account. Such a file is refused "
+    "without\n"
+    "--last-row-complete or --expect-total. A file that is truncated between two rows looks\n"
+    "complete: pass --expect-rows or --expect-total to have it refused.\n"
+    "\n"
+    "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
+    "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
+    "time under the correct IDs. The loss of leading zeros cannot be detected.\n"
+    "\n"
+    "By default the command waits for the strongest level that the book offers, and warns if the\n"
+    "payments reach only a lower one. With --durable or --quorum, a row that does not reach that\n"
+    "level is reported as unanswered. In a cluster, the default counts a row as answered once a\n"
+    "majority has it. The command waits through an election. With cluster.forward, it works on "
+    "any\n"
+    "host. Without that key, it stops if another host becomes the leader, and names that host:\n"
+    "apply the same file there.\n"
+    "\n"
+    "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
+    "their level within --wait are reported as unanswered. --check, --check-first, "
+    "--retry-refused,\n"
+    "--batch and pain.001 need a user who may read everything. The last two also need the lease\n"
+    "casbook.apply.pain.001.\n"
+    "\n"
+    "Exit codes:\n"
+    "  0  Every row was executed or replayed\n"
+    "  1  Some rows were refused or rejected\n"
+    "  2  The whole file was refused, and this run paid nothing\n"
+    "  3  A file or the book could not be read or written, or a worker process failed\n"
+    "  4  The outcome of some rows is unknown, as after SIGINT: apply the same file again\n"
+    "\n"
+    "Examples:\n"
+    "  casbook apply demo payments.csv --check\n"
+    "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
+    "  casbook apply demo payments.csv --processes 4\n"
+    "  casbook apply demo payments.csv --check-first --retry-refused\n"
+    "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
+    "  casbook apply demo payments.csv --rejects failed.csv --json\n"
+    "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
+    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
+
+void add_form_options(CLI::App& command, FileOptions& file) {
+  command
+      .add_option("--column", file.columns,
+                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
+      ->type_name("COLUMN=HEADING")
+      ->allow_extra_args(false);
+  command
+      .add_option("--decimal", file.decimal,
+                  "Decimal separator, for amounts such as 1.234 or 1,234")
+      ->check(CLI::IsMember({"point", "comma"}));
+  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
+      ->check(CLI::IsMember({"dmy", "mdy"}));
+  command
+      .add_option("--encoding", file.encoding,
+                  "Encoding of FILE, such as windows-1250 (default: detected)")
+      ->type_name("NAME");
+  command
+      .add_option("--bank-codes", file.bank_codes,
+                  "Identify accounts as BANK/NUMBER (use), or by NUMBER alone (ignore)")
+      ->check(CLI::IsMember({"use", "ignore"}));
+  command
+      .add_option("--pay-status", file.payable_statuses,
+                  "Pay only rows with this status. Repeat the option for each status")
+      ->type_name("STATUS")
+      ->allow_extra_args(false);
+}
+
+void add_payout_options(CLI::App& command, FileOptions& file) {
+  const CLI::Validator is_named(
+      [](const std::string& name) { return trim_blanks(name).empty() ? "expected a name" : ""; },
+      "");
+  add_id(command, "--debit", file.debit_account,
+         "Payer of all rows, for a file without that column");
+  command.add_option("--ledger", file.ledger, "Ledger of the rows that name none")
+      ->type_name("NAME")
+      ->check(is_named);
+  command
+      .add_option("--batch", file.batch,
+                  "For a file without payment IDs, make them from this name and each row's content")
+      ->type_name("NAME")
+      ->check(is_named);
+}
+
+// Neither file needs to exist.
+bool is_same_path(const std::string& one, const std::string& other) {
+  std::error_code unknown;
+  const auto resolve = [&](const std::string& path) {
+    return std::filesystem::weakly_canonical(std::filesystem::absolute(path, unknown), unknown);
+  };
+  return std::filesystem::equivalent(one, other, unknown) || resolve(one) == resolve(other);
+}
+
+}  // namespace
+
+std::string describe_apply() { return kApplyForms + describe_columns() + kApplyRules; }
+
+void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
+  command.add_option("FILE", arguments.file, "Table with a header row, or pain.001 message")
+      ->required()
+      ->type_name("");
+  command.add_flag("--check", arguments.plan.only_checks,
+                   "Report what would happen, and pay nothing");
+  command
+      .add_flag("--check-first", arguments.checks_first,
+                "Pay nothing if --check would find a row that is not paid")
+      ->excludes("--check");
+  command.add_flag("--retry-refused", arguments.retries_refused,
+                   "Try again the rows that the book has refused, for example for lack of funds");
+  add_form_options(command, arguments.plan.file);
+  add_payout_options(command, arguments.plan.file);
+  add_whole_number(command, "--processes", arguments.plan.workers,
+                   "Number of worker processes, 1 to 256")
+      ->default_str(std::to_string(arguments.plan.workers));
+  CLI::Option* open = command.add_flag("--open-accounts", arguments.plan.opens_accounts,
+                                       "Open each missing account, in the ledger of its row");
+  add_amount(command, "--min-available", arguments.limits.min_available,
+             "Lowest available balance of the accounts that are opened (default: no limit)")
+      ->needs(open);
+  command
+      .add_option("--rejects", arguments.rejects,
+                  "File that receives the unpaid and unanswered rows")
+      ->type_name("PATH")
+      ->default_str("FILE.rejects.csv");
+  command
+      .add_option("--status-report", arguments.status_report,
+                  "For a pain.001, write the status of each transfer to this file, as a pain.002")
+      ->type_name("PATH")
+      ->excludes("--check");
+  add_whole_number(command, "--expect-rows", arguments.expected.rows,
+                   "Pay nothing unless the file has this many rows after its header");
+  command
+      .add_option(
+          "--expect-total", arguments.expected.totals,
+          "Pay nothing unless the amounts add up to this. Repeat the option for each ledger")
+      ->type_name("[LEDGER=]AMOUNT")
+      ->allow_extra_args(false);
+  command.add_flag("--last-row-complete", arguments.expected.is_last_row_complete,
+                   "Confirm that a last row without a newline is not truncated");
+  add_duration(command, "--wait,--timeout", arguments.level.timeout,
+               "Longest time to wait for a level, or for a cluster's leader")
+      ->default_str("5s");
+  add_level_flags(command, arguments.level);
+  command.add_flag("--new-message", arguments.is_new_message,
+                   "Confirm that release 0.2 paid no earlier version of this pain.001");
+  command
+      .add_flag("--skip-message-check", arguments.skips_message_check,
+                "Through a gateway, do not compare a pain.001 or a batch with earlier versions")
+      ->excludes("--new-message");
+  command
+      .add_option("--paid-before", arguments.paid_before,
+                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
+      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
+      ->default_str("refuse");
+  command.add_flag("--ids-as-written", arguments.plan.ids_as_written,
+                   "Accept IDs that look as if a spreadsheet had damaged them");
+}
+
+std::string find_rejects_path(const ApplyArguments& arguments) {
+  std::error_code is_missing;
+  if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
+  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
+                         arguments.file.starts_with("/dev/fd/");
+  if (is_stream) return "stdin.rejects.csv";
+  return std::filesystem::is_directory(arguments.file, is_missing)
+             ? ""
+             : arguments.file + ".rejects.csv";
+}
+
+Result<void> check_apply_arguments(const ApplyArguments& arguments) {
+  constexpr uint64_t kProcessesMax = 256;
+  if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
+    return base::bad_argument("--processes: expected 1 to " + std::to_string(kProcessesMax));
+  const std::chrono::milliseconds wait = arguments.level.timeout;
+  if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
+    return base::bad_argument("--wait: expected 100ms to 24h");
+  if (arguments.skips_message_check && !is_url(arguments.book))
+    return base::bad_argument("--skip-message-check works only with a gateway's URL");
+  std::error_code is_missing;
+  if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
+    return base::bad_argument("--rejects: expected a path other than FILE");
+  for (const std::string& other : {arguments.file, find_rejects_path(arguments)})
+    if (!arguments.status_report.empty() && is_same_path(arguments.status_report, other))
+      return base::bad_argument(
+          "--status-report: expected a path other than FILE and the rejects file");
+  return {};
+}
+
+}  // namespace casbook::cli

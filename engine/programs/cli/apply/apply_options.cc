@@ -20,8 +20,11 @@ constexpr const char* kApplyForms =
 constexpr const char* kApplyRules =
     "  code            A number of your own, for reconciliation\n"
     "  execution_date  The first day on which the row may be paid\n"
-    "  payment_kind    One of payment, hold (has no credit account), capture, hold_void, refund\n"
-    "  related_id      The ID of the hold to capture, or of the payment to refund\n"
+    "  payment_kind    One of payment, hold, capture, hold_change, hold_void, refund\n"
+    "  payment_options partial for a capture. balancing or balancing_credit, which close may "
+    "follow\n"
+    "  asked_amount    In an export, the maximum of a balancing payment or a hold's new amount\n"
+    "  related_id      The ID of the hold to capture, change or void, or of the payment to refund\n"
     "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
     "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
     "  postings        The number of rows, each with one account, that make up this payment\n"

@@ -129,7 +129,7 @@ class Planner {
   // A book pays an id again after its window, and exports both payments. This book would replay
   // the second one or refuse it.
   Result<void> expect_one_use(const Order& order, const PlannedRow& row) {
-    if (!header_.is_export || order.kind > PaymentKind::hold) return {};
+    if (!header_.is_export || !order.has_own_id()) return {};
     uint64_t commit = 0;
     for (size_t i = 0; i < header_.columns.size() && i < row.fields.size(); ++i)
       if (header_.columns[i].name == "position" || header_.columns[i].name == "booked_at")

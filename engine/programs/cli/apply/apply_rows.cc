@@ -169,6 +169,10 @@ Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   const uint32_t scale = plan_.ledgers[row.ledger].scale;
   const char mark = find_decimal_mark(text.amount);
   ++sums.rows;
+  if (!text.payment_options.empty() && text.amount == "all") {
+    row.amount = text.amount;
+    return {};
+  }
   if (const std::string_view currency = split_currency(text.amount).currency; !currency.empty())
     return base::bad_argument("amount " + base::quoted(text.amount) + " has the currency " +
                               base::quoted(currency) + ", but the row's ledger is " +
@@ -201,7 +205,7 @@ Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
 bool RowJudge::is_paid(const Order& order) const {
   if (!plan_.form.batches.empty() || header_.has_transfer_keys()) return false;
   const auto known = book_.lookup(order.id);
-  return known && known->executed && order.kind <= PaymentKind::hold;
+  return known && known->executed && order.has_own_id();
 }
 
 Result<Order> RowJudge::read(PlannedRow& row) {

@@ -48,8 +48,10 @@ bool is_balanced(const Payment& payment) {
 bool is_part_of(const Order& order, const Request& request) {
   const Payment& payment = request.payment;
   return order.id == payment.id() && order.kind == request.kind &&
-         order.related == request.related && order.code == payment.code() &&
-         order.user_data == payment.user_data() && order.reference == payment.reference();
+         order.keeps_hold == request.keeps_hold && order.balanced == request.balanced &&
+         order.closes_account == request.closes_account && order.related == request.related &&
+         order.code == payment.code() && order.user_data == payment.user_data() &&
+         order.reference == payment.reference();
 }
 
 // Words the refusal of a posting. `posting` counts through all rows of the step.
@@ -57,6 +59,7 @@ std::string describe_refused_posting(const Error& error, const Step& step, const
                                      size_t posting) {
   for (const PlannedRow& row : step.rows) {
     const OrderText text = row.text(header);
+    if (const auto order = parse_order_head(text); order && !order->has_postings()) continue;
     for (const Side side : {Side::debit, Side::credit}) {
       const std::string_view id = side == Side::debit ? text.debit_account : text.credit_account;
       if (id.empty() || posting-- != 0) continue;
@@ -192,7 +195,10 @@ std::string describe_refusal(const Error& error, const Step& step, const FileHea
   const size_t refused = error.payment.value_or(0);
   const Payment& payment = requests[refused].payment;
   std::string detail = error.detail;
-  if (error.posting) {
+  if (error.posting && payment.posting_count() == 0) {
+    detail = "the account of hold " + base::quoted(requests[refused].related.value.text()) + ": " +
+             code_text(error.code);
+  } else if (error.posting) {
     size_t posting = *error.posting;
     for (const Request& earlier : requests.first(refused))
       posting += earlier.payment.posting_count();

@@ -37,6 +37,7 @@ struct PreparedStep {
 
   bool is_plain_payment() const {
     return requests.size() == 1 && requests[0].kind == PaymentKind::payment &&
+           requests[0].balanced == BalancedSide::none &&
            requests[0].absent.empty();
   }
 };

@@ -14,7 +14,8 @@ namespace casbook::cli {
 namespace {
 
 // Returns what a row and an earlier payment have in common if they move the same money. The book
-// completes the postings of captures and refunds, so those are compared by what they refer to.
+// completes the postings of refunds and of the steps of a hold, so those are compared by what they
+// refer to.
 std::string describe_movement(const PaymentId& id, PaymentKind kind, const PaymentId& related,
                               std::span<const Posting> postings) {
   std::vector<std::string> parts;
@@ -22,11 +23,17 @@ std::string describe_movement(const PaymentId& id, PaymentKind kind, const Payme
     parts.push_back(std::to_string(posting.account.index) +
                     (posting.side == Side::debit ? "-" : "+") + std::to_string(posting.amount));
   std::ranges::sort(parts);
-  if (kind == PaymentKind::capture || kind == PaymentKind::refund)
-    parts = {related.value.canonical().text()};
+  if (book::is_given(related)) parts = {related.value.canonical().text()};
   std::string text = id.value.canonical().text() + "\n" + payment_kind_name(kind);
   for (const std::string& part : parts) text += "\n" + part;
   return text;
+}
+
+// A row has the maximum of a balancing payment, and not what it moved.
+std::string describe_movement(PaymentInfo paid) {
+  if (paid.balanced != BalancedSide::none)
+    for (Posting& posting : paid.postings) posting.amount = paid.asked;
+  return describe_movement(paid.id, paid.kind, paid.related, postings_of(paid));
 }
 
 class PaidBeforeCheck {
@@ -54,7 +61,7 @@ class PaidBeforeCheck {
         !make_requests(step, plan_.form.header, plan_.ledgers, find, requests_))
       return {};
     std::erase_if(requests_, [this](const Request& request) {
-      return request.kind > PaymentKind::hold || !history_.may_be_forgotten(request.payment.id());
+      return !request.has_own_id() || !history_.may_be_forgotten(request.payment.id());
     });
     return requests_;
   }
@@ -77,7 +84,7 @@ class PaidBeforeCheck {
   Result<void> search() {
     const auto read = history_.search([this](const PaymentInfo& paid) {
       has_found_ = true;
-      failure_ = paid_.put(describe_movement(paid.id, paid.kind, paid.related, postings_of(paid)),
+      failure_ = paid_.put(describe_movement(paid),
                            {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
       if (failure_ && is_message()) failure_ = paid_.put(paid.id.value.canonical().text(), {});
       return static_cast<bool>(failure_);

@@ -29,7 +29,8 @@ class RetryFinder {
   // Precondition: it gets all steps in order.
   Result<void> add(const Step& step) {
     const uint64_t place = steps_++;
-    if (step.worker == Step::kRejected || !is_payment(step.rows[0])) return {};
+    const auto is_of_payment = [this](const PlannedRow& row) { return is_payment(row); };
+    if (step.worker == Step::kRejected || !std::ranges::all_of(step.rows, is_of_payment)) return {};
     for (const PlannedRow& row : step.rows) {
       ids_.push_back(id_of_row(header_, row));
       retry_ids_.push_back(make_retry_id(ids_.back()));

@@ -34,6 +34,8 @@ constexpr KnownColumn kKnownColumns[] = {
     {"reference", &OrderText::reference, "remittance, remittance information"},
     {"execution_date", &OrderText::execution_date},
     {"payment_kind", &OrderText::payment_kind},
+    {"payment_options", &OrderText::payment_options},
+    {"asked_amount", &OrderText::asked_amount},
     {"related_id", &OrderText::related_id},
     {"hold_ttl", &OrderText::hold_ttl},
     {"link_id", &OrderText::link_id},

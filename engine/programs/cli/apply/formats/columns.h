@@ -41,7 +41,8 @@ struct FileHeader {
   }
   // Returns whether rows may belong together or refer to each other, and so must keep their order.
   bool has_steps() const {
-    return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind);
+    return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind) ||
+           has(&OrderText::payment_options);
   }
   // Returns the number of columns without those at the end that have no name.
   size_t count_named() const;

@@ -38,6 +38,10 @@ enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM, CASBOOK_DURABLE };  // BEST
 enum { CASBOOK_DEBIT = 1, CASBOOK_CREDIT, CASBOOK_FOREVER = -1 };        // sides; a TTL without end
 enum { CASBOOK_HAS_MIN = 1, CASBOOK_HAS_MAX = 2, CASBOOK_SET_LIMITS = 4, CASBOOK_SET_FROZEN = 8 };
 enum { CASBOOK_HELD, CASBOOK_REVOKING, CASBOOK_IN_DOUBT, CASBOOK_ENDED };  // above: ended too
+enum { CASBOOK_KIND_PAYMENT, CASBOOK_KIND_CAPTURE, CASBOOK_KIND_REFUND, CASBOOK_KIND_HOLD,
+       CASBOOK_KIND_HOLD_VOID, CASBOOK_KIND_HOLD_EXPIRY, CASBOOK_KIND_HOLD_CHANGE };
+enum { CASBOOK_KEEPS_HOLD = 1, CASBOOK_BALANCES_DEBIT = 2, CASBOOK_BALANCES_CREDIT = 4,
+       CASBOOK_CLOSES_ACCOUNT = 8 };  // the flags of a request and of its record
 
 typedef struct casbook_book casbook_book;
 typedef struct casbook_session casbook_session;
@@ -76,6 +80,8 @@ typedef struct {
   uint32_t size, replayed;
   uint64_t position, available_count;  // 0: a replay whose record has left the ring
   int64_t time_ms, available[8];       // per posting
+  uint32_t moved_known, unused;        // 0: not a balancing payment, or its record was not found
+  int64_t moved;                       // by a balancing payment, which may move 0
 } casbook_receipt;
 typedef struct {  // of one payment of a batch: a receipt if `code` is 0, otherwise an error
   uint32_t size, code, recorded, replayed;
@@ -93,7 +99,17 @@ typedef struct {
   uint64_t incarnation;                  // 0: it was not durable yet
   char whole_id[136], whole_related[136];  // over 40 bytes, `id` and `related` have only a digest
   char user[72];                           // the gateway's user who made it, or empty
+  uint32_t flags, unused;  // as in casbook_request
+  int64_t ttl_ms, asked;   // asked: a balancing payment's maximum, or a hold's new amount, or 0
 } casbook_payment_info;
+typedef struct {  // anything that is done under a payment ID: see <casbook/payment_request.h>
+  uint32_t size, kind, flags, unused;
+  const casbook_payment* payment;
+  const char* related;    // the hold to capture, change or void, the payment to refund, or NULL
+  int64_t ttl_ms;         // of a hold, or of a change, where 0 keeps the expiry
+  const int64_t* amount;  // of a change (NULL keeps it) or of a refund (NULL: the rest)
+  const casbook_payment_info* original;  // of a refund, or NULL
+} casbook_request;
 typedef struct {  // 0: no bound, the first page, 100 payments, 5000 ms
   uint32_t size, newest_first, limit, timeout_ms;
   int64_t from_ms, to_ms;
@@ -104,6 +120,8 @@ typedef struct {
   casbook_account account;
   int64_t amount, captured;
   uint64_t placed, ended;
+  int64_t held, remaining_ms;  // remaining_ms: 0 if it is due or has ended, or CASBOOK_FOREVER
+  char id[136];
 } casbook_hold_info;
 typedef struct {
   uint32_t size, permits;   // 0: exclusive
@@ -125,6 +143,7 @@ int casbook_destroy(const char* name, const char* directory);
 void casbook_detach(casbook_book*);
 int casbook_session_open(casbook_book*, casbook_session**);
 void casbook_session_close(casbook_session*);
+int casbook_ledger_scale(casbook_book*, const char* ledger, uint32_t* scale);
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
 // Returns a handle for an account of another group, for retries: see <casbook/remote_account.h>.
 int casbook_remote_account(const char* id, casbook_account*);
@@ -133,6 +152,10 @@ int casbook_describe_account(casbook_book*, casbook_account, casbook_account_inf
 int casbook_balances(casbook_book*, const casbook_account*, uint32_t count, casbook_funds*);
 int casbook_lookup(casbook_book*, const char* id, casbook_payment_info*);
 int casbook_lookup_hold(casbook_book*, const char* id, casbook_hold_info*);
+// These two fill up to `capacity` elements, and set `total` to the number that there are.
+int casbook_list_accounts(casbook_book*, casbook_account_info*, uint32_t capacity, uint64_t* total);
+int casbook_list_holds(casbook_book*, const casbook_account*,  // the open ones; NULL: all accounts
+                       casbook_hold_info*, uint32_t capacity, uint64_t* total);
 int casbook_history(casbook_book*, casbook_account, uint64_t from, uint32_t limit,
                     void (*each)(const casbook_payment_info*, void* context), void* context);
 int casbook_history_array(casbook_book*, casbook_account, uint64_t from, uint32_t limit,
@@ -148,12 +171,13 @@ int casbook_position(casbook_book*, uint64_t* position);
 int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: poll
 int casbook_confirm_read(casbook_book*, uint32_t timeout_ms, uint64_t* position);  // 0: 5000
 int casbook_staleness(casbook_book*, int64_t* stale_ms);  // 0: this host is current
-// These four return at level MEMORY (opening in a cluster: QUORUM). CASBOOK_SET_* select a change.
+// These five return at level MEMORY (opening in a cluster: QUORUM). CASBOOK_SET_* select a change.
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,
                          casbook_account*);
 int casbook_change_account(casbook_session*, casbook_account, const casbook_terms*);
 int casbook_close_account(casbook_session*, casbook_account);
+int casbook_reopen_account(casbook_session*, casbook_account);
 int casbook_pay(casbook_session*, const casbook_payment*, casbook_receipt*);
 int casbook_pay_linked(casbook_session*, const casbook_payment*, uint32_t count, casbook_receipt*);
 // Each payment succeeds or fails separately. A return value of 0 does NOT mean that all were paid.
@@ -163,6 +187,9 @@ int casbook_capture(casbook_session*, const char* hold, const casbook_payment*, 
 int casbook_void(casbook_session*, const char* hold, uint32_t level, uint32_t timeout_ms);
 int casbook_refund(casbook_session*, const char* of, const int64_t* amount,  // NULL: the rest
                    const casbook_payment_info* original, const casbook_payment*, casbook_receipt*);
+int casbook_submit(casbook_session*, const casbook_request*, casbook_receipt*);
+int casbook_submit_linked(casbook_session*, const casbook_request*, uint32_t count,
+                          casbook_receipt*);
 int casbook_lease_new(casbook_lease**);  // for one grant, which a thread of its own renews
 int casbook_acquire(casbook_session*, casbook_lease*, const char* name, const casbook_claim*);
 int casbook_lease_grant(casbook_lease*, casbook_grant*);  // ask anew for each payment

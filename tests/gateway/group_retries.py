@@ -9,6 +9,7 @@ from harness.wire import fields
 from scene import until
 
 from casbook import _c
+from casbook._encoding import encode_payment, encode_until
 
 
 def transfer(name: str, amount: int = 100, payer: str = BANK, payee: str = ALICE) -> casbook.Payment:
@@ -137,13 +138,15 @@ class AfterMove(PartedCase):
         first = fields(self.ask(payment("p")))
         self.part()
         with casbook.Book.attach("b", self.two.shm) as book:
-            sent = book._encode(transfer("p", 100, BANK, BOB), casbook.Level.MEMORY, 5)
+            attachment = book._attached()
+            sent = encode_payment(attachment, transfer("p", 100, BANK, BOB), encode_until(casbook.Level.MEMORY, 5))
             _c.remote_account(ALICE.encode(), ctypes.byref(payee := _c.Account()))
             sent.postings[1].account = payee
-            self.assertEqual(book._send(_c.pay, sent).time_ms, first["time_ms"])
+            attachment.commit(_c.pay, sent, receipt := _c.Receipt())
+            self.assertEqual(receipt.time_ms, first["time_ms"])
             sent.postings[1].account = _c.Account(2**32 - 1, sent.postings[0].account.ledger)
             with self.assertRaisesRegex(casbook.Refused, "account_missing.*remote_account"):
-                book._send(_c.pay, sent)
+                attachment.commit(_c.pay, sent, None)
 
     def test_the_gateway_repeats_the_refusal_of_a_missing_payee_in_the_same_group(self) -> None:
         self.part()

@@ -48,13 +48,16 @@ class C(Scene):
             self.assertIn(f"{name} {ctypes.sizeof(mirror)}: {' '.join(fields)}\n", ABI.read_text())
 
     def test_the_header_is_short_and_has_each_code(self) -> None:
-        self.assertLessEqual(len(HEADER.splitlines()), 180)
+        self.assertLessEqual(len(HEADER.splitlines()), 210)
         for number in range(300):
             if (name := _c.code_name(number).decode()) != "unknown":
                 self.assertTrue(re.search(rf"CASBOOK_{name.upper()}={number}\b", CODE), f"c.h lacks {name}")
 
     def test_the_boundary_holds(self) -> None:
         run(self.compile(Path(__file__).with_name("c_boundary.c")), self.folder)
+
+    def test_requests_lists_and_forked_children(self) -> None:
+        run(self.compile(Path(__file__).with_name("c_requests.c")), self.folder)
 
     def test_the_example_pays_once_over_a_restart_of_the_daemon(self) -> None:
         host, pay = self.served_host(), self.compile(ROOT / "tests/examples/pay.c")

@@ -4,7 +4,6 @@ import contextlib
 import gc
 import math
 import os
-import pickle
 import re
 import shutil
 import signal
@@ -13,46 +12,16 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
-from typing import Any, Iterator
-from unittest import mock
 
 import scene
 from manual import read_blocks
-from scene import PATIENCE, ROOT, Host, Process, Scene, main, run, until
+from scene import PATIENCE, ROOT, Process, Scene, main, run, until
+from till import Till, transfer
 
 import casbook
 from casbook import Book, LeaseState, Level, Payment, Posting, Retry
 
 PACKAGE = ROOT / "engine/bindings/python"
-
-
-def transfer(id: str, amount: Any = 10, payer: str = "alice", payee: str = "bob", **more: Any) -> Payment:
-    return Payment(id, **more).debit(payer, amount).credit(payee, amount)
-
-
-class Till(Scene):
-    def setUp(self) -> None:
-        super().setUp()
-        self.host = Host(self)
-        self.book = Book.create("till", self.host.shm, payments=20000, sessions=16, records=256)
-        self.addCleanup(self.book.close)
-        self.book.open_ledger("EUR", 2)
-        self.book.open_account("bank", "EUR")
-        self.book.open_account("alice", "EUR", min_available=0)
-        self.book.open_account("bob", "EUR", min_available=0, max_available=5000, code=7)
-        self.book.pay(transfer("funds", 100, "bank", "alice"))
-
-    @contextlib.contextmanager
-    def refused(self, code: str, words: str = "", **fields: object) -> Iterator[None]:
-        with self.assertRaises(casbook.Error) as raised:
-            yield
-        error = pickle.loads(pickle.dumps(raised.exception))  # as a pool of processes passes it on
-        self.assertEqual(error.code, code, error)
-        self.assertIn(words, str(error))
-        self.assertEqual({name: getattr(error, name) for name in fields}, fields)
-
-    def funds(self, account: str) -> tuple[int, int]:
-        return self.book.balance(account)[:2]
 
 
 class Payments(Till):
@@ -79,7 +48,7 @@ class Payments(Till):
 
     def test_nothing_is_cut_short_or_rounded(self) -> None:
         before = self.book.position
-        wrong = [("amount", transfer("1", each)) for each in (0, -5, 2**64 + 5, 2.5, True, "5", Decimal(5))]
+        wrong = [("amount", transfer("1", each)) for each in (0, -5, 2**64 + 5, 2.5, True, "5")]
         wrong += [("id", transfer("funds\0x")), ("128", transfer("x" * 129)), ("40", transfer("1", payee="x" * 41)), ("code", transfer("1", code=2**32)),
                   ("reference", transfer("1", reference="x" * 141)), ("user_data", transfer("1", user_data=-1)),
                   ("postings", Payment("1", postings=transfer("1").postings * 5)),
@@ -182,16 +151,6 @@ class Payments(Till):
         self.assertEqual([info.id for info in self.book.history("bob", limit=1)], ids)
         self.assertEqual(self.book.history("bob", limit=0), [])
 
-    def test_the_position_is_refused_in_a_forked_child(self) -> None:
-        if (child := os.fork()) == 0:
-            try:
-                self.book.position
-            except casbook.Failure as error:
-                os._exit(error.number)
-            finally:
-                os._exit(0)
-        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 212)
-
     def test_a_book_that_is_observed_forked_destroyed_or_closed_says_so(self) -> None:
         with Book.observe("till", self.host.shm) as observer, self.refused("read_only"):
             observer.pay(transfer("1"))
@@ -234,14 +193,6 @@ class Levels(Till):
 
         asyncio.run(wait_for_both())
         self.assertEqual(self.funds("bob"), (20, 0))
-
-    def test_retrying_never_calls_an_unknown_outcome_a_refusal(self) -> None:
-        unknown, elsewhere, final = casbook.OutcomeUnknown(), casbook.Refused(), casbook.Refused()
-        unknown.retry, elsewhere.retry, final.retry = Retry
-        self.assertEqual(casbook.retrying(mock.Mock(side_effect=[unknown, unknown, "paid"])), "paid")
-        for last, raised in (elsewhere, casbook.OutcomeUnknown), (final, casbook.Refused):
-            with self.assertRaises(raised):
-                casbook.retrying(mock.Mock(side_effect=[unknown, last]))
 
 
 def outcomes(results: list[casbook.Receipt | casbook.Error]) -> list[str]:
@@ -422,6 +373,9 @@ class Leases(Till):
 
 
 class Distribution(Scene):
+    def test_it_has_the_version_of_the_project(self) -> None:
+        self.assertIn(f"project(casbook VERSION {casbook.__version__} ", (ROOT / "CMakeLists.txt").read_text())
+
     def test_pip_installs_it_from_a_folder_and_by_git_and_the_readme_runs(self) -> None:
         if run(sys.executable, "-c", "import setuptools, wheel, pip", code=None).returncode != 0:
             self.skipTest("pip, setuptools or wheel is missing")
@@ -439,6 +393,7 @@ class Distribution(Scene):
             run("bash", "-euc", f'python3() {{ {sys.executable} "$@" {offline}; }}\n{command}', cwd=clone,
                 env={"PATH": os.environ["PATH"], "REPOSITORY": f"file://{clone}"})
             self.assertTrue((target / "casbook/py.typed").exists())
+            self.assertTrue((target / f"casbook-{casbook.__version__}.dist-info").exists())
             env = {"PYTHONPATH": target, "CASBOOK_DIR": target,
                    "LD_LIBRARY_PATH": os.path.dirname(os.environ["CASBOOK_LIBRARY"])}
             self.assertIn("insufficient_available", run(sys.executable, "-c", example, env=env).stdout)

@@ -48,6 +48,35 @@ AccountLimits limits_in(const casbook_terms& terms) {
   return limits;
 }
 
+casbook_account_info account_for_c(const AccountInfo& found) {
+  const auto& [min, max] = found.limits;
+  casbook_account_info ours{
+      .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : 0) | (max ? CASBOOK_HAS_MAX : 0)),
+      .code = found.code,
+      .frozen = static_cast<uint32_t>(found.frozen),
+      .scale = found.scale,
+      .closed = found.closed,
+      .min_available = min.value_or(0),
+      .max_available = max.value_or(0)};
+  put_text(ours.id, found.id.value.text());
+  put_text(ours.ledger, found.ledger);
+  return ours;
+}
+
+// Leaves out the accounts that have moved to another group.
+std::vector<AccountBalance> list_served_accounts(const Book& book) {
+  constexpr int kAttemptsMax = 10;  // writers can overrun a snapshot
+  auto snapshot = book.snapshot();
+  for (int i = 1; i < kAttemptsMax && !snapshot && snapshot.error().code == Code::overrun; ++i)
+    snapshot = book.snapshot();
+  std::vector<AccountBalance> accounts = std::move(snapshot->accounts);
+  std::erase_if(accounts, [&](const AccountBalance& line) {
+    const auto balance = book.balance(line.account);
+    return !balance && balance.error().code == Code::slot_moved;
+  });
+  return accounts;
+}
+
 }  // namespace
 
 extern "C" {
@@ -86,6 +115,11 @@ CASBOOK_EXPORT int casbook_session_open(casbook_book* book, casbook_session** se
 
 CASBOOK_EXPORT void casbook_session_close(casbook_session* session) { delete session; }
 
+CASBOOK_EXPORT int casbook_ledger_scale(casbook_book* book, const char* ledger, uint32_t* scale) {
+  return answer(
+      [&] { *given(scale, "scale") = book_of(book).find_ledger(given(ledger, "ledger"))->scale; });
+}
+
 CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
                                         casbook_account* account) {
   return answer([&]() -> Result<void> {
@@ -113,19 +147,18 @@ CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* s
 CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account account,
                                             casbook_account_info* info) {
   return answer([&] {
-    const AccountInfo found = *book_of(book).account_info(account_of(account));
-    const auto& [min, max] = found.limits;
-    casbook_account_info ours{
-        .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : 0) | (max ? CASBOOK_HAS_MAX : 0)),
-        .code = found.code,
-        .frozen = static_cast<uint32_t>(found.frozen),
-        .scale = found.scale,
-        .closed = found.closed,
-        .min_available = min.value_or(0),
-        .max_available = max.value_or(0)};
-    put_text(ours.id, found.id.value.text());
-    put_text(ours.ledger, found.ledger);
-    Out(info, "info").put(ours);
+    Out(info, "info").put(account_for_c(*book_of(book).account_info(account_of(account))));
+  });
+}
+
+CASBOOK_EXPORT int casbook_list_accounts(casbook_book* handle, casbook_account_info* accounts,
+                                         uint32_t capacity, uint64_t* total) {
+  return answer([&] {
+    const OutList out(accounts, capacity, total, "accounts");
+    const Book& book = book_of(handle);
+    out.put(list_served_accounts(book), [&](const AccountBalance& line) {
+      return account_for_c(*book.account_info(line.account));
+    });
   });
 }
 
@@ -171,13 +204,9 @@ CASBOOK_EXPORT int casbook_audit(casbook_book* book) {
 }
 
 CASBOOK_EXPORT int casbook_position(casbook_book* book, uint64_t* position) {
-  return answer([&]() -> Result<void> {
+  return answer([&] {
     *given(position, "position") = book_of(book).position().value;
-    // Book::position() cannot fail, so a call that can is asked whether this book is still there.
-    const auto read = book_of(book).balance(Account{});
-    if (!read && (read.error().code == Code::forked || read.error().code == Code::book_moved))
-      return read.error();
-    return {};
+    throw_if_forked_or_moved(book_of(book));
   });
 }
 
@@ -201,6 +230,7 @@ CASBOOK_EXPORT int casbook_confirm_read(casbook_book* book, uint32_t timeout_ms,
 
 CASBOOK_EXPORT int casbook_staleness(casbook_book* book, int64_t* stale_ms) {
   return answer([&] {
+    throw_if_forked_or_moved(book_of(book));
     const auto staleness = book_of(book).staleness();
     *given(stale_ms, "stale_ms") = staleness ? staleness->count() : 0;
   });
@@ -240,6 +270,10 @@ CASBOOK_EXPORT int casbook_change_account(casbook_session* session, casbook_acco
 
 CASBOOK_EXPORT int casbook_close_account(casbook_session* session, casbook_account account) {
   return answer([&] { return session_of(session).close_account(account_of(account)); });
+}
+
+CASBOOK_EXPORT int casbook_reopen_account(casbook_session* session, casbook_account account) {
+  return answer([&] { return session_of(session).reopen_account(account_of(account)); });
 }
 
 }  // extern "C"

@@ -19,6 +19,12 @@ thread_local struct {
 
 Code code_from(int number) { return static_cast<Code>(std::clamp(number, 0, UINT16_MAX)); }
 
+// Reads the balance of no account, which fails first for what concerns the book as a whole.
+void throw_if_book_has(const Book& book, std::initializer_list<Code> codes) {
+  const auto read = book.balance(Account{});
+  if (!read && std::ranges::count(codes, read.error().code) != 0) throw_bad_access(read.error());
+}
+
 }  // namespace
 
 int keep_error(const Error& error) noexcept {
@@ -64,6 +70,12 @@ Level level_of(const Book& book, uint32_t level) {
   expect(level <= CASBOOK_DURABLE, "level",
          "CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM or CASBOOK_DURABLE");
   return level == CASBOOK_BEST ? book.best_level() : static_cast<Level>(level - CASBOOK_MEMORY);
+}
+
+void throw_if_forked(const Book& book) { throw_if_book_has(book, {Code::forked}); }
+
+void throw_if_forked_or_moved(const Book& book) {
+  throw_if_book_has(book, {Code::forked, Code::book_moved});
 }
 
 extern "C" {

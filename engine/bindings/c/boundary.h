@@ -58,6 +58,10 @@ inline constexpr size_t kFirstSize = sizeof(T);
 template <>
 inline constexpr size_t kFirstSize<casbook_payment_info> = offsetof(casbook_payment_info,
                                                                     incarnation);
+template <>
+inline constexpr size_t kFirstSize<casbook_receipt> = offsetof(casbook_receipt, moved_known);
+template <>
+inline constexpr size_t kFirstSize<casbook_hold_info> = offsetof(casbook_hold_info, held);
 
 // Returns the size of a caller's struct, which may be that of an earlier or a later release.
 template <class T>
@@ -101,6 +105,27 @@ class Out {
   const size_t size_;
 };
 
+// A caller's array for the start of a list, and its variable for the length of the whole list.
+template <class T>
+class OutList {
+ public:
+  OutList(T* theirs, uint32_t capacity, uint64_t* total, const char* argument)
+      : total_(given(total, "total")),
+        out_(capacity == 0 ? nullptr : given(theirs, argument), argument),
+        capacity_(capacity) {}
+
+  template <class Element, class Convert>
+  void put(const std::vector<Element>& list, Convert convert) const {
+    for (size_t i = 0; i < std::min(list.size(), capacity_); ++i) out_.put(convert(list[i]), i);
+    *total_ = list.size();
+  }
+
+ private:
+  uint64_t* const total_;
+  const Out<T> out_;
+  const size_t capacity_;
+};
+
 // Precondition: `field` is zeroed.
 template <size_t kBytes>
 void put_text(char (&field)[kBytes], std::string_view text) {
@@ -116,5 +141,9 @@ inline ExternalId id_of(const char* text, const char* argument) {
 }
 inline AccountId account_id_of(const char* text) { return *AccountId::parse(given(text, "id")); }
 Level level_of(const Book& book, uint32_t level);
+
+// For calls whose C++ form cannot fail. The first throws forked, and the second also book_moved.
+void throw_if_forked(const Book& book);
+void throw_if_forked_or_moved(const Book& book);
 
 }  // namespace casbook::bindings

@@ -1,17 +1,17 @@
-"""<casbook/c.h> for ctypes. ctypes cuts numbers and texts short without a word, so all that comes
-from a caller goes through text(), whole() or milliseconds()."""
+"""<casbook/c.h> for ctypes. Pass all that comes from a caller through the checks of _arguments."""
 import ctypes
-import math
 import os
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int32, c_int64, c_uint32, c_uint64, c_void_p
-from typing import Any, Callable
+from typing import Any, Callable, Literal
 
-from .errors import BadArgument, Error, Failure, OutcomeUnknown, Refused, Retry
+from .errors import Error, Retry, class_of
 
 DEBIT, CREDIT, FOREVER, NO_WAIT = 1, 2, -1, -1
 HAS_MIN, HAS_MAX, SET_LIMITS, SET_FROZEN = 1, 2, 4, 8
-UINT32, UINT64, INT64 = range(2**32), range(2**64), range(-(2**63), 2**63)
-POSITIVE = range(1, 2**63)
+KINDS = "payment", "capture", "refund", "hold", "hold_void", "hold_expiry", "hold_change"
+KEEPS_HOLD, CLOSES_ACCOUNT = 1, 8
+BALANCES: dict[Literal["debit", "credit"] | None, int] = {None: 0, "debit": 2, "credit": 4}
+OVERRUN, FORKED = 150, 212
 
 
 def _fields(*groups: tuple[Any, str]) -> list[tuple[str, Any]]:
@@ -67,7 +67,8 @@ class Payment(Sized):
 
 class Receipt(Sized):
     _fields_ = _fields((c_uint32, "size replayed"), (c_uint64, "position available_count"),
-                       (c_int64, "time_ms"), (c_int64 * 8, "available"))
+                       (c_int64, "time_ms"), (c_int64 * 8, "available"), (c_uint32, "moved_known unused"),
+                       (c_int64, "moved"))
 
 
 class Result(Sized):
@@ -80,12 +81,18 @@ class PaymentInfo(Sized):
     _fields_ = _fields((c_uint32, "size refusal kind code"), (c_uint64, "position posting_count"),
                        (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
                        (c_char * 48, "id related"), (c_char * 144, "reference"), (c_uint64, "incarnation"),
-                       (c_char * 136, "whole_id whole_related"), (c_char * 72, "user"))
+                       (c_char * 136, "whole_id whole_related"), (c_char * 72, "user"),
+                       (c_uint32, "flags unused"), (c_int64, "ttl_ms asked"))
+
+
+class Request(Sized):
+    _fields_ = _fields((c_uint32, "size kind flags unused"), (POINTER(Payment), "payment"), (c_char_p, "related"),
+                       (c_int64, "ttl_ms"), (POINTER(c_int64), "amount"), (POINTER(PaymentInfo), "original"))
 
 
 class HoldInfo(Sized):
     _fields_ = _fields((c_uint32, "size state"), (Account, "account"), (c_int64, "amount captured"),
-                       (c_uint64, "placed ended"))
+                       (c_uint64, "placed ended"), (c_int64, "held remaining_ms"), (c_char * 136, "id"))
 
 
 class StatementQuery(Sized):
@@ -109,7 +116,7 @@ def _load() -> ctypes.CDLL:
         raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
     if not hasattr(library, "casbook_pay"):
         raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
-    if not hasattr(library, "casbook_pay_batch"):
+    if not hasattr(library, "casbook_submit"):
         raise ImportError(f"{name} is older than this package: install the same release of both")
     return library
 
@@ -131,13 +138,18 @@ _last_error = _declare("last_error", c_int, POINTER(LastError))
 
 def make_error(number: int, message: bytes, details: LastError | Result) -> Error:
     code = code_name(number).decode()
-    kinds: dict[str, type[Error]] = {"bad_argument": BadArgument, "outcome_unknown": OutcomeUnknown}
-    error = kinds.get(code, Failure if number >= 200 else Refused)(message.decode(errors="replace"))
-    error.code, error.number, error.retry = code, number, Retry(_code_retry(number))
+    retry = Retry(_code_retry(number))
+    error = class_of(code, number, retry)(message.decode(errors="replace"))
+    error.code, error.number, error.retry = code, number, retry
     error.position = details.position
     error.recorded, error.replayed = bool(details.recorded), bool(details.replayed)
     error.posting = None if details.posting < 0 else details.posting
     return error
+
+
+def make_own_error(number: int, message: str) -> Error:
+    """Returns an error that the package has found without the library."""
+    return make_error(number, code_name(number) + b": " + message.encode(), LastError(posting=-1))
 
 
 def _error_of(number: int) -> Error:
@@ -159,8 +171,6 @@ def _call(name: str, *arguments: Any) -> Callable[..., None]:
 
 
 # Nothing here takes a callback: ctypes discards its exceptions, including those of signal handlers.
-_PAYING = POINTER(Payment), POINTER(Receipt)
-
 parse_amount = _call("parse_amount", c_char_p, c_uint32, POINTER(c_int64))
 create = _call("create", c_char_p, c_char_p, POINTER(Limits), POINTER(c_void_p))
 attach = _call("attach", c_char_p, c_char_p, POINTER(c_void_p))
@@ -169,11 +179,14 @@ destroy = _call("destroy", c_char_p, c_char_p)
 detach = _declare("detach", None, c_void_p)
 session_open = _call("session_open", c_void_p, POINTER(c_void_p))
 session_close = _declare("session_close", None, c_void_p)
+ledger_scale = _call("ledger_scale", c_void_p, c_char_p, POINTER(c_uint32))
 find_account = _call("find_account", c_void_p, c_char_p, POINTER(Account))
 describe_account = _call("describe_account", c_void_p, Account, POINTER(AccountInfo))
 balances = _call("balances", c_void_p, POINTER(Account), c_uint32, POINTER(Funds))
 lookup = _call("lookup", c_void_p, c_char_p, POINTER(PaymentInfo))
 lookup_hold = _call("lookup_hold", c_void_p, c_char_p, POINTER(HoldInfo))
+list_accounts = _call("list_accounts", c_void_p, POINTER(AccountInfo), c_uint32, POINTER(c_uint64))
+list_holds = _call("list_holds", c_void_p, POINTER(Account), POINTER(HoldInfo), c_uint32, POINTER(c_uint64))
 history_array = _call("history_array", c_void_p, Account, c_uint64, c_uint32, POINTER(PaymentInfo),
                       c_uint32, POINTER(c_uint64))
 find_payment = _call("find_payment", c_void_p, c_char_p, c_uint64, c_uint32, POINTER(PaymentInfo))
@@ -191,13 +204,13 @@ open_ledger = _call("open_ledger", c_void_p, c_char_p, c_uint32)
 open_account = _call("open_account", c_void_p, c_char_p, c_char_p, POINTER(Terms), POINTER(Account))
 change_account = _call("change_account", c_void_p, Account, POINTER(Terms))
 close_account = _call("close_account", c_void_p, Account)
-pay = _call("pay", c_void_p, *_PAYING)
+reopen_account = _call("reopen_account", c_void_p, Account)
+pay = _call("pay", c_void_p, POINTER(Payment), POINTER(Receipt))
 pay_linked = _call("pay_linked", c_void_p, POINTER(Payment), c_uint32, POINTER(Receipt))
 pay_batch = _call("pay_batch", c_void_p, POINTER(Payment), c_uint32, POINTER(Result))
-hold = _call("hold", c_void_p, c_int64, *_PAYING)
-capture = _call("capture", c_void_p, c_char_p, *_PAYING)
+submit = _call("submit", c_void_p, POINTER(Request), POINTER(Receipt))
+submit_linked = _call("submit_linked", c_void_p, POINTER(Request), c_uint32, POINTER(Receipt))
 void = _call("void", c_void_p, c_char_p, c_uint32, c_uint32)
-refund = _call("refund", c_void_p, c_char_p, POINTER(c_int64), POINTER(PaymentInfo), *_PAYING)
 lease_new = _call("lease_new", POINTER(c_void_p))
 acquire = _call("acquire", c_void_p, c_void_p, c_char_p, POINTER(Claim))
 lease_grant = _call("lease_grant", c_void_p, POINTER(Grant))
@@ -219,27 +232,5 @@ class Handle:
         raise TypeError("a book or a lease cannot be copied or pickled: attach the book in each process")
 
 
-def text(value: str, argument: str) -> bytes:
-    if not isinstance(value, str) or "\0" in value:
-        raise BadArgument(f"{argument}: expected a str without a zero byte, not {value!r:.80}")
-    try:
-        return value.encode("utf-8", "surrogateescape")
-    except UnicodeError:
-        raise BadArgument(f"{argument}: expected valid Unicode, not {value!r:.80}") from None
-
-
 def decoded(value: bytes) -> str:
     return value.decode("utf-8", "surrogateescape")
-
-
-def whole(value: int, argument: str, allowed: range) -> int:
-    if isinstance(value, int) and not isinstance(value, bool) and allowed.start <= value < allowed.stop:
-        return value
-    raise BadArgument(f"{argument}: expected an int from {allowed[0]} to {allowed[-1]}, not {value!r}")
-
-
-def milliseconds(seconds: float, argument: str, allowed: range = INT64) -> int:
-    """Rounds up. A time beyond what is allowed becomes the longest, which as a TTL has no end."""
-    if not isinstance(seconds, (int, float)) or not seconds >= 0 or (seconds == 0 and allowed.start > 0):
-        raise BadArgument(f"{argument}: expected a positive number of seconds, not {seconds!r}")
-    return math.ceil(min(seconds * 1000, allowed.stop - 1))

@@ -1,10 +1,6 @@
-"""The exceptions, and a helper that retries a call."""
+"""The exceptions."""
 import enum
-import random
-import time
-from typing import Callable, TypeVar
-
-T = TypeVar("T")
+from typing import TYPE_CHECKING
 
 
 class Retry(enum.Enum):
@@ -31,7 +27,7 @@ class Error(Exception):
     posting, payment: the index of the posting, and of the linked payment, that caused the error.
     """
 
-    code: str
+    code: str = "unknown"
     number: int
     retry: Retry
     position: int = 0
@@ -48,18 +44,40 @@ class BadArgument(Error, ValueError):
 
 
 class Refused(Error):
-    """The book refused this call, or could not complete it. See `code` and `retry`."""
+    """The book refused this call, or could not complete it.
+
+    Catch the subclass Declined for a final answer. Any other Refused leaves a payment unresolved.
+    """
 
 
-class OutcomeUnknown(Error):
+class Declined(Refused):
+    """The book's final answer, such as insufficient_available. The request moved no money."""
+
+
+class Failure(Error):
+    """The environment failed. For example, the book is damaged or has no free session."""
+
+
+class Transient(Error):
+    """The cause can clear by itself, as when the daemon restarts. Retry with the same payment ID.
+
+    This attempt or an earlier one may have moved the money. retrying() retries these errors.
+    """
+
+
+class OutcomeUnknown(Transient):
     """The request may have taken effect. Retry it with the same payment ID.
 
     This is not a subclass of Refused, so `except Refused` does not catch it.
     """
 
 
-class Failure(Error):
-    """The environment failed. For example, the book is missing or has no free session."""
+class Unavailable(Transient, Refused):
+    """The book cannot complete the call at present, for example because its daemon is stopped."""
+
+
+class Unreachable(Transient, Failure):
+    """The book's file or its daemon is not there at present, for example during a recovery."""
 
 
 class LeaseLost(Error):
@@ -68,24 +86,31 @@ class LeaseLost(Error):
     code, number, retry = "lease_expired", 121, Retry.AFTER_CHANGE
 
 
-def retrying(call: Callable[[], T], timeout: float = 30) -> T:
-    """Returns the result of `call`, and retries it with backoff while its error has Retry.NOW.
+# Something has to change before these clear, but a daemon, an election or the passing of time usually does that.
+_CLEARED_BY_WAITING = {"not_leader", "payment_window_full", "book_missing", "book_moved", "not_served"}
+# These are final, but do not mean that nothing was paid under the ID.
+_INCONCLUSIVE = {"payment_conflict", "payment_too_old"}
+_FIRST_FAILURE_NUMBER = 200
 
-    It stops retrying after `timeout` seconds. If an attempt had an unknown outcome and no final
-    result follows, that OutcomeUnknown is raised, because a later error such as not_leader does not
-    mean that nothing was paid.
-    """
-    deadline, pause = time.monotonic() + timeout, 0.005
-    unknown: Error | None = None
-    while True:
-        try:
-            return call()
-        except Error as error:
-            if isinstance(error, OutcomeUnknown):
-                unknown = error
-            if error.retry is not Retry.NOW or time.monotonic() >= deadline:
-                if unknown is None or unknown is error or error.retry is Retry.NEVER:
-                    raise
-                raise unknown from error
-        time.sleep(random.uniform(pause / 2, pause))
-        pause = min(2 * pause, 0.5)
+
+def class_of(code: str, number: int, retry: Retry) -> type[Error]:
+    """Returns the class of the exception for an error code."""
+    if code == "bad_argument":
+        return BadArgument
+    if code == "outcome_unknown":
+        return OutcomeUnknown
+    is_transient = retry is Retry.NOW or code in _CLEARED_BY_WAITING
+    if number >= _FIRST_FAILURE_NUMBER:
+        return Unreachable if is_transient else Failure
+    if is_transient:
+        return Unavailable
+    return Declined if retry is Retry.NEVER and code not in _INCONCLUSIVE else Refused
+
+
+if not TYPE_CHECKING:
+    def __getattr__(name: str) -> object:
+        """Keeps `from casbook.errors import retrying` working, as in release 0.2."""
+        if name != "retrying":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from .retries import retrying
+        return retrying

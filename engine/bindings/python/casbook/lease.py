@@ -11,7 +11,10 @@ from concurrent.futures import Future
 from typing import Callable, Iterator
 
 from . import _c
+from ._attachment import Attachment
 from .errors import BadArgument, Error, LeaseLost, Refused
+
+_NO_TOKEN = 2**63 - 1  # the last position of the last term
 
 
 class LeaseState(enum.IntEnum):
@@ -58,8 +61,11 @@ class Lease:
     once. Leaving the block raises LeaseLost if the lease ended inside the block.
     """
 
-    def __init__(self, name: str, acquire: Callable[[_c.Handle], None]) -> None:
+    def __init__(self, name: str, attach: Callable[[], Attachment],
+                 acquire: Callable[[Attachment, _c.Handle], None]) -> None:
         self.name = name
+        self._attach = attach
+        self._book = attach()
         self._acquire = [acquire]  # pop() lets one thread have it
         self._handle: _c.Handle | None = _c.Handle(_c.lease_free, _c.lease_new)
         self._last = _c.Grant(LeaseState.RELEASED)  # for when the handle is gone
@@ -106,7 +112,13 @@ class Lease:
     async def __aexit__(self, kind: object, *_: object) -> None:
         self.__exit__(kind)
 
+    def _guard(self) -> _c.Guard:
+        guard: _c.Guard = self._grant().guard
+        # In a book that has replaced this lease's book, another holder can have the same token.
+        return _c.Guard(guard.place, _NO_TOKEN) if self._book.is_replaced else guard
+
     def _grant(self) -> _c.Grant:
+        self._book.raise_if_forked()
         if (handle := self._handle) is None:
             return self._last
         _c.lease_grant(handle, grant := _c.Grant())
@@ -121,16 +133,18 @@ class Lease:
     def _waiting(self) -> Iterator[Future[None]]:
         """Waits in a thread, so that ^C and cancellation end the wait. Not in a pool's: waiters
         would take all threads from the holder."""
+        book = self._attach()
         try:
             acquire = self._acquire.pop()
         except IndexError:
             raise BadArgument("this lease was already used: call Book.lease() for each block") from None
+        self._book = book
         granted: Future[None] = Future()
         granted.set_running_or_notify_cancel()
 
         def run(handle: _c.Handle) -> None:
             try:
-                acquire(handle)
+                acquire(book, handle)
                 granted.set_result(None)
             except Exception as error:
                 granted.set_exception(error)

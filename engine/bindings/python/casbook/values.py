@@ -5,6 +5,9 @@ from decimal import Decimal
 from typing import Literal, NamedTuple
 
 from . import _c
+from ._arguments import INT64, Id, decimal_amount, text
+
+Side = Literal["debit", "credit"]
 
 
 class Level(enum.IntEnum):
@@ -36,13 +39,27 @@ class Account(NamedTuple):
 
     def minor_units(self, amount: Decimal | str) -> int:
         """Returns 1230 for "12.30" at scale 2. Raises BadArgument rather than rounding."""
-        digits = format(amount, "f") if isinstance(amount, Decimal) else amount
-        _c.parse_amount(_c.text(digits, "amount"), self.scale, units := ctypes.c_int64())
+        if isinstance(amount, Decimal):
+            return decimal_amount(amount, self.scale, "amount", INT64)
+        _c.parse_amount(text(amount, "amount"), self.scale, units := ctypes.c_int64())
         return units.value
 
     def decimal(self, minor_units: int) -> Decimal:
         """Returns Decimal("12.30") for 1230 at scale 2."""
         return Decimal(f"{minor_units}e-{self.scale}")
+
+
+AccountId = Id | Account
+
+
+class _ShowsAttributes:
+    """Adds the further attributes to the repr of a named tuple.
+
+    They are not fields, because programs unpack and compare these tuples.
+    """
+
+    def __repr__(self) -> str:
+        return super().__repr__()[:-1] + "".join(f", {name}={value!r}" for name, value in vars(self).items()) + ")"
 
 
 class Balance(NamedTuple):
@@ -59,15 +76,25 @@ class Route(NamedTuple):
 
 class Posting(NamedTuple):
     account: str
-    side: Literal["debit", "credit"]
+    side: Side
     amount: int
 
 
-class Receipt(NamedTuple):
+class _ReceiptFields(NamedTuple):
     position: int
     time_ms: int
     replayed: bool  # the id was executed before: this is its first answer again
     available: tuple[int, ...]  # after it, per posting; empty once its record has left the ring
+
+
+class Receipt(_ShowsAttributes, _ReceiptFields):
+    """The result of an executed payment, as a named tuple with the further attribute `moved`.
+
+    `moved` is what a balancing payment has moved, which may be 0. It is None for all other payments, and in a
+    replay whose record could not be found.
+    """
+
+    moved: int | None = None
 
 
 class _PaymentFields(NamedTuple):
@@ -76,27 +103,35 @@ class _PaymentFields(NamedTuple):
     position: int
     time_ms: int
     postings: tuple[Posting, ...]  # empty once its record has left the ring, as all below
-    kind: str | None  # payment, capture, refund, hold, hold_void, hold_expiry
-    related: str  # the hold of a capture; the payment of a refund
+    kind: str | None  # payment, capture, refund, hold, hold_change, hold_void, hold_expiry
+    related: str  # the hold of a capture, change or void; the payment of a refund
     reference: str
     code: int
     user_data: int
 
 
 class PaymentInfo(_PaymentFields):
-    """The result of a payment ID, as a named tuple with the further attributes `incarnation` and `user`.
+    """The result of a payment ID, as a named tuple with further attributes.
 
     `refusal` is the error code, or None if the payment was executed. The postings and the fields
     after them are empty once the payment's record has left the record ring.
 
     `incarnation` is the line of history that made the payment, or 0 if it was not durable yet.
-    pickle keeps it. If you store the fields yourself, store it too, and assign it afterwards.
-
     `user` is the gateway's user who made the payment, or an empty string.
+    `keeps_hold`, `balanced`, `closes_account` and `ttl` (in seconds) are as in Request.
+    `asked` is the maximum of a balancing payment, or the new amount of a changed hold.
+
+    A refund needs these attributes, and pickle keeps them. If you store the fields yourself, store
+    vars(info) too, and assign the attributes afterwards.
     """
 
     incarnation: int = 0
     user: str = ""
+    keeps_hold: bool = False
+    balanced: Side | None = None
+    closes_account: bool = False
+    asked: int | None = None
+    ttl: float | None = None
 
 
 class StatementPage(NamedTuple):
@@ -104,10 +139,22 @@ class StatementPage(NamedTuple):
     next: int | None  # the cursor of the next page, or None after the last page
 
 
-class Hold(NamedTuple):
+class _HoldFields(NamedTuple):
     account: str
     state: str  # open, captured, voided, expired
     amount: int
     captured: int
     placed: int  # positions
     ended: int | None
+
+
+class Hold(_ShowsAttributes, _HoldFields):
+    """A hold, as a named tuple with the further attributes `id`, `held` and `remaining`.
+
+    `amount` is the most that can be captured in all, and `held` is what the hold still keeps back.
+    `remaining` is the seconds until it expires, which may be math.inf. It is 0 if the hold is due or has ended.
+    """
+
+    id: str = ""
+    held: int = 0
+    remaining: float = 0

@@ -59,12 +59,10 @@ class PaidBeforeCheck {
     return requests_;
   }
 
-  // Returns the IDs under which the book may have paid the request and forgotten it.
+  // Returns the IDs under which the book may have paid the request.
   std::span<const PaymentId> list_ids(const Request& request) {
     ids_ = {request.payment.id(), make_retry_id(request.payment.id())};
-    const bool may_be_retried =
-        request.kind == PaymentKind::payment && history_.may_be_forgotten(ids_[1]);
-    return std::span(ids_).first(may_be_retried ? 2 : 1);
+    return std::span(ids_).first(request.kind == PaymentKind::payment ? 2 : 1);
   }
 
   Result<void> collect(const Step& step) {
@@ -96,6 +94,7 @@ class PaidBeforeCheck {
       const Payment& payment = request.payment;
       const auto postings = std::span(payment.postings()).first(payment.posting_count());
       for (const PaymentId& id : list_ids(request)) {
+        if (id != payment.id() && !history_.may_be_forgotten(id)) continue;  // it is replayed
         const auto paid =
             paid_.find(describe_movement(id, request.kind, request.related, postings));
         if (!paid) failure_ = paid.error();

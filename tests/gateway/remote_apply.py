@@ -114,7 +114,8 @@ class Files(ApplyCase):
         self.assertIn("is changed or missing", casbook(f"apply B {changed} {options}", self.url, 2).stderr)
         for more, reason in (("", "--skip-message-check"), ("--check-first", "--check-first needs"),
                              ("--retry-refused", "--retry-refused needs")):
-            self.assertIn(reason, casbook(f"apply B {path} {options} {more}", url_of(self.gateway, user="till"), 2).stderr)
+            refused = casbook(f"apply B {path} {options} {more}", url_of(self.gateway, user="till"), 2)
+            self.assertIn(reason, refused.stderr)
         self.assertEqual(self.available("shop"), "2.00")
 
     def start_slow_run(self, content: str, *options: str, has_spare: bool = False) -> Any:

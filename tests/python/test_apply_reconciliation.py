@@ -27,7 +27,8 @@ class References(FileScene):
         content = content.replace("<Strd>", "<Strd><CdtrRefInf><Ref>RF18</Ref></CdtrRefInf></Strd><Strd>", 1)
         self.assertEqual(self.apply(content).errors, "")
         first = "Invoice /EREF/E1 /CREF/RF18 /INV/77 /INV/78"
-        self.assertEqual((self.references(), self.references("--reference /inv/78")), ([first, "E3", "Invoice"], [first]))
+        self.assertEqual(self.references(), [first, "E3", "Invoice"])
+        self.assertEqual(self.references("--reference /inv/78"), [first])
 
     def test_text_gives_way_to_identifiers_and_every_loss_is_reported(self):
         numbers = tuple(f"{n}" * 35 for n in range(4))
@@ -89,7 +90,8 @@ class StatusReports(FileScene):
 
     def report_on_mixed_file(self):
         self.host.run("account open till firm --ledger EUR --min-available 0")
-        content = message("M&amp;1", batch([ALICE, Transfer("&lt;" + "ö" * 19, 1, None), Transfer("bob", 0, "é" * 36)]),
+        invalid = Transfer("bob", 0, "é" * 36)
+        content = message("M&amp;1", batch([ALICE, Transfer("&lt;" + "ö" * 19, 1, None), invalid]),
                           batch([BOB], "later", day="2999-01-01"), batch([BOB], "", payer="firm"))
         content = content.replace("<PmtId>", "<PmtId><InstrId>I1</InstrId>", 1).replace("\n", "")
         content = content.replace("<Document>", "<Document xmlns='urn:iso:std:iso:20022:tech:xsd:pain.001.001.03'>")
@@ -114,7 +116,8 @@ class StatusReports(FileScene):
     def test_a_replayed_transfer_is_paid(self):
         self.apply(pain(ALICE))
         self.apply(pain(BOB, ALICE), "--status-report", "status.xml")
-        self.assertEqual(self.texts(self.folder / "status.xml", "GrpSts", "AcctSvcrRef"), [["ACSC"], ["M/B/2", "M/B/1"]])
+        self.assertEqual(self.texts(self.folder / "status.xml", "GrpSts", "AcctSvcrRef"),
+                         [["ACSC"], ["M/B/2", "M/B/1"]])
 
     def test_a_report_that_cannot_be_written_is_found_before_anything_is_paid(self):
         for content, path, code in ((f"{HEADER}\na,bank,alice,1,EUR\n", "status.xml", 2), (pain(ALICE), "orders", 2),

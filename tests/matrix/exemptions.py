@@ -35,7 +35,7 @@ EXEMPTIONS = [
     Exemption("incarnation", "apply package batch gateway", "only the command shows the incarnation"),
     Exemption("holds", "", "release 0.1 had no holds", lambda trial: is_as_stored(trial) and trial.deployment.release == "0.1"),
     Exemption("leases", "apply batch", "the stored book has no guarded payment to retry", is_as_stored),
-    Exemption("long-ids users", "", "the format of an earlier release has none",
+    Exemption("long-ids users stays", "", "the format of an earlier release has none",
               lambda trial: isinstance(trial.deployment, Stored)
               and all(entry.state != "long-ids" for entry in trial.model.log)),
     Exemption("refusals", "", "the request that was refused is not stored with the book",

@@ -45,6 +45,10 @@ def minor_units(text: str) -> int:
     return int(text.replace(".", ""))
 
 
+def moved_in(receipt: Any) -> int | None:
+    return minor_units(receipt["amount"]) if receipt.get("amount") else None
+
+
 def milliseconds(time: str) -> int:
     return round(datetime.fromisoformat(time.replace("Z", "+00:00")).timestamp() * 1000)
 
@@ -93,17 +97,34 @@ class Command(Interface):
         if request.guard:
             arguments += f" --lease {request.guard.lease} --token {request.guard.token.position}"
         (reply,) = self.ask(call.payer, command, f"{arguments} --durable --timeout {PATIENCE}s", None)
+        return self._answer_of(reply)
+
+    def link(self, calls: list[Call]) -> list[Answer]:
+        steps = " ".join(f"--step '{' '.join(self._words_of(call.request))}'" for call in calls)
+        replies = self.ask(calls[0].payer, "payment link", f"{steps} --durable --timeout {PATIENCE}s")
+        return [self._answer_of(reply) for reply in replies]
+
+    @staticmethod
+    def _answer_of(reply: Any) -> Answer:
         if reply.get("state") == "voided":
             return Answer(EXECUTED)
         if reply["outcome"] != EXECUTED and not reply.get("recorded"):
             return Answer(reply["outcome"])
-        return Answer(reply["outcome"], reply["replayed"], int(reply["position"]), milliseconds(reply["time"]))
+        return Answer(reply["outcome"], reply["replayed"], int(reply["position"]), milliseconds(reply["time"]),
+                      moved_in(reply))
 
     @staticmethod
     def _words_of(request: Request) -> tuple[str, str]:
-        if request.kind == "hold_void":
+        if not request.has_own_id:
             return "hold void", request.id
-        head = f"{request.related} --id {request.id}"
+        head = f"{request.related} --id {request.id}" + "".join(f" --{option}" for option in request.options.split())
+        if request.kind == "hold_void":
+            return "hold void", head
+        if request.kind == "hold_change":
+            return "hold change", f"{head} --amount {decimal(request.amount, request.ledger)}"
+        if "balancing" in request.options:
+            (payer, _), (payee, maximum) = request.postings
+            return "pay", f"{head} --debit {payer} --credit {payee} --amount {decimal(maximum, request.ledger)}"
         postings = [f"--{side_of(each)} {each.account}={decimal(each.amount, request.ledger)}"
                     for each in request.postings]
         if request.kind == "hold":
@@ -155,11 +176,12 @@ class Apply(Interface):
     """`casbook apply`. It reports refusals by row, but only counts the rows that it paid or replayed."""
 
     name = "apply"
-    _COLUMNS = "payment_id debit_account credit_account amount ledger reference payment_kind related_id hold_ttl postings"
+    _COLUMNS = ("payment_id debit_account credit_account amount ledger reference payment_kind payment_options related_id "
+                "hold_ttl postings")
     _file_numbers = itertools.count()
 
     def can_express(self, request: Request) -> bool:
-        return not request.amount  # a row of a refund names its accounts
+        return request.kind != "refund" or not request.amount  # a row of a refund names its accounts
 
     def send(self, call: Call) -> Answer:
         return self.retry_all([call])[0]
@@ -170,7 +192,7 @@ class Apply(Interface):
             # A hold and its hold_void have the same id, so they go into separate files.
             for are_voids in False, True:
                 batch = {index: call for index, call in enumerate(calls) if self.deployment.host_of(call.payer) is host
-                         and (call.request.kind == "hold_void") == are_voids}
+                         and call.request.has_own_id != are_voids}
                 if batch:
                     answers.update(zip(batch, self._apply(host, list(batch.values()))))
         return [answers[index] for index in range(len(calls))]
@@ -188,9 +210,10 @@ class Apply(Interface):
 
     def _rows_of(self, call: Call) -> list[list[object]]:
         request = call.request
-        postings = request.postings or (Posting(call.payer, -1),)
+        postings = request.postings or (Posting(call.payer, request.amount or -1),)
         amounts = [decimal(each.amount, request.ledger) for each in postings]
-        rest = [request.ledger, request.reference, request.kind, request.related, "forever" * (request.kind == "hold")]
+        rest = [request.ledger, request.reference, request.kind, request.options, request.related,
+                "forever" * (request.kind == "hold")]
         if len(postings) <= 2:
             payee = postings[1].account if len(postings) == 2 else ""
             return [[request.id, postings[0].account, payee, amounts[0], *rest, ""]]
@@ -203,10 +226,17 @@ def payment_of(request: Request) -> casbook.Payment:
     return casbook.Payment(request.id, reference=request.reference, postings=postings)
 
 
+def request_of(request: Request) -> casbook.Request:
+    return casbook.Request(payment_of(request), request.kind, related=request.related or None,
+                           ttl=math.inf if request.kind == "hold" else None, amount=request.amount or None,
+                           keeps_hold=request.options == "partial", closes_account="close" in request.options,
+                           balanced="debit" if "balancing" in request.options else None)
+
+
 def answer_of(result: casbook.Receipt | casbook.Error | None) -> Answer:
     if isinstance(result, casbook.Error):
         return Answer(result.code, result.replayed, result.position) if result.recorded else Answer(result.code)
-    return Answer(EXECUTED, result.replayed, result.position, result.time_ms) if result else Answer(EXECUTED)
+    return Answer(EXECUTED, result.replayed, result.position, result.time_ms, result.moved) if result else Answer(EXECUTED)
 
 
 class Package(Interface):
@@ -231,8 +261,10 @@ class Package(Interface):
     @staticmethod
     def _call(book: casbook.Book, request: Request) -> casbook.Receipt | None:
         payment = payment_of(request)
-        if request.kind == "hold_void":
+        if not request.has_own_id:
             return book.void(request.id, timeout=PATIENCE)
+        if request.options or request.kind in ("hold_change", "hold_void"):
+            return book.pay(request_of(request), timeout=PATIENCE)
         if request.kind == "hold":
             return book.hold(payment, math.inf, timeout=PATIENCE)
         if request.kind == "capture":
@@ -241,6 +273,14 @@ class Package(Interface):
             original = request.lookup.info if request.lookup else request.related
             return book.refund(original, payment, request.amount or None, timeout=PATIENCE)
         return book.pay(payment, timeout=PATIENCE)
+
+    def link(self, calls: list[Call]) -> list[Answer]:
+        with self.book_of(calls[0].payer) as book:
+            return list(map(answer_of, book.pay_linked([request_of(call.request) for call in calls], timeout=PATIENCE)))
+
+    def is_closed(self, account: str) -> bool:
+        with self.book_of(account) as book:
+            return book.account(account).closed
 
     def lookup(self, id: str, payer: str) -> casbook.PaymentInfo:
         with self.book_of(payer) as book:
@@ -301,7 +341,8 @@ class Gateway(Interface):
     name = "gateway"
     sends_guards = True
     pays_across_groups = True
-    _COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID"}
+    _COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID",
+                 "hold_change": "CHANGEHOLD"}
 
     def ask(self, key: str, *words: Any) -> Any:
         """Asks the host that has `key`. As a cluster client does, it waits until the gateway knows that too."""
@@ -319,17 +360,28 @@ class Gateway(Interface):
         return replies[-1]
 
     def send(self, call: Call) -> Answer:
-        reply = self.ask(call.payer, *self._words_of(call))
+        request = call.request
+        ledger = [request.ledger] * (request.kind != "hold_void")
+        command = f"CASBOOK.{self._COMMANDS[request.kind]}"
+        return self._answer_of(self.ask(call.payer, command, request.id, *ledger, *self._words_of(call)))
+
+    def link(self, calls: list[Call]) -> list[Answer]:
+        keywords = {**self._COMMANDS, "payment": "PAYMENT"}
+        words = [word for call in calls for word in (keywords[call.request.kind], call.request.id, *self._words_of(call))]
+        replies = self.ask(calls[0].payer, "CASBOOK.PAYLINKED", calls[0].request.ledger, *words)
+        assert not isinstance(replies, Refusal), replies
+        return [self._answer_of(reply) for reply in replies]
+
+    @staticmethod
+    def _answer_of(reply: Any) -> Answer:
         if isinstance(reply, Refusal):
             return Answer(reply.split()[1] if reply.startswith("CASBOOK ") else reply)
         receipt = fields(reply)
-        return Answer(EXECUTED, bool(receipt["replayed"]), int(receipt["position"]), int(receipt["time_ms"]))
+        return Answer(EXECUTED, bool(receipt["replayed"]), int(receipt["position"]), int(receipt["time_ms"]),
+                      moved_in(receipt))
 
     def _words_of(self, call: Call) -> Iterator[Any]:
         request = call.request
-        yield from (f"CASBOOK.{self._COMMANDS[request.kind]}", request.id)
-        if request.kind != "hold_void":
-            yield request.ledger
         if request.related:
             yield from ("OF", request.related)
         for posting in request.postings:
@@ -340,6 +392,7 @@ class Gateway(Interface):
             yield from ("ACCOUNT", call.payer)
         if request.kind == "hold":
             yield from ("TTL", "forever")
+        yield from request.options.replace("balancing", "balancing debit").split()
         if request.reference:
             yield from ("REFERENCE", request.reference)
         if request.guard:
@@ -376,7 +429,7 @@ class Batch(Interface):
     name = "batch"
 
     def can_express(self, request: Request) -> bool:
-        return request.kind == "payment"
+        return request.kind == "payment" and not request.options
 
     def send(self, call: Call) -> Answer:
         return self.retry_all([call])[0]

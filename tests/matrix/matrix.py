@@ -16,12 +16,13 @@ from scene import Scene
 from deployments import Cluster, Deployment, Sharded
 from operations import OPERATIONS, Operation
 from records import History, JsonFeed, PostgresFeed
-from states import Balances, Holds, Ids, Incarnation, Leases, LongIds, LongKeys, Refunds, Refusals, Settings, Users
+from states import (Balances, Holds, Ids, Incarnation, Leases, LongIds, LongKeys, Refunds, Refusals, Settings, Stays,
+                    Users)
 from stored import Killed01, Shared01, Shared02, SharedBackup02, SharedKilled02, Stopped01
 from trial import Trial
 
-STATES = [Balances, Ids, LongIds, Users, Refusals, Holds, Refunds, Leases, LongKeys, Settings, Incarnation, History,
-          JsonFeed, PostgresFeed]
+STATES = [Balances, Ids, LongIds, Users, Refusals, Holds, Stays, Refunds, Leases, LongKeys, Settings, Incarnation,
+          History, JsonFeed, PostgresFeed]
 
 DEPLOYMENTS = {
     "host": Deployment, "cluster": Cluster, "groups": Sharded,

@@ -5,7 +5,7 @@ the first answer and requires every later answer to repeat them.
 """
 import itertools
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 SCALES = {"EUR": 2, "JPY": 0}
@@ -50,21 +50,27 @@ class Answer(NamedTuple):
     replayed: bool | None = None
     position: int | None = None
     time_ms: int | None = None
+    moved: int | None = None  # by a balancing payment
 
 
 @dataclass(frozen=True)
 class Request:
     """Two requests are equal if they have the same content, whatever their ids and guards."""
 
-    kind: str  # payment, hold, capture, hold_void or refund
-    id: str = field(compare=False)  # a hold_void has the id of its hold
+    kind: str  # payment, hold, capture, hold_change, hold_void or refund
+    id: str = field(compare=False)  # a hold_void without `related` has the id of its hold
     postings: tuple[Posting, ...] = ()  # debits first
-    related: str = ""  # the hold of a capture, or the payment of a refund
-    amount: int = 0  # of a refund without postings
+    related: str = ""  # the hold of a capture, change or void, or the payment of a refund
+    amount: int = 0  # of a refund without postings, or the new amount of a hold
+    options: str = ""  # "partial", "balancing" or "balancing close"
     reference: str = ""
     ledger: str = "EUR"
     guard: Guard | None = field(default=None, compare=False)
     lookup: Lookup | None = field(default=None, compare=False)
+
+    @property
+    def has_own_id(self) -> bool:
+        return self.kind != "hold_void" or bool(self.related)
 
 
 def transfer(payer: str, payee: str, amount: int) -> tuple[Posting, ...]:
@@ -98,6 +104,11 @@ class Entry:
     was_sharded: bool = False
     is_resent_if_lost: bool = True
 
+    @property
+    def moved(self) -> int | None:
+        is_balanced = self.outcome == EXECUTED and "balancing" in self.request.options
+        return self.postings[1].amount if is_balanced else None
+
 
 @dataclass
 class Hold:
@@ -105,6 +116,10 @@ class Hold:
     amount: int
     state: str = "open"
     captured: int = 0
+
+    @property
+    def held(self) -> int:
+        return self.amount - self.captured if self.state == "open" else 0
 
 
 class Model:
@@ -117,6 +132,7 @@ class Model:
         self.log: list[Entry] = []
         self.ids: dict[str, Entry] = {}
         self.holds: dict[str, Hold] = {}
+        self.closed: set[str] = set()
         self.leases: dict[str, Token] = {}
         self.long_key_count: str | None = None
         self.settings: dict[str, str] = {}
@@ -155,7 +171,7 @@ class Model:
 
     def execute(self, request: Request) -> tuple[Answer, Entry | None]:
         """Returns the right answer, and the entry that it comes from if it is a recorded one."""
-        if request.kind == "hold_void":
+        if not request.has_own_id:
             return self._void(request)
         if first := self.find(request.id):
             if first.request != request:
@@ -165,17 +181,20 @@ class Model:
             return Answer(refusal), None
         entry = self._move_money(request)
         self.ids[canonical(request.id)] = entry
-        return Answer(entry.outcome, False), entry
+        return Answer(entry.outcome, False, moved=entry.moved), entry
 
     def _unrecorded_refusal(self, request: Request) -> str | None:
         if request.guard and request.guard.lease not in self.leases:
             return "lease_missing"
         if request.guard and self.leases[request.guard.lease] != request.guard.token:
             return "lease_superseded"
-        if request.kind == "capture" and request.related not in self.holds:
+        is_step_of_hold = request.kind in ("capture", "hold_change", "hold_void")
+        if is_step_of_hold and request.related not in self.holds:
             return "hold_missing"
-        if request.kind == "capture" and self.holds[request.related].state != "open":
+        if is_step_of_hold and self.holds[request.related].state != "open":
             return "hold_ended"
+        if request.kind == "capture" and -request.postings[0].amount > self.holds[request.related].held:
+            return "hold_exceeded"
         if request.kind != "refund":
             return None
         if request.lookup and not self.has_entry(request.lookup.serial):
@@ -188,31 +207,49 @@ class Model:
         return None
 
     def _postings_of(self, request: Request) -> tuple[Posting, ...]:
+        if "balancing" in request.options:
+            (payer, _), (payee, maximum) = request.postings
+            return transfer(payer, payee, min(max(self.funds[payer].available, 0), maximum))
         if request.postings:
             return request.postings
+        if hold := self.holds.get(request.related):
+            return (Posting(hold.account, hold.held if request.kind == "hold_void" else hold.amount - request.amount),)
         payer, payee = self.ids[canonical(request.related)].postings
         return transfer(payee.account, payer.account, request.amount)
+
+    def _hold_after(self, request: Request) -> Hold | None:
+        if request.kind == "hold":
+            return Hold(request.postings[0].account, -request.postings[0].amount)
+        hold = self.holds.get(request.related)
+        if request.kind == "hold_change":
+            return replace(hold, amount=request.amount)
+        if request.kind == "hold_void":
+            return replace(hold, state="voided")
+        if request.kind != "capture":
+            return None
+        captured = hold.captured - request.postings[0].amount
+        return replace(hold, captured=captured, state="open" if request.options and captured < hold.amount else "captured")
 
     def _move_money(self, request: Request) -> Entry:
         postings = self._postings_of(request)
         funds = {account: Funds(self.funds[account].available + amount, self.funds[account].held)
                  for account, amount in postings}
         payer, debit = postings[0]
-        held = 0
-        if request.kind == "hold":
-            held = -debit
-            funds[payer] = Funds(funds[payer].available, funds[payer].held + held)
-        if request.kind == "capture":
-            held = self.holds[request.related].amount
-            funds[payer] = Funds(funds[payer].available + held, funds[payer].held - held)
+        hold = self._hold_after(request)
+        if hold:
+            more_held = hold.held - (self.holds[request.related].held if request.related else 0)
+            released = -more_held if request.kind == "capture" else 0
+            funds[payer] = Funds(funds[payer].available + released, funds[payer].held + more_held)
+        if self.closed & funds.keys():
+            return self._record(request, "account_closed", postings, {})
         if payer in self.min_available and funds[payer].available < self.min_available[payer]:
             return self._record(request, "insufficient_available", postings, {})
-        if request.kind == "hold":
-            self.holds[request.id] = Hold(payer, held)
-        if request.kind == "capture":
-            self.holds[request.related] = Hold(payer, held, "captured", -debit)
+        if hold:
+            self.holds[request.related or request.id] = hold
         if request.kind == "refund":
             self.ids[canonical(request.related)].refunded -= debit
+        if "close" in request.options:
+            self.closed.add(payer)
         return self._record(request, EXECUTED, postings, funds)
 
     def _void(self, request: Request) -> tuple[Answer, Entry | None]:
@@ -224,10 +261,11 @@ class Model:
         if hold.state == "voided":
             first = next(entry for entry in self.log if (entry.request.kind, entry.request.id) == ("hold_void", request.id))
             return Answer(EXECUTED, True), first
+        rest = hold.held
         hold.state = "voided"
         available, held = self.funds[hold.account]
-        funds = {hold.account: Funds(available + hold.amount, held - hold.amount)}
-        return Answer(EXECUTED, False), self._record(request, EXECUTED, (Posting(hold.account, hold.amount),), funds)
+        funds = {hold.account: Funds(available + rest, held - rest)}
+        return Answer(EXECUTED, False), self._record(request, EXECUTED, (Posting(hold.account, rest),), funds)
 
     def _record(self, request: Request, outcome: str, postings: tuple[Posting, ...], funds: dict[str, Funds]) -> Entry:
         self.funds.update(funds)

@@ -52,7 +52,7 @@ class History(State):
         if self.trial.deployment.is_sharded:
             # Moves and payments across groups add holds of their own, and transfer each balance.
             lines = [line for line in lines if minor_units(line["amount"]) and not is_internal(line["payment"])]
-            entries = [entry for entry in entries if entry.request.kind not in ("hold", "hold_void")]
+            entries = [entry for entry in entries if entry.request.kind not in ("hold", "hold_change", "hold_void")]
         shown = required_part(entries, len(lines), self.trial.model.history_start)
         actual = [(line.get("payment"), Funds(minor_units(line["available"]), minor_units(line["held"]))) for line in lines]
         command = self.trial.interfaces["command"]

@@ -197,6 +197,50 @@ class Holds(State):
                 self.trial.probe(dataclasses.replace(capture.request, id="late-capture", related=void.request.id))
 
 
+class Stays(State):
+    """Each round continues the hold that the round before has changed, and sweeps and closes an account."""
+
+    name = "stays"
+
+    def grow(self) -> None:
+        if not self.has_current_format():
+            return
+        bank, guest, hotel = self.account("bank"), self.account("guest", min_available=0), self.account("hotel")
+        wallet = self.account("wallet", min_available=0)
+        self._reopen(wallet)
+        for account in guest, wallet:
+            self.trial.send(Request("payment", self.new_id(f"funds-{account[-5:]}"), transfer(bank, account, 1000)))
+        former = [id for id, hold in self.trial.model.holds.items() if hold.account == guest and hold.state == "open"]
+        stay, car = self.new_id("stay"), self.new_id("car")
+        members = [Request("hold", id, (Posting(guest, -100),)) for id in (stay, car)]
+        for hold in former[:1]:
+            members += [Request("hold_change", self.new_id("less"), related=hold, amount=150),
+                        Request("capture", self.new_id("room"), transfer(guest, hotel, 90), hold)]
+        members += [Request("hold_void", self.new_id("returned"), related=hold) for hold in former[1:2]]
+        self.trial.send_linked(members)
+        self.trial.send(Request("hold_change", self.new_id("more"), related=stay, amount=300))
+        for hold in stay, car:
+            self.trial.send(Request("capture", f"part-of-{hold}", transfer(guest, hotel, 40), hold, options="partial"))
+        self.trial.send(Request("payment", self.new_id("sweep"), transfer(wallet, bank, 5000), options="balancing close"))
+        self.trial.send(Request("payment", self.new_id("after-closing"), transfer(bank, wallet, 1)))
+        # Reopening has no ID, so what depends on it is not sent again after a restore.
+        for entry in self.trial.model.log:
+            entry.is_resent_if_lost &= entry.state != self.name
+
+    def _reopen(self, account: str) -> None:
+        self.trial.steadily(lambda: self.trial.interfaces["command"].ask(account, "account reopen", account))
+        self.trial.model.closed.discard(account)
+
+    def check(self) -> None:
+        package = self.trial.interfaces["package"]
+        for account in self.trial.model.closed:
+            self.trial.expect(package, f"whether {account} is closed", lambda: package.is_closed(account), True)
+        for part in self.entries("capture")[-1:]:
+            (guest, _), (hotel, _) = part.postings
+            rest = self.trial.model.holds[part.request.related].held
+            self.trial.probe(dataclasses.replace(part.request, id="beyond", postings=transfer(guest, hotel, rest + 1)))
+
+
 class Refunds(State):
     """Each round refunds a part of every sale, by its id where the book has the record, and by a saved lookup."""
 

@@ -158,6 +158,19 @@ class Trial:
             self._describe(entry, answer)
         return entry
 
+    def send_linked(self, requests: list[Request]) -> None:
+        """Sends a list that must be executed. Afterwards its members are retried one by one, like all requests."""
+        senders = self.interfaces_with("link")
+        self._turn += 1
+        interface = senders[self._turn % len(senders)]
+        calls = [Call(request, self.payer_of(request), self.deployment.is_sharded) for request in requests]
+        answers = self.steadily(lambda: interface.link(calls))
+        self.scene.assertEqual(len({answer.position for answer in answers}), 1)
+        for request, answer in zip(requests, answers, strict=True):
+            expected, entry = self.model.execute(request)
+            self.scene.assertEqual(*told_fields(answer, expected._replace(replayed=None)), f"{request}, through {interface.name}")
+            self._describe(entry, answer)
+
     def probe(self, request: Request) -> None:
         """Sends a request that must change nothing through every interface that can send it."""
         for interface in self.senders_of(request):
@@ -184,8 +197,8 @@ class Trial:
     def payer_of(self, request: Request) -> str:
         if request.postings:
             return request.postings[0].account
-        if request.kind == "hold_void":
-            return self.model.holds[request.id].account
+        if request.kind in ("hold_change", "hold_void"):
+            return self.model.holds[request.related or request.id].account
         original = self.model.find(request.related)
         assert original, f"a refund of an unknown payment needs postings: {request}"
         return original.postings[1].account
@@ -196,7 +209,7 @@ class Trial:
         entry.step = self.step
         entry.was_sharded = self.deployment.is_sharded
         entry.groups = {account: self.deployment.group_of(account) for account, _ in entry.postings}
-        if entry.request.kind == "hold_void":
+        if not entry.request.has_own_id:
             return
         info = self.steadily(lambda: self.interfaces["package"].lookup(entry.request.id, entry.postings[0].account))
         entry.position = answer.position or info.position
@@ -206,7 +219,7 @@ class Trial:
 
     @staticmethod
     def _replay_of(entry: Entry) -> Answer:
-        return Answer(entry.outcome, True, None if entry.has_moved else entry.position, entry.time_ms)
+        return Answer(entry.outcome, True, None if entry.has_moved else entry.position, entry.time_ms, entry.moved)
 
     def _retry_everything(self, interface: Interface) -> None:
         entries = [entry for entry in self.model.log if interface.can_express(entry.request)]

@@ -124,8 +124,9 @@ class WholeFiles(FileScene):
         self.host.run("hold void till h")
         export = self.host.run("payment search till --csv").stdout
         self.assertEqual(self.apply(export + export).code, 0)  # overlapping exports repeat a position
-        *start, position, booked_at, user = export.splitlines()[1].split(",")
-        again = ",".join([*start, str(int(position) + 9), booked_at, user])
+        header, row = (line.split(",") for line in export.splitlines()[:2])
+        column = header.index("position")
+        again = ",".join([*row[:column], str(int(row[column]) + 9), *row[column + 1:]])
         self.expect_refused(f"{export}{again}\n", 'line 5: the payment in line 2 also has the ID "rent"')
 
 

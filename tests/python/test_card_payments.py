@@ -56,7 +56,7 @@ class Stay(Scene):
         other = self.serve()
         forecast, = other.ask(f"apply till {export} --check")
         paid, = other.ask(f"apply till {export}")
-        self.assertEqual([(each["executed"], each["rejected"]) for each in (forecast, paid)], [(paid["rows"], 0)] * 2)
+        self.assertEqual((forecast["would_execute"], paid["executed"]), (paid["rows"], paid["rows"]))
         self.assertEqual(self.statement(other), self.statement(self.host))
         self.assertTrue(other.ask("account show till alice")[0]["closed"])
 

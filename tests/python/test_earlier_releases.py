@@ -107,11 +107,11 @@ class Upgrade(Scene):
                 host.daemon.end()
             for host in first, second:
                 host.start()
-            return until(lambda: next((host for host in (first, second) if host.leads()), None))
+            until(lambda: first.leads() or second.leads())
 
-        leader = restart_without_the_third()
+        restart_without_the_third()
         still_starting = ("not_leader", "level_unavailable")
-        refusal = until(lambda: [each for each in leader.ask(payment(LONG_ID), None)
+        refusal = until(lambda: [each for host in (first, second) for each in host.ask(payment(LONG_ID), None)
                                  if each["outcome"] not in still_starting])
         self.assertEqual(refusal[0]["outcome"], "format_older")
         absent.start()

@@ -13,7 +13,8 @@ HOLD = "hold place till --debit bank --amount 1 --durable --timeout 30s"
 
 
 def is_due(host):
-    return host.ask("hold show till short")[0]["remaining_seconds"] <= 0
+    hold, = host.ask("hold show till short")
+    return hold["state"] == "expired" or hold["remaining_seconds"] <= 0
 
 
 def rebuild(host, clock_ahead_ms=0):

@@ -22,9 +22,11 @@ class LedgerDay {
   explicit LedgerDay(Book& book, Level level = Level::memory)
       : book_(book), session_(must(book.open_session())), until_{level, std::chrono::seconds(60)} {
     must(session_.open_ledger("DAY", 2));
-    for (uint32_t i = 0; i < kLinkedPostingsMax; ++i)
-      accounts_.push_back(
-          must(session_.open_account(account_id("day " + std::to_string(i)), {.ledger = "DAY"})));
+    for (uint32_t i = 0; i < kLinkedPostingsMax; ++i) {
+      const AccountId id = account_id("day " + std::to_string(i));
+      const Result<Account> known = book.find_account(id);
+      accounts_.push_back(known ? *known : must(session_.open_account(id, {.ledger = "DAY"})));
+    }
   }
 
   // Returns the positions of its answers.

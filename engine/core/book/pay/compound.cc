@@ -243,9 +243,10 @@ Result<void> check_compound(const Compound& request) {
   CASBOOK_ASSERT(request.terms.empty() || request.terms.size() == payments.size());
   CASBOOK_ASSERT(request.is_list || payments.size() == 1);
   for (size_t p = 0; p < payments.size(); ++p) {
-    auto sound = check_payment(payments[p], request.terms_of(p));
-    if (sound) sound = check_against_others(request, p);
-    if (!sound) return request.at_payment(sound.error(), p);
+    if (auto sound = check_payment(payments[p], request.terms_of(p)); !sound)
+      return request.at_payment(sound.error(), p);
+    if (auto sound = check_against_others(request, p); !sound)
+      return request.at_payment(sound.error(), p);
   }
   return request.is_list ? check_size(request) : Result<void>();
 }

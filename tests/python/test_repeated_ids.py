@@ -124,6 +124,18 @@ class RepeatedIds(Scene):
         self.assertEqual(host.ask(f"apply till {path}")[0]["replayed"], 3)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "24.00")
 
+    def test_apply_recognises_a_paid_row_whose_account_has_been_opened_in_another_form(self):
+        host = self.serve()
+        path = self.folder / "rows.csv"
+        path.write_text(HEADER.rstrip() + ",credit_bank\ni,bank,NL91ABNA0417164300,1,EUR,\nn,bank,555,1,EUR,200000\n")
+        for account in "'NL91 ABNA 0417 1643 00'", "555":
+            host.run(f"account open till {account} --ledger EUR")
+        host.run(f"apply till {path}")
+        for account in "NL91ABNA0417164300", "200000/555":
+            host.run(f"account open till {account} --ledger EUR")
+        pay_until_forgotten(host, "i", "n")
+        self.assertIn("shows 2 of the 2 rows as paid", host.run(f"apply till {path}", 2).stderr)
+
     def test_apply_does_not_take_a_late_refusal_for_the_outcome_of_a_paid_row(self):
         host = self.serve()
         path = self.folder / "rows.csv"

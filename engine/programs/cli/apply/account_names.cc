@@ -51,6 +51,13 @@ std::string normalise_bank(std::string_view text) {
 
 }  // namespace
 
+std::string strip_account_form(const AccountId& id) {
+  const std::string text = id.value.canonical().text();
+  if (std::string compact = compact_code(text); has_iban_shape(compact)) return compact;
+  const size_t slash = text.rfind('/');
+  return slash != text.npos && needs_bank(text.substr(slash)) ? text.substr(slash + 1) : text;
+}
+
 bool needs_bank(std::string_view account) {
   return account.find_first_of("0123456789") != account.npos &&
          !has_iban_shape(compact_code(account));

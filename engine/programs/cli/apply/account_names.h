@@ -13,6 +13,9 @@
 
 namespace casbook::cli {
 
+// Returns what all the accounts have in common that one text of a file can mean.
+std::string strip_account_form(const AccountId& id);
+
 // Returns whether the account is a number that only its bank makes unique: no IBAN, and no name.
 bool needs_bank(std::string_view account);
 // Returns whether the text has the shape and the checksum of an IBAN, with or without spaces.

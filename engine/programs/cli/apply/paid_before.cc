@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "cli/apply/account_names.h"
 #include "cli/apply/paid_history.h"
 #include "cli/apply/retry_ids.h"
 #include "cli/payment_json.h"
@@ -29,10 +30,18 @@ std::string describe_movement(const PaymentId& id, PaymentKind kind, const Payme
   return text;
 }
 
+// An unchanged row can mean another account than before, once that form of its number is opened.
+// So a hash of what the forms have in common stands for the handle.
+Account hash_account(const AccountId& id) {
+  return {static_cast<uint32_t>(std::hash<std::string>()(strip_account_form(id))), 0};
+}
+
 // A row has the maximum of a balancing payment, and not what it moved.
-std::string describe_movement(PaymentInfo paid) {
-  if (paid.balanced != BalancedSide::none)
-    for (Posting& posting : paid.postings) posting.amount = paid.asked;
+std::string describe_movement(PaymentInfo paid, PaidHistory& history) {
+  for (Posting& posting : std::span(paid.postings).first(paid.posting_count)) {
+    posting.account = hash_account(history.name_account(posting.account));
+    if (paid.balanced != BalancedSide::none) posting.amount = paid.asked;
+  }
   return describe_movement(paid.id, paid.kind, paid.related, postings_of(paid));
 }
 
@@ -82,7 +91,7 @@ class PaidBeforeCheck {
   Result<void> search() {
     const auto read = history_.search([this](const PaymentInfo& paid) {
       has_found_ = true;
-      failure_ = paid_.put(describe_movement(paid),
+      failure_ = paid_.put(describe_movement(paid, history_),
                            {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
       if (failure_ && is_message()) failure_ = paid_.put(paid.id.value.canonical().text(), {});
       return static_cast<bool>(failure_);
@@ -96,8 +105,7 @@ class PaidBeforeCheck {
   }
 
   void reject_if_paid(Step& step) {
-    const auto find = [this](const AccountId& id) { return history_.find_account(id); };
-    for (const Request& request : list_forgotten(step, find)) {
+    for (const Request& request : list_forgotten(step, hash_account)) {
       const Payment& payment = request.payment;
       const auto postings = std::span(payment.postings()).first(payment.posting_count());
       for (const PaymentId& id : list_ids(request)) {

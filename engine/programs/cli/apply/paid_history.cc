@@ -28,7 +28,10 @@ class LocalPaidHistory final : public PaidHistory {
   }
 
   bool may_be_forgotten(const PaymentId& id) override { return payments_.may_be_forgotten(id); }
-  Result<Account> find_account(const AccountId& id) override { return book_.find_account(id); }
+  AccountId name_account(Account account) override {
+    const auto info = book_.account_info(account);
+    return info ? info->id : AccountId{};
+  }
   bool add(const PaymentId& id) override {
     payments_.add(id);
     return ++count_ % kIdsInSearch != 0;
@@ -52,10 +55,7 @@ class RemotePaidHistory final : public PaidHistory {
       : book_(book), warnings_(warnings) {}
 
   bool may_be_forgotten(const PaymentId& id) override { return id.value.own_time_ms() < 0; }
-  // All spellings of an ID get one handle, also if the user may not read the account.
-  Result<Account> find_account(const AccountId& id) override {
-    return book_.directory().handle_of({id.value.canonical()});
-  }
+  AccountId name_account(Account account) override { return book_.directory().entry(account).id; }
   bool add(const PaymentId& id) override {
     ids_.push_back(id.value.text());
     return ids_.size() < kIdsInSearch;
@@ -105,7 +105,6 @@ class RemotePaidHistory final : public PaidHistory {
         if (book_.is_sharded() && book_.directory().is_transit(posting.account))
           found.comparable = refuse_uncomparable(Code::bad_argument, payment.id,
                                                  "no group has both accounts of that payment");
-        posting.account = *find_account(book_.directory().entry(posting.account).id);
       }
     }
     return found;

@@ -14,8 +14,8 @@ class PaidHistory {
 
   // Returns false only if the book cannot execute the ID a second time.
   virtual bool may_be_forgotten(const PaymentId& id) = 0;
-  // Returns the handle that the payments of search() have for the account.
-  virtual Result<Account> find_account(const AccountId& id) = 0;
+  // Returns the ID of an account in a payment of search().
+  virtual AccountId name_account(Account account) = 0;
   // Adds an ID to the next search, and returns whether that has space for more.
   virtual bool add(const PaymentId& id) = 0;
   // Visits the executed payments of those IDs, and possibly others, until `visit` returns false.

@@ -44,7 +44,7 @@ namespace casbook {
   CASBOOK_CODE(account_frozen, 63, true, "the account is frozen")                                  \
   CASBOOK_CODE(hold_missing, 64, false, "the book has no hold with this ID")                       \
   CASBOOK_CODE(hold_ended, 65, true, "the hold was already captured or voided, or has expired")    \
-  CASBOOK_CODE(hold_exceeded, 66, true, "the capture exceeds the held amount")                     \
+  CASBOOK_CODE(hold_exceeded, 66, false, "the amount does not fit what is held")                   \
   CASBOOK_CODE(refund_exceeded, 67, true, "the refund exceeds what is left of the payment")        \
   CASBOOK_CODE(payee_missing, 68, true, "the payee's group has no such account in that ledger")    \
   CASBOOK_CODE(amount_overflow, 70, false,                                                         \

@@ -32,7 +32,7 @@ class Classes(Scene):
 
     def test_declined_is_final_and_transient_is_not(self) -> None:
         self.assertEqual(list_codes(Declined), {
-            "account_closed", "account_frozen", "hold_ended", "hold_exceeded", "refund_exceeded", "payee_missing",
+            "account_closed", "account_frozen", "hold_ended", "refund_exceeded", "payee_missing",
             "insufficient_available", "ceiling_exceeded", "linked_refused", "account_exists", "ledger_exists"})
         self.assertEqual(list_codes(Transient), {
             "book_closed", "not_leader", "slot_moving", "payment_window_full", "backpressure", "lease_held",

@@ -171,7 +171,8 @@ TEST(CodeTable, RecordedRefusalsAreFinal) {
 TEST(CodeTable, RefusalsThatMayPassAreNotFinal) {
   for (const Code code :
        {Code::lease_missing, Code::lease_superseded, Code::backpressure, Code::payment_window_full,
-        Code::not_leader, Code::book_closed, Code::outcome_unknown, Code::account_missing}) {
+        Code::not_leader, Code::book_closed, Code::outcome_unknown, Code::account_missing,
+        Code::hold_exceeded}) {
     EXPECT_FALSE(code_is_final(code)) << code_name(code);
   }
 }

@@ -67,7 +67,8 @@ def milliseconds(duration: Duration, argument: str, allowed: range = INT64) -> i
     """Rounds up. A time beyond what is allowed becomes the longest, which as a TTL has no end."""
     count: float = math.nan
     if isinstance(duration, timedelta) and duration >= timedelta(0):
-        count = -(-duration // timedelta(milliseconds=1))  # total_seconds() would round
+        whole, rest = divmod(duration, timedelta(milliseconds=1))  # total_seconds() would round
+        count = whole + bool(rest)
     elif isinstance(duration, (int, float)):
         count = duration * 1000
     if not count >= 0 or (count == 0 and allowed.start > 0):

@@ -34,6 +34,7 @@ class Totals(FileScene):
 
     def test_a_matching_totals_row_is_not_a_payment(self):
         for rest, rows in (("Total,,,4.00,EUR\n", 2), (",,Sum:,€4,", 2), (",,,4,\n", 2), (",Total EUR,,4", 2),
+                           (",,Total (2 payments),4,\n", 2),
                            ("Subtotal,,,4,\nc,bank,bob,1,EUR\nSubtotal,,,1,\nGrand total,,,5,\n", 3)):
             applied = self.apply(self.ROWS + rest, "--expect-rows", str(rows))
             self.assertEqual(applied.code, 0, applied)
@@ -83,6 +84,32 @@ class Templates(FileScene):
         self.open("Total")
         self.apply(payouts("alice,1,", "Total,1,"), *PAYOUT)
         self.assertEqual(self.received(), {"alice": 1, "Total": 1})
+
+
+class LastFields(FileScene):
+    def test_a_total_does_not_vouch_for_an_account_that_looks_shortened(self):
+        self.open("acct-1", "acct-13")
+        content = "Amount,Payee\n10.00,acct-13\n5.00,"
+        self.expect_refused(content + "acct-1", "may be truncated", *PAYOUT, "--expect-total", "15")
+        self.assertEqual(self.apply(content + "bob", *PAYOUT, "--expect-total", "15").counts(), (2, 0))
+
+    def test_a_state_may_be_a_truncated_refusal(self):
+        content = "Payee,Amount,State\nalice,1,Completed\nbob,2,"
+        self.expect_refused(content + "Decl", "may be truncated", *PAYOUT)
+        self.assertEqual(self.apply(content + "Completed", *PAYOUT).counts(), (2, 0))
+
+
+class HoldRows(FileScene):
+    def test_a_row_that_contradicts_its_hold_changes_nothing(self):
+        self.host.run("ledger open till JPY --scale 0")
+        self.host.run("hold place till --id old --debit bank --amount 10 --ttl 1h")
+        applied = self.apply("payment_id,debit_account,credit_account,amount,ledger,payment_kind,related_id,hold_ttl\n"
+                             "new,bank,,10,EUR,hold,,1h\n"
+                             "a,bank,,9000,JPY,hold_change,old,\nb,bob,,20,EUR,hold_change,old,\n"
+                             "old,,bob,10,EUR,hold_void,,\nc,bob,,20,EUR,hold_change,new,\n"
+                             "d,bank,,30,EUR,hold_change,new,\n")
+        self.assertEqual(applied.counts("executed rejected"), (2, 4))
+        self.assertEqual(self.host.ask("balance till bank")[0]["held"], "40.00")
 
 
 class Batches(FileScene):

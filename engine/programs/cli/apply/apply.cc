@@ -17,6 +17,7 @@
 #include "cli/apply/dry_run.h"
 #include "cli/apply/earlier_rejects.h"
 #include "cli/apply/objection.h"
+#include "cli/apply/hold_rows.h"
 #include "cli/apply/paid_before.h"
 #include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
@@ -175,6 +176,7 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   auto plan = make_plan(arguments.file, options, **book);
   if (!plan) return plan;
   if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
+  if (auto checked = check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
     if (auto reportable = expect_reportable(*plan); !reportable) return reportable.error();
   if (!plan->form.first_decoded.empty())

@@ -31,7 +31,7 @@ struct LedgerRows {
 struct DoubtfulEnd {
   uint64_t line = 0;
   std::string heading, field;
-  bool is_short_id = false;  // it is a payment ID, and shorter than the one above
+  bool is_short_id = false;  // it is an ID that looks like a shortened form of the one above
 };
 
 // Made before the workers are forked, and only read from then on. What grows with the file is in

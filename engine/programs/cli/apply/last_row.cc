@@ -27,8 +27,8 @@ bool is_complete_date(std::string_view date) {
 void LastRow::learn(const CsvRecord& record) {
   const FileHeader& header = plan_.form.header;
   if (record.fields.size() < header.columns.size()) return;
-  previous_bytes_ = trim_blanks(record.fields[header.columns.size() - 1]).size();
-  has_last_values_ |= *previous_bytes_ > 0;
+  previous_ = trim_blanks(record.fields[header.columns.size() - 1]);
+  has_last_values_ |= !previous_->empty();
   if (header.columns.back().part != &OrderText::amount) return;
   const OrderText text = header.text_of(record.fields);
   const auto ledger = plan_.find_ledger(text.ledger);
@@ -64,10 +64,11 @@ bool LastRow::is_complete_field(const CsvRecord& record, char decimal_mark) cons
   const std::string_view field = trim_blanks(record.fields[place]);
   const OrderText text = header.text_of(record.fields);
   if (part == &OrderText::amount) return is_complete_amount(text, decimal_mark);
-  if (field.empty() && previous_bytes_ && !has_last_values_) return true;
+  if (field.empty() && previous_ && !has_last_values_) return true;
   if (part == &OrderText::execution_date || std::ranges::count(header.possible_due_dates, place))
     return is_complete_date(field);
   if (part == &OrderText::status) return !field.empty();  // a part of one is not payable
+  if (std::ranges::count(header.possible_statuses, place) != 0) return field == previous_;
   if (part == &OrderText::debit_bank) return !needs_bank(text.debit_account);
   if (part == &OrderText::credit_bank) return !needs_bank(text.credit_account);
   if (part == &OrderText::debit_account || part == &OrderText::credit_account)
@@ -91,8 +92,12 @@ RowEnd LastRow::judge(const CsvRecord& record, char decimal_mark) const {
 DoubtfulEnd LastRow::describe(const CsvRecord& record) const {
   const FileColumn& column = plan_.form.header.columns.back();
   const std::string_view field = trim_blanks(record.fields.back());
-  const bool is_short_id =
-      column.part == &OrderText::payment_id && field.size() < previous_bytes_.value_or(0);
+  const std::string above = previous_.value_or("");
+  const bool is_account =
+      column.part == &OrderText::debit_account || column.part == &OrderText::credit_account;
+  const std::string_view stem = field.substr(0, field.find_last_not_of("0123456789") + 1);
+  const bool is_short_id = field.size() < above.size() && (column.part == &OrderText::payment_id ||
+                                                           (is_account && above.starts_with(stem)));
   return {record.line, column.name, std::string(field), is_short_id};
 }
 

@@ -16,15 +16,19 @@ constexpr std::string_view kTotalLabels[] = {
     "total",  "totals", "subtotal",    "grandtotal",    "totalamount", "sum",    "summe",
     "gesamt", "summa",  "gesamtsumme", "zwischensumme", "totale",      "totaal", "celkem"};
 
-// A ledger's name may follow, as in "Total EUR".
+constexpr std::string_view kWordsAfterLabel[] = {"", "due", "topay", "payable", "payments", "paid"};
+
+// A word, a ledger's name or a count may follow, as in "Total EUR" and "Total (2 payments)".
 bool is_total_label(std::string_view text, std::span<const LedgerInfo> ledgers) {
   const std::string simple = simplify_heading(text);
   return std::ranges::any_of(kTotalLabels, [&](std::string_view label) {
     if (!simple.starts_with(label)) return false;
     const std::string_view rest = std::string_view(simple).substr(label.size());
-    return rest.empty() || std::ranges::any_of(ledgers, [&](const LedgerInfo& ledger) {
-             return is_same_code(ledger.name, rest);
-           });
+    const bool is_count =
+        !rest.empty() && rest[0] >= '0' && rest[0] <= '9' && text.find_first_of(" (:") != text.npos;
+    return is_count || std::ranges::count(kWordsAfterLabel, rest) != 0 ||
+           std::ranges::any_of(
+               ledgers, [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, rest); });
   });
 }
 

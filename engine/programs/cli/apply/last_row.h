@@ -34,8 +34,8 @@ class LastRow {
   const Plan& plan_;
   // What all amounts of a ledger have in common. It is {} if they differ.
   std::vector<std::optional<Decimals>> decimals_;
-  std::optional<std::string> previous_;   // the last field of the row above
-  bool has_last_values_ = false;          // some row above has a value in the last column
+  std::optional<std::string> previous_;  // the last field of the row above
+  bool has_last_values_ = false;         // some row above has a value in the last column
 };
 
 }  // namespace casbook::cli

@@ -81,7 +81,7 @@ struct Client {
   bool skips_signals = false;  // see run_step()
   // What the request's searches of the journal have found, by their keys. A list may need several.
   std::map<std::string, Result<PaymentInfo>> found_payments;
-  uint32_t claimed_room = 0;   // see claim_room()
+  uint32_t claimed_room = 0;  // see claim_room()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::optional<Position> followed_to{};

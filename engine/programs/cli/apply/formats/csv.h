@@ -19,9 +19,9 @@ struct OtherForm {
 struct CsvRecord {
   uint64_t line = 0;  // of its first byte, from 1
   std::vector<std::string> fields;
-  const char* problem = nullptr;       // why its fields are not to be trusted, if so
-  bool has_line_end = false;           // the last one may lack it, and may then be cut
-  bool is_in_quotes = false;           // at the end of the text
+  const char* problem = nullptr;  // why its fields are not to be trusted, if so
+  bool has_line_end = false;      // the last one may lack it, and may then be cut
+  bool is_in_quotes = false;      // at the end of the text
   bool is_last_field_quoted = false;
   std::vector<size_t> stray_quotes{};  // the fields that have a quote and are not quoted
   std::optional<OtherForm> other_form{};

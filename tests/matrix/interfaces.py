@@ -344,6 +344,9 @@ class Gateway(Interface):
     _COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID",
                  "hold_change": "CHANGEHOLD"}
 
+    def can_express(self, request: Request) -> bool:
+        return "close" not in request.options  # the default user may not manage accounts
+
     def ask(self, key: str, *words: Any) -> Any:
         """Asks the host that has `key`. As a cluster client does, it waits until the gateway knows that too."""
         replies: list[Any] = []

@@ -110,7 +110,7 @@ class Expiry(Scene):
         group.run("hold place till --id h --debit bank --amount 1 --ttl 1s --durable --timeout 30s")
         (former := group.leader()).daemon.end()
         for host in set(group) - {former}:
-            until(lambda host=host: host.ask("hold show till h")[0]["state"] == "expired")
+            until(lambda host=host: host.ask("hold show till h", None)[0].get("state") == "expired")
 
     def test_the_state_of_a_forgotten_hold_comes_from_the_history(self):
         host = Host(self)

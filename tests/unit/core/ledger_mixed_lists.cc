@@ -84,10 +84,11 @@ TEST_F(MixedLists, KeepTheRingOfHoldsWholeWhicheverNeighboursEnd) {
       else
         expected += id;
     }
-    ending.insert(ending.begin() + 1, hold("n" + round, 1));
+    const std::string newest = "n" + round;
+    ending.insert(ending.begin() + 1, hold(newest, 1));
     must(link(placing));
     must(link(ending));
-    ASSERT_EQ(list_holds(), expected + "n" + round);
+    ASSERT_EQ(list_holds(), expected + newest);
     for (const HoldInfo& open : must(book.holds(card_))) must(session.void_hold(open.id));
   }
 }

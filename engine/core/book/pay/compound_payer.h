@@ -13,6 +13,7 @@
 
 namespace casbook::book {
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
 class CompoundPayer final : PlanSource {
  public:
   CompoundPayer(log::LogWriter& writer, const Tables& tables)

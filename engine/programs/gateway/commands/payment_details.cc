@@ -1,5 +1,6 @@
 #include "gateway/commands/payment_details.h"
 
+#include "gateway/commands/commands.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/payment_reply.h"
 #include "shared/balancing_text.h"

@@ -152,8 +152,7 @@ Result<bool> expire_needed_hold(std::span<const PlannedPayment> payments, const 
     if (is_whole && planned.terms->balanced == BalancedSide::debit &&
         !planned.terms->closes_account)
       continue;
-    Result<bool> found =
-        expire(planned.sent->postings()[planned.balanced_posting()].account.index);
+    Result<bool> found = expire(planned.sent->postings()[planned.balanced_posting()].account.index);
     if (!found || *found) return found;
   }
   if (verdict.code != Code::insufficient_available) return false;

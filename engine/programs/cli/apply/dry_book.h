@@ -10,6 +10,7 @@
 
 namespace casbook::cli {
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
 class DryBook final : book::PlanSource {
  public:
   DryBook(const Plan& plan, BookClient& book, DrySource& source,

@@ -29,7 +29,7 @@ struct FileForm {
   FileHeader header;
   char separator = ',';                      // 0: it is XML
   char decimal_mark = 0;                     // where the caller or the format says it
-  std::optional<CodePage> code_page;         // named, or from the first field on that is no UTF-8
+  std::optional<CodePage> code_page;         // named, or chosen at the first invalid UTF-8 field
   std::string first_decoded;                 // that field
   std::vector<PainBatch> batches;            // of a pain.001, in the order of its rows
   std::string message_version = "pain.001";  // from its namespace, such as pain.001.001.09

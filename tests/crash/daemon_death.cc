@@ -118,21 +118,29 @@ class DaemonDeath : public testing::TestWithParam<Course> {
   static constexpr int kFirstsMax = 2;
 };
 
+// A daemon that commits nothing of its own passes these points only if it helps a payer.
+bool is_passed_by_helping(FaultPoint point) {
+  return std::string_view(base::fault_point_name(point)).starts_with("commit_");
+}
+
 TEST_P(DaemonDeath, LosesNothingThatWasDurable) {
-  uint64_t deaths = 0, strikes = 0;
+  uint64_t deaths = 0, strikes = 0, misses = 0;
   std::string missed;
   for (const Passage& passage : passages_of(GetParam()))
     for (const uint64_t nth : {uint64_t{1}, passage.times / 2}) {
       if (nth == 0 || (nth == 1 && passage.times / 2 == 1 && strikes % 2)) continue;
       const bool is_lost = ++strikes % 2;
-      if (strike_until_death(passage.point, nth, is_lost))
+      if (strike_until_death(passage.point, nth, is_lost)) {
         ++deaths;
-      else
+      } else {
+        misses += !is_passed_by_helping(passage.point);
         missed += std::string(" ") + base::fault_point_name(passage.point);
+      }
       if (HasFatalFailure()) return;
     }
   // Others may have helped or waited once by chance: some points are not met again.
-  EXPECT_GE(deaths, strikes * 9 / 10) << "not met again:" << missed;
+  EXPECT_LE(misses, 2 + strikes / 10) << "not met again:" << missed;
+  EXPECT_GE(deaths, strikes / 2) << "not met again:" << missed;
   std::printf("%llu deaths, not met again:%s\n", static_cast<unsigned long long>(deaths),
               missed.c_str());
 }

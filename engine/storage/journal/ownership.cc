@@ -91,8 +91,12 @@ std::string find_missing_parent(const std::string& path) {
 
 Result<void> make_parent_directories(const std::string& path) {
   // Progress: each turn creates one more component of the path.
-  for (std::string missing; !(missing = find_missing_parent(path)).empty();)
-    if (auto made = make_synced_directory(missing, 0755); !made) return made;
+  for (std::string missing; !(missing = find_missing_parent(path)).empty();) {
+    auto made = make_synced_directory(missing, 0755);
+    // The leaders of two groups can write their backups below one directory at the same time.
+    if (!made && (made.error().code != Code::book_exists || access(missing.c_str(), F_OK) != 0))
+      return made;
+  }
   return {};
 }
 

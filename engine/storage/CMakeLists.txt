@@ -3,5 +3,5 @@
 find_package(TBB REQUIRED)
 pkg_check_modules(storage_libraries REQUIRED IMPORTED_TARGET liburing>=2.3 libzstd)
 
-casbook_add_layer(storage ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS journal history spill renumber ON core
+casbook_add_layer(storage ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS journal history spill renumber backup ON core
   PRIVATE PkgConfig::storage_libraries TBB::tbb)

@@ -12,8 +12,9 @@ namespace casbook {
 // The TTL of a hold that never expires. Any other is 1 ms to 100 years.
 constexpr std::chrono::milliseconds kHoldForever = std::chrono::milliseconds::max();
 
-// A hold leaves `open` once, by one commit.
-enum class HoldState : uint8_t { open = 1, captured = 2, voided = 3, expired = 4 };
+// A hold leaves `open` once, by one commit. Only the history of a sharded deployment has `moved`,
+// for a hold that another group has now.
+enum class HoldState : uint8_t { open = 1, captured = 2, voided = 3, expired = 4, moved = 5 };
 CASBOOK_EXPORT const char* hold_state_name(HoldState state);
 
 struct HoldInfo {

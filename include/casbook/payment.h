@@ -120,7 +120,8 @@ enum class PaymentKind : uint8_t {
   hold,
   hold_void,
   hold_expiry,
-  hold_change
+  hold_change,
+  hold_move  // the hold's account has moved to another group, where the hold continues
 };
 CASBOOK_EXPORT const char* payment_kind_name(PaymentKind kind);
 
@@ -132,6 +133,12 @@ struct HoldEffect {
   Account account;
   Amount held_change = 0;           // of what the account has held
   Amount amount = 0, captured = 0;  // of the hold afterwards, as in HoldInfo
+};
+
+// The account in another group that a payment's posting to a transit account stands for.
+struct Counterparty {
+  AccountId account;
+  uint32_t group = 0;  // that served it then; 0 if the payment has no counterparty
 };
 
 // What the book knows of a payment id inside the window.
@@ -163,6 +170,7 @@ struct PaymentInfo {
   // The maximum of a balancing payment, or the new amount that a change of a hold has named.
   Amount asked = 0;
   HoldEffect hold{};  // of an executed payment that concerns a hold
+  Counterparty counterparty{};
 
   std::string_view reference() const { return reference_bytes.data(); }
   // Returns the name from Payment::user(), which is empty if none was recorded.

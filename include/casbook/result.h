@@ -31,6 +31,8 @@ namespace casbook {
   CASBOOK_CODE(slot_moving, 24, false, "the account or key is moving to another group")            \
   CASBOOK_CODE(not_admitted, 25, false,                                                            \
                "the book was restored or replaced and is not admitted to its group")               \
+  CASBOOK_CODE(group_unavailable, 26, false,                                                       \
+               "another group that the request needs is unavailable. Nothing was paid or held")    \
   CASBOOK_CODE(payment_conflict, 31, true,                                                         \
                "the payment ID was already used for a different payment")                          \
   CASBOOK_CODE(payment_too_old, 40, true,                                                          \

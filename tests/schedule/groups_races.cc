@@ -122,5 +122,59 @@ TEST(GroupRaces, FindAPaymentThatDoesNotGuardTheSlots) {
   EXPECT_NE(found.violation, "");
 }
 
+// Two requests for the same money, or the same request twice. One sleeps at any of its accesses,
+// also while it delivers, and the other runs meanwhile.
+struct Rivals {
+  Code (*first)(GroupBooks&);
+  Code (*second)(GroupBooks&);
+  std::vector<std::string> outcomes;
+};
+
+Code capture_across(GroupBooks& books) {
+  return books.settle("c", {{"{a}1", -8}, {"{a}2", -1}, {"bank", 9}}, part_of("h"));
+}
+Code refund_across(GroupBooks& books, const char* id) {
+  return books.settle(id, {{"{a}2", -15}, {"bank", 15}}, refund_of("sale"));
+}
+
+const Rivals kRivals[] = {
+    {capture_across, capture_across, {"90/2 19/0 -111/0"}},
+    {capture_across,
+     [](GroupBooks& b) { return code_of(b[1].session.void_hold(payment_id("h"))); },
+     {"100/0 20/0 -120/0", "92/0 19/0 -111/0", "90/2 19/0 -111/0"}},
+    {[](GroupBooks& b) { return refund_across(b, "r1"); },
+     [](GroupBooks& b) { return refund_across(b, "r2"); },
+     {"90/10 5/0 -105/0"}}};
+
+std::string race_rivals(Random random) {
+  const GroupFiles files(2);
+  base::tuning.spins_before_helping = 0;
+  GroupBooks books(files), own(files);
+  set_up(books, false);
+  books.move("bank", 2, 1);
+  must(books.pay(payment_id("sale"), "bank", "{a}2", 20));
+  must(home(books).change_account(books.handle_of("{a}2"), {.limits = AccountLimits{}}));
+  const Rivals& rivals = kRivals[random.below(std::size(kRivals))];
+  Schedule schedule;
+  schedule.spawn(0, [&] { rivals.first(own); });
+  Process& sleeper = *schedule.processes()[0];
+  for (uint64_t n = random.below(uint64_t{100} << random.below(8)); n-- > 0 && sleeper.can_run();)
+    schedule.step(sleeper);
+  rivals.second(books);
+  if (!schedule.finish(sleeper) || schedule.has_failed()) return "failed: " + schedule.failure();
+  must(books.deliver());
+  const std::string found = books.funds_of("{a}1") + " " + books.funds_of("{a}2") + " " +
+                            books.funds_of("bank") + books.find_problems();
+  return std::ranges::count(rivals.outcomes, found) != 0 ? "" : "the books have " + found;
+}
+
+TEST(GroupRaces, PayOnlyOneOfTwoRivalsAcrossGroups) {
+  const Exploration found =
+      explore_for([](uint64_t seed) { return race_rivals(Random(seed)); },
+                  static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+  std::printf("%lu schedules\n", found.runs);
+  EXPECT_EQ(found.violation, "");
+}
+
 }  // namespace
 }  // namespace casbook::test::groups_races_test

@@ -1,5 +1,6 @@
 #include "support/group_books.h"
 
+#include "log/log_reader.h"
 #include "protocol/member.h"
 
 namespace casbook::test_support {
@@ -64,8 +65,13 @@ Result<Receipt> GroupBooks::send(const PaymentId& id, std::string_view from, std
   const sharding::Order order{payment, {account_id(from), account_id(to)}};
   if (auto first = sharding::find_answer(home.pinned_session->core(), id, order.content()))
     return *first;
-  const auto begun = sharding::begin_crossing(*home.pinned_session, order);
-  return begun ? Error{.code = Code::outcome_unknown} : begun.error();
+  return send(home, order);
+}
+
+Result<Receipt> GroupBooks::send(Group& group, const sharding::Order& order) {
+  const auto outcome = group.pinned_session->pay(order, [](uint32_t) { return Result<void>(); });
+  if (!outcome) return outcome.error();
+  return outcome->receipt ? Result(*outcome->receipt) : Code::outcome_unknown;
 }
 
 Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std::string_view to,
@@ -76,6 +82,50 @@ Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std:
     answer = send(id, from, to, amount, reference);
   }
   return answer;
+}
+
+std::optional<sharding::RecordedPayment> GroupBooks::find_recorded(const PaymentId& id,
+                                                                   std::string_view account) {
+  for (Group& group : groups_) {
+    const api::Core& core = group.pinned_session->core();
+    const auto handle = core.accounts.find(account_id(account));
+    log::Record record;
+    for (uint64_t lsn = log::log_end(core.store);
+         handle && log::fetch(core.store, --lsn, record) == log::Fetch::got;)
+      for (const PaymentInfo& payment : book::read_payments(core.tables, record))
+        if (payment.id == id && sharding::is_refundable_by(payment, *handle))
+          return must(sharding::describe_recorded(core, payment,
+                                                  book::read_crossing_note(core.tables, record)));
+  }
+  return std::nullopt;
+}
+
+Result<Receipt> GroupBooks::order(std::string_view id, const Legs& legs,
+                                  const PaymentTerms& terms) {
+  Group& home = home_of(legs[0].first);
+  const api::Core& core = home.pinned_session->core();
+  sharding::Order order{Payment(payment_id(id)), {}, book::relation_of(terms), terms.keeps_hold};
+  const Account any{Account{}.index, handle_of(legs[0].first).ledger};
+  for (const auto& [account, amount] : legs) {
+    order.accounts[order.payment.posting_count()] = account_id(account);
+    order.payment.add({any, amount < 0 ? Side::debit : Side::credit, std::abs(amount)});
+  }
+  if (auto first = sharding::find_answer(core, order.payment.id(), order.content())) return *first;
+  order.asked_at = log::last_position(core.store);
+  const auto original = terms.kind == PaymentKind::refund
+                            ? find_recorded(terms.related, legs[0].first)
+                            : std::nullopt;
+  if (original) order.original = &*original;
+  return send(home, order);
+}
+
+Code GroupBooks::settle(std::string_view id, const Legs& legs, const PaymentTerms& terms) {
+  Code code = code_of(order(id, legs, terms));
+  for (int tries = 0; tries < 5 && code == Code::outcome_unknown; ++tries) {
+    (void)deliver();
+    code = code_of(order(id, legs, terms));
+  }
+  return code;
 }
 
 Result<void> GroupBooks::deliver() {
@@ -127,9 +177,11 @@ std::string GroupBooks::answer(uint32_t group, const std::string& request) {
   if (!envelope) return sharding::encode(envelope.error());
   if (auto own = sharding::check_addressee(pinned_session.core(), *envelope); !own)
     return sharding::encode(own.error());
-  return sharding::encode(sharding::is_slow(envelope->request)
-                              ? sharding::answer_slow(pinned_session.core(), envelope->request)
-                              : sharding::answer_quick(pinned_session, *envelope));
+  return sharding::encode(
+      sharding::is_slow(envelope->request)
+          ? sharding::answer_slow(pinned_session.core(), envelope->request,
+                                  book::records_in_ring(pinned_session.core().store))
+          : sharding::answer_quick(pinned_session, *envelope));
 }
 
 Result<std::string> GroupBooks::exchange(uint32_t group, const std::string& request,
@@ -142,8 +194,11 @@ Result<std::string> GroupBooks::exchange(uint32_t group, const std::string& requ
 }
 
 void tell_group_story(GroupBooks& books) {
-  const auto expect = [](const Result<Receipt>& answer, Code code) {
-    if (code_of(answer) != code) throw std::runtime_error(code_name(code_of(answer)));
+  const auto expect_code = [](Code found, Code code) {
+    if (found != code) throw std::runtime_error(code_name(found));
+  };
+  const auto expect = [&](const Result<Receipt>& answer, Code code) {
+    expect_code(code_of(answer), code);
   };
   books.move("bank", 1, 1);
   (void)books.deliver(), (void)books.deliver();
@@ -166,6 +221,15 @@ void tell_group_story(GroupBooks& books) {
   expect(books.pay(payment_id("too much"), "alice", "carol", 11), Code::ceiling_exceeded);
   // Group 3 has not heard that carol has left group 1.
   expect(books.pay(payment_id("by hearsay"), "alice", "carol", 7), kDone);
+  books.open("{alice}fee", {});
+  expect_code(
+      books.settle("sale", {{"alice", -10}, {"bob", 9}, {"{alice}fee", 1}}, part_of("hold")),
+      kDone);
+  expect_code(books.settle("both", {{"{alice}fee", -1}, {"alice", -4}, {"carol", 5}}),
+              Code::ceiling_exceeded);
+  books.move("bob", 2, 6);
+  expect_code(books.settle("back", {{"bob", -9}, {"alice", 9}}, refund_of("sale")), kDone);
+  expect_code(books.settle("fee", {{"{alice}fee", -1}, {"bank", 1}}), kDone);
 }
 
 std::string describe_group_story(GroupBooks& books) {

@@ -7,7 +7,6 @@
 #include "protocol/audit.h"
 #include "protocol/credit_sender.h"
 #include "protocol/mover.h"
-#include "protocol/orders.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {
@@ -48,9 +47,16 @@ class GroupBooks : public sharding::Link {
   // Sends a payment as a gateway would, and delivers nothing.
   Result<Receipt> send(const PaymentId& id, std::string_view from, std::string_view to,
                        Amount amount, std::string_view reference = {});
+  static Result<Receipt> send(Group& group, const sharding::Order& order);
   // The same, delivered until it has its answer.
   Result<Receipt> pay(const PaymentId& id, std::string_view from, std::string_view to,
                       Amount amount, std::string_view reference = {});
+  // Sends a request by the names of its accounts, of which the first must be debited. A negative
+  // amount is a debit. It delivers nothing.
+  using Legs = std::vector<std::pair<std::string, Amount>>;
+  Result<Receipt> order(std::string_view id, const Legs& legs, const PaymentTerms& terms = {});
+  // The same, delivered until it has its answer.
+  Code settle(std::string_view id, const Legs& legs, const PaymentTerms& terms = {});
   // Runs a new credit sender from each group to each, once. Returns the first error.
   Result<void> deliver();
 
@@ -75,14 +81,25 @@ class GroupBooks : public sharding::Link {
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
 
+  std::optional<sharding::RecordedPayment> find_recorded(const PaymentId& id,
+                                                         std::string_view account);
+
   std::deque<Group> groups_;
 };
 
-// Payments within and across three groups, a hold, a lock and moves of their slots. It may be told
-// again from its beginning, after an interruption anywhere, and then ends as kGroupStoryEnd.
+inline PaymentTerms part_of(std::string_view hold) {
+  return {.kind = PaymentKind::capture, .related = payment_id(hold), .keeps_hold = true};
+}
+inline PaymentTerms refund_of(std::string_view payment) {
+  return {PaymentKind::refund, payment_id(payment)};
+}
+
+// Payments within and across three groups, a hold, a sale with a fee, its refund, a lock and moves
+// of their slots. It may be told again from its beginning, after an interruption anywhere, and then
+// ends as kGroupStoryEnd.
 void tell_group_story(GroupBooks& books);
 std::string describe_group_story(GroupBooks& books);
 constexpr std::string_view kGroupStoryEnd =
-    "bank 1 -1000/0, alice 3 573/50, bob 1 370/0, carol 2 7/0, hold 50, lock job-7, problems: ";
+    "bank 1 -999/0, alice 3 582/40, bob 2 370/0, carol 2 7/0, hold 50, lock job-7, problems: ";
 
 }  // namespace casbook::test_support

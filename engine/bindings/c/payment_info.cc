@@ -2,7 +2,7 @@
 
 namespace casbook::bindings {
 
-static_assert(CASBOOK_KIND_HOLD_CHANGE == static_cast<int>(PaymentKind::hold_change));
+static_assert(CASBOOK_KIND_HOLD_MOVE == static_cast<int>(PaymentKind::hold_move));
 
 namespace {
 

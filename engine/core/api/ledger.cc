@@ -2,7 +2,7 @@
 #include "api/forward/session_forwarding.h"
 #include "api/history.h"
 #include "book/pay/hold_reading.h"
-#include "book/pay/refunds.h"
+#include "book/pay/refunded_sums.h"
 
 namespace casbook {
 
@@ -175,8 +175,9 @@ Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   const book::HoldTable table(core->store, core->tables);
-  const auto cell = table.recall(book::HoldKey::of_refunds(payment));
-  Result<book::Refunded> sums = cell ? Result(book::refunded_in(*cell)) : cell.error();
+  const auto own = book::read_sums(table, book::HoldKey::of_refunds(payment));
+  auto sums = own ? book::read_moved_refunds(core->store, core->tables, payment) : own.error();
+  if (sums) *sums = book::add_sums(*sums, own->sums);
   if (payment.position.value < table.refund_floor()) sums = book::refunds_forgotten();
   return api::read_in(*core, std::move(sums));
 }

@@ -57,6 +57,7 @@ Retry code_retry(Code code) {
   switch (code) {
     case Code::book_closed:  // until its daemon is back
     case Code::slot_moving:
+    case Code::group_unavailable:
     case Code::level_unavailable:
     case Code::backpressure:
     case Code::lease_held:

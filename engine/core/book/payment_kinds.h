@@ -5,6 +5,9 @@
 
 namespace casbook::book {
 
+// Begins the ID of the account that stands for the accounts of the other groups in one ledger.
+constexpr std::string_view kTransitPrefix = "casbook:transit:";
+
 // Returns whether money changes its owner. Such postings balance, and can be refunded or summed up.
 constexpr bool is_transfer(PaymentKind kind) { return kind <= PaymentKind::refund; }
 
@@ -16,29 +19,34 @@ constexpr bool is_step_of_hold(PaymentKind kind) {
 
 inline bool is_given(const PaymentId& id) { return id.value.kind() != ExternalId::Kind::none; }
 
-// An expiry, and a void that was not sent under an ID of its own, have the ID of their hold.
+// An expiry, a move, and a void that was not sent under an ID of its own have the ID of their hold.
 inline bool has_own_id(PaymentKind kind, const PaymentId& related) {
-  return (kind != PaymentKind::hold_void && kind != PaymentKind::hold_expiry) || is_given(related);
+  const bool is_return = kind == PaymentKind::hold_void || kind == PaymentKind::hold_expiry ||
+                         kind == PaymentKind::hold_move;
+  return !is_return || is_given(related);
 }
 inline bool has_own_id(const PaymentInfo& payment) {
   return has_own_id(payment.kind, payment.related);
 }
 
+// A refund across groups captures the hold that was placed under its own ID.
 inline bool concerns_hold(const PaymentInfo& payment) {
-  return payment.kind != PaymentKind::payment && payment.kind != PaymentKind::refund;
+  if (payment.kind == PaymentKind::refund) return payment.hold.held_change != 0;
+  return payment.kind != PaymentKind::payment;
 }
 
 // Precondition: concerns_hold().
 inline const PaymentId& hold_id_of(const PaymentInfo& payment) {
-  return is_given(payment.related) ? payment.related : payment.id;
+  return is_step_of_hold(payment.kind) && is_given(payment.related) ? payment.related : payment.id;
 }
 
 // Returns the state in which an executed payment has left its hold. Precondition: concerns_hold().
 inline HoldState hold_state_after(PaymentKind kind, bool keeps_hold, const HoldEffect& effect) {
   if (kind == PaymentKind::hold_void) return HoldState::voided;
   if (kind == PaymentKind::hold_expiry) return HoldState::expired;
+  if (kind == PaymentKind::hold_move) return HoldState::moved;
   const bool has_rest = keeps_hold && effect.captured < effect.amount;
-  return kind != PaymentKind::capture || has_rest ? HoldState::open : HoldState::captured;
+  return !is_transfer(kind) || has_rest ? HoldState::open : HoldState::captured;
 }
 inline HoldState hold_state_after(const PaymentInfo& payment) {
   return hold_state_after(payment.kind, payment.keeps_hold, payment.hold);

@@ -6,6 +6,8 @@
 
 #include <casbook/payment.h>
 
+#include "book/payment_kinds.h"
+
 namespace casbook::book {
 
 __extension__ using WideAmount = __int128;
@@ -42,8 +44,7 @@ inline Payment with_postings(const Payment& sent, std::span<const Posting> posti
 // Returns by how much an executed payment has changed what the account has available. A capture's
 // debit is taken from what was held.
 inline WideAmount available_change_of(const PaymentInfo& payment, uint32_t account) {
-  const bool is_captured =
-      payment.kind == PaymentKind::capture && payment.hold.account.index == account;
+  const bool is_captured = is_transfer(payment.kind) && payment.hold.account.index == account;
   return net_of(postings_of(payment), account) - (is_captured ? payment.hold.held_change : 0);
 }
 inline Amount held_change_of(const PaymentInfo& payment, uint32_t account) {

@@ -94,6 +94,15 @@ CLI::Option* add_moment(CLI::App& command, AskedMoment& moment) {
       ->check(check, "", "");
 }
 
+Result<void> check_served_at(const std::string& book, const Common& common,
+                             const AccountId& account, const AskedMoment& at) {
+  auto past = past::Past::open(book, common.directory);
+  if (!past) return past.error();
+  const auto lsn = find_lsn(*past, at);
+  const auto served = lsn ? past->check_served(account, *lsn) : lsn.error();
+  return served ? served : lookup::explain_past(*past, served.error());
+}
+
 Result<BookSnapshot> read_past_balances(const std::string& book, const Common& common,
                                         std::span<const Account> accounts, const AskedMoment& at) {
   auto past = past::Past::open(book, common.directory);

@@ -30,4 +30,8 @@ CLI::Option* add_moment(CLI::App& command, AskedMoment& moment);
 Result<BookSnapshot> read_past_balances(const std::string& book, const Common& common,
                                         std::span<const Account> accounts, const AskedMoment& at);
 
+// Fails with slot_moved, naming the group, if another group had the account at that moment.
+Result<void> check_served_at(const std::string& book, const Common& common,
+                             const AccountId& account, const AskedMoment& at);
+
 }  // namespace casbook::cli

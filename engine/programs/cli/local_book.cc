@@ -79,8 +79,12 @@ Result<BalanceReading> LocalBook::read_balance(const AccountId& id, const Balanc
   if (!account) return account.error();
   auto balance = read_ring_balance(book_, *account, at);
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
-  if (query.at.before_ms || (has_left_ring && !query.at.is_now()))
+  if (query.at.before_ms || (has_left_ring && !query.at.is_now())) {
+    if (const auto route = book_.route(id); route && route->group != 0)
+      if (auto served = check_served_at(name_, common_, id, query.at); !served)
+        return served.error();
     balance = only_balance_of(read_past_balances(name_, common_, {&*account, 1}, query.at));
+  }
   if (!balance) return balance.error();
   const bool is_plain = !query.is_linearizable && query.at.is_now();
   return BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};

@@ -29,6 +29,12 @@ Json postings_json(std::span<const Posting> postings, const Amount* available, N
   return list;
 }
 
+// Names the account in another group in place of the transit account that stands for it.
+std::string name_party(const PaymentInfo& payment, const Posting& posting, Names& names) {
+  const std::string id = names.of(posting.account).id;
+  return stands_for_counterparty(payment, id) ? payment.counterparty.account.value.text() : id;
+}
+
 Json user_data_json(const std::array<uint64_t, 2>& user_data) {
   return Json::array({std::to_string(user_data[0]), std::to_string(user_data[1])});
 }
@@ -39,6 +45,10 @@ void add_particulars(const PaymentInfo& payment, Json& object) {
   if (payment.kind != PaymentKind::payment) object["kind"] = payment_kind_name(payment.kind);
   if (payment.related != PaymentId{}) object["related"] = payment.related.value.text();
   if (payment.linked) object["linked"] = true;
+  if (payment.counterparty.group != 0) {
+    object["counterparty"] = payment.counterparty.account.value.text();
+    object["counterparty_group"] = payment.counterparty.group;
+  }
   if (!payment.reference().empty()) object["reference"] = payment.reference();
   if (!payment.user().empty()) object["user"] = payment.user();
 }
@@ -59,9 +69,16 @@ void add_terms(const PaymentInfo& payment, Names& names, Json& object) {
 
 Json others_json(const PaymentInfo& payment, Account account, Names& names) {
   Json others = Json::array();
-  for (const Posting& other : postings_of(payment))
-    if (other.account.index != account.index) others.push_back(names.of(other.account).id);
+  for (const Posting& other : postings_of(payment)) {
+    if (other.account.index == account.index) continue;
+    const std::string name = name_party(payment, other, names);
+    if (std::ranges::count(others, Json(name)) == 0) others.push_back(name);
+  }
   return others;
+}
+
+bool stands_for_counterparty(const PaymentInfo& payment, std::string_view account) {
+  return payment.counterparty.group != 0 && account.starts_with(book::kTransitPrefix);
 }
 
 Json payment_json(const PaymentInfo& payment, Names& names) {
@@ -113,12 +130,12 @@ std::string postings_text(const PaymentInfo& payment, Names& names) {
   };
   const bool is_transfer = payment.posting_count == 2 && postings[0].side == Side::debit;
   if (is_transfer)
-    return names.of(postings[0].account).id + " -> " + names.of(postings[1].account).id + " " +
+    return name_party(payment, postings[0], names) + " -> " + name_party(payment, postings[1], names) + " " +
            amount_text(postings[0]);
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
     text += text.empty() ? "" : ", ";
     text += side_name(postings[i].side);
-    text += " " + names.of(postings[i].account).id + " " + amount_text(postings[i]);
+    text += " " + name_party(payment, postings[i], names) + " " + amount_text(postings[i]);
   }
   return text;
 }

@@ -28,4 +28,7 @@ Json receipt_json(const Request& request, const Receipt& receipt, const std::str
 // "alice -> bob 12.50 CZK"; of more than two postings each with its side.
 std::string postings_text(const PaymentInfo& payment, Names& names);
 
+// Returns whether the account is the transit account that stands for one in another group.
+bool stands_for_counterparty(const PaymentInfo& payment, std::string_view account);
+
 }  // namespace casbook::cli

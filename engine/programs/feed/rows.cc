@@ -125,6 +125,7 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
        {"user_data", cell_of(payment.user_data)},
        {"reference", payment.reference().empty() ? Json() : Json(as_utf8(payment.reference()))},
        {"made_by", cell_of_user(payment.user())},
+       {"counterparty", cell_of(payment.counterparty.account.value)},
        {"postings", std::move(postings)}});
 }
 

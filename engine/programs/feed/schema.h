@@ -50,7 +50,13 @@ constexpr std::array kMigrations{
     FROM @.postings JOIN @.payments USING (position, item))",
     // The holds of a linked list have one position.
     R"(
-  ALTER TABLE @.holds DROP CONSTRAINT holds_pkey, ADD PRIMARY KEY (position, canonical_id))"};
+  ALTER TABLE @.holds DROP CONSTRAINT holds_pkey, ADD PRIMARY KEY (position, canonical_id))",
+    R"(
+  ALTER TABLE @.payments ADD COLUMN counterparty text;
+  CREATE OR REPLACE VIEW @.statements AS
+    SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line, made_by,
+      counterparty
+    FROM @.postings JOIN @.payments USING (position, item))"};
 
 // By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
 // defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
@@ -80,10 +86,11 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
   WITH heads AS (
     INSERT INTO @.payments (
       position, item, id, canonical_id, kind, related, booked_at, code, user_data, reference,
-      made_by)
+      made_by, counterparty)
     SELECT * FROM json_to_recordset($1) AS sent (
       position bigint, item int, id text, canonical_id text, kind text, related text,
-      booked_at timestamptz, code bigint, user_data text, reference text, made_by text))
+      booked_at timestamptz, code bigint, user_data text, reference text, made_by text,
+      counterparty text))
   INSERT INTO @.postings (position, item, line, account, ledger, amount)
   SELECT position, item, line, account, ledger, amount
   FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),

@@ -82,7 +82,6 @@ class GatewayServer {
                          [this] { shed_memory(); }};
   TlsContext tls_;
   BookUsers book_users_;
-  PeerAccess peer_access_;
   PeerThreads peer_threads_{config(), service_.peer_state, [this] { uv_async_send(wake_.get()); }};
   std::map<uint64_t, Connection> connections_;
   std::list<Listener> listeners_;
@@ -102,9 +101,6 @@ Result<void> GatewayServer::start() {
         [](uv_signal_t* handle, int got) { owner_of<GatewayServer>(handle).handle_signal(got); },
         number);
   if (auto loaded = load_access(); !loaded) return loaded;
-  auto peer_access = load_peer_access(config());
-  if (!peer_access) return peer_access.error();
-  peer_access_ = std::move(*peer_access);
   attach();
   if (!service_.attached) return service_.attached.error();
   if (service_.topology.is_group() && !service_.topology.knows_peers())
@@ -112,7 +108,7 @@ Result<void> GatewayServer::start() {
               {{"advice",
                 "start the gateway with the daemon's configuration file or with --peers. Otherwise "
                 "clients cannot find the other hosts after a failover"}});
-  peer_threads_.start_missing(service_.file()->core(), peer_access_);
+  peer_threads_.start_missing(service_.file()->core());
   return listen();
 }
 
@@ -134,6 +130,8 @@ void GatewayServer::run() {
 Result<void> GatewayServer::load_access() {
   auto tls = load_tls(config().tls);
   if (!tls) return tls.error();
+  auto peer_access = load_peer_access(config());
+  if (!peer_access) return peer_access.error();
   if (!config().has_users_in_book()) {
     auto users = read_users(config());
     if (!users) return users.error();
@@ -141,6 +139,10 @@ Result<void> GatewayServer::load_access() {
     install_users(service_, std::move(*users));
   }
   tls_ = std::move(*tls);
+  service_.peer_state.with([&](auto& state) {
+    state.access = std::move(*peer_access);
+    ++state.access_number;
+  });
   if (!config().tls.client_ca.empty())
     for (auto& [id, connection] : connections_) connection.check_certificate(tls_.get());
   return {};
@@ -289,7 +291,7 @@ void GatewayServer::shed_memory() {
 void GatewayServer::tick() {
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
-  if (service_.file()) peer_threads_.start_missing(service_.file()->core(), peer_access_);
+  if (service_.file()) peer_threads_.start_missing(service_.file()->core());
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
     connection.check_standing();

@@ -71,6 +71,9 @@ Result<void> check_against_groups(CommandContext& context, uint32_t group,
       continue;
     }
     has_compared = true;
+    if (other->groups.contains(group) && other->groups.at(group).hosts.empty())
+      return base::bad_argument("group " + std::to_string(group) +
+                                " was removed, and its number cannot be used again");
     if (!listed.contains(group) && other->groups.contains(group))
       return base::bad_argument(
           "group " + std::to_string(group) +
@@ -127,21 +130,6 @@ Result<std::string> join_hosts(std::span<const std::string> words) {
       "expected the HOST:PORT of each of the group's gateways, at most 224 bytes in total");
 }
 
-// A cluster's books have all that its layout needs, but for a map that was not reached yet.
-void restore_layout(sharding::Layout& layout, uint32_t group, const sharding::Description& book) {
-  const book::GroupHosts given = layout.groups.at(group);
-  layout.cluster = book.cluster;
-  layout.groups = book.groups;
-  for (const auto& [number, hosts] : book.groups)
-    layout.revision = std::max(layout.revision, hosts.revision);
-  layout.groups[group] = given;
-  for (const sharding::SlotRun& run : book.runs) {
-    layout.revision = std::max(layout.revision, run.epoch);
-    for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot)
-      layout.owners[slot] = run.group;
-  }
-}
-
 Result<cli::ExitCode> add_group(CommandContext& context) {
   uint32_t group = 0;
   if (auto parsed = gateway::parse_within("group", context.operands.at(0), 1, kGroupsMax, group);
@@ -150,7 +138,7 @@ Result<cli::ExitCode> add_group(CommandContext& context) {
   const auto hosts = join_hosts(std::span(context.operands).subspan(1));
   if (!hosts) return hosts.error();
   sharding::Layout& layout = context.layout;
-  const bool is_news = std::exchange(layout.groups[group].hosts, *hosts) != *hosts;
+  bool is_news = std::exchange(layout.groups[group].hosts, *hosts) != *hosts;
   const auto book = context.link.ask(layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
   if (!book) return book.error();
   if (auto fits = check_book(context, group, *book); !fits) return fits.error();
@@ -158,6 +146,14 @@ Result<cli::ExitCode> add_group(CommandContext& context) {
   if (auto fits = check_against_groups(context, group, *book); !fits) return fits.error();
   if (!context.stored.layout) layout.cluster = base::random_word();
   if (!context.stored.layout && book->cluster != 0) restore_layout(layout, group, *book);
+  if (context.stored.layout) {
+    const uint32_t revision = layout.revision;
+    catch_up(layout, {{group, *book}});
+    layout.groups[group].hosts = *hosts;
+    catch_up(layout, describe_reachable(context));
+    layout.groups[group].hosts = *hosts;
+    is_news |= layout.revision != revision;
+  }
   if (is_news) {
     layout.groups[group].revision = ++layout.revision;
     if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
@@ -167,10 +163,6 @@ Result<cli::ExitCode> add_group(CommandContext& context) {
       !joined)
     return joined.error();
   if (auto placed = wait_until_placed(context, group); !placed) return placed.error();
-  if (book->membership == book::Membership::none && book->accounts != 0)
-    cli::print_error(
-        "this book was in use before it joined. If it remembers payment IDs from that time, its "
-        "slots can move only after those IDs have left its window (24 hours by default)");
   cli::print_object({{"group", group},
                      {"gateways", sharding::split_hosts(*hosts)},
                      {"revision", layout.revision}},

@@ -1,6 +1,8 @@
-// casbook groups admit. It may be run again at any step.
+// casbook groups admit, reconcile and restore. Each may be run again at any step.
 #include "base/incarnation_text.h"
 #include "groups/command_context.h"
+#include "groups/cut.h"
+#include "groups/repair_report.h"
 #include "protocol/admission.h"
 #include "shared/output.h"
 
@@ -45,8 +47,8 @@ Result<Candidates> find_candidates(CommandContext& context,
         (layout.cluster != 0 && book->cluster != layout.cluster))
       return base::bad_argument("the book at " + hosts + " was not restored from " + name);
     if (layout.cluster == 0) restore_layout(layout, group, *book);
-    const bool is_listed =
-        context.stored.layout && context.stored.layout->groups.at(group).hosts == hosts;
+    const bool is_listed = context.stored.layout && context.stored.layout->groups.contains(group) &&
+                           context.stored.layout->groups.at(group).hosts == hosts;
     if (!book->admission.is_admitted)
       candidates.emplace(group, *book);
     else if (!is_listed)
@@ -57,118 +59,257 @@ Result<Candidates> find_candidates(CommandContext& context,
   return candidates;
 }
 
-// Guards against admitting the copy of a drill. The other groups would refuse the live book then.
-void find_running_originals(CommandContext& context, const Candidates& candidates,
-                            sharding::AdmissionProblems& problems) {
-  if (!context.stored.layout) return;
-  for (const auto& [group, candidate] : candidates) {
-    std::string& hosts = context.layout.groups.at(group).hosts;
-    const std::string wanted = std::exchange(hosts, context.stored.layout->groups.at(group).hosts);
-    const auto book =
-        context.link.ask(context.layout.cluster, group, sharding::Describe{}, kShortAnswerTimeout);
-    if (book && book->cluster == candidate.cluster && book->group == group &&
-        book->admission.is_admitted)
-      problems.obstacles.push_back("group " + std::to_string(group) + " is still served at " +
-                                   hosts + ". Stop those gateways and their daemons first");
-    hosts = wanted;
-  }
-}
+// The steps that put restored books into service.
+class Admission {
+ public:
+  Admission(CommandContext& context, Candidates candidates)
+      : context_(context), layout_(context.layout), candidates_(std::move(candidates)) {}
 
-sharding::AdmissionProblems list_admission_problems(const sharding::ClusterAudit& audit,
-                                                    const Candidates& candidates) {
-  std::set<uint32_t> groups;
-  for (const auto& [group, book] : candidates) groups.insert(group);
-  return sharding::find_admission_problems(audit, groups);
-}
-
-bool is_admissible(const CommandContext& context, const sharding::AdmissionProblems& problems) {
-  return problems.obstacles.empty() &&
-         (problems.differences.empty() || context.accepts_differences);
-}
-
-// Draws the admissions' number from the layout, and has the other groups refuse all earlier ones.
-Result<sharding::Admit> fence_originals(CommandContext& context,
-                                        const sharding::ClusterAudit& audit,
-                                        const Candidates& candidates) {
-  sharding::Layout& layout = context.layout;
-  sharding::Admissions admissions = sharding::merge_admissions(audit.books);
-  // Past what the books know, should etcd have been restored from a backup.
-  for (const auto& [group, admission] : admissions)
-    layout.revision = std::max(layout.revision, admission);
-  for (const auto& [group, book] : audit.books)
-    for (const auto& [other, hosts] : book.groups)
-      layout.revision = std::max(layout.revision, hosts.revision);
-  ++layout.revision;
-  for (const auto& [group, book] : candidates) {
-    layout.groups.at(group).revision = layout.revision;
-    admissions[group] = layout.revision;
+  Result<cli::ExitCode> admit() { return run(); }
+  Result<cli::ExitCode> reconcile() {
+    repairs_.emplace();
+    return run();
   }
-  if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
-  const sharding::Admit news{layout.groups, admissions};
-  for (const auto& [group, hosts] : layout.groups) {
-    if (candidates.contains(group)) continue;
-    if (auto told = context.link.ask(layout.cluster, group, news, kAnswerTimeout); !told)
-      return told.error();
+  Result<cli::ExitCode> restore(const Cut& cut) {
+    cut_ = &cut;
+    return run();
   }
-  return news;
-}
 
-cli::ExitCode report_admission(const CommandContext& context, const Candidates& candidates,
-                               const sharding::AdmissionProblems& problems) {
-  const bool fits = is_admissible(context, problems);
-  cli::Json groups = cli::Json::array(), incarnations = cli::Json::array();
-  for (const auto& [group, book] : candidates) {
-    groups.push_back(group);
-    incarnations.push_back(base::format_incarnation(book.admission.incarnation));
+ private:
+  Result<cli::ExitCode> run() {
+    if (candidates_.empty()) return report();
+    if (auto judged = judge(); !judged) return judged.error();
+    find_running_originals();
+    if (repairs_ && problems_.obstacles.empty() && context_.only_checks)
+      if (auto planned = plan_repairs(); !planned) return planned.error();
+    if (context_.only_checks || !is_admissible()) return report();
+    auto news = fence_originals();
+    if (!news) return news.error();
+    // An original that this command cannot reach may have gone on until it was fenced.
+    if (auto judged = judge(); !judged) return judged.error();
+    if (repairs_ && problems_.obstacles.empty())
+      if (auto repaired = repair(); !repaired) return repaired.error();
+    if (!is_admissible()) {
+      cli::print_error(
+          "warning: the second audit failed after the other groups were told to refuse the "
+          "original books. The named groups are out of service until an admission succeeds");
+      return report();
+    }
+    for (const auto& [group, book] : candidates_) {
+      news->incarnation = book.admission.incarnation;
+      if (auto told = context_.link.ask(layout_.cluster, group, *news, kAnswerTimeout); !told)
+        return told.error();
+    }
+    return report();
   }
-  cli::print_object({{"admitted", fits && !context.only_checks},
-                     {"groups", groups},
-                     {"incarnations", incarnations},
-                     {"obstacles", problems.obstacles},
-                     {"differences", problems.differences}},
-                    context.as_json);
-  if (fits) return cli::ExitCode::done;
-  cli::flush_output();
-  cli::print_error(
-      problems.obstacles.empty()
-          ? "not_admitted: the restored book does not agree with the other groups. Restore a later "
-            "state, or pass --accept-differences and reconcile the differences yourself"
-          : "not_admitted: remove the listed obstacles, then run the command again");
-  return cli::ExitCode::refused;
+
+  std::set<uint32_t> list_groups() const {
+    std::set<uint32_t> groups;
+    for (const auto& [group, book] : candidates_) groups.insert(group);
+    return groups;
+  }
+
+  // Audits all groups. What a reconciliation has yet to remove does not count.
+  Result<void> judge() {
+    auto audit = take_audit(context_);
+    if (!audit) return audit.error();
+    audit_ = std::move(*audit);
+    problems_ = sharding::find_admission_problems(audit_, list_groups());
+    if (cut_) compare_with_cut();
+    const auto add = [](auto& to, const auto& more) {
+      to.insert(to.end(), more.begin(), more.end());
+    };
+    if (repairs_ && !is_repaired_) {
+      problems_.differences.clear();
+      return {};
+    }
+    add(problems_.obstacles, problems_.redirected_payments);
+    if (!repairs_ || !repairs_->incomplete.empty())
+      add(problems_.differences, problems_.lost_messages);
+    return {};
+  }
+
+  // Only a run that was interrupted admits some books of a cut without the others. It has given all
+  // of them one admission.
+  void compare_with_cut() {
+    for (const auto& [group, book] : audit_.books) {
+      const auto other = book.admission.known.find(candidates_.begin()->first);
+      const bool is_of_this_run = other != book.admission.known.end() &&
+                                  other->second >= book.admission.own &&
+                                  book.admission.own > candidates_.begin()->second.admission.own;
+      if (!candidates_.contains(group) && !is_of_this_run)
+        problems_.obstacles.push_back("group " + std::to_string(group) + " was not restored");
+    }
+    for (const auto& [group, book] : candidates_) {
+      const uint64_t restored = audit_.transits.at(group).shared_position;
+      if (restored == cut_->positions.at(group)) continue;
+      problems_.obstacles.push_back(
+          "group " + std::to_string(group) + " was restored at position " +
+          std::to_string(restored) + ", but the backup " + cut_->name + " has it at " +
+          std::to_string(cut_->positions.at(group)) + ". Restore all groups from that backup");
+    }
+  }
+
+  // A group that the layout no longer has is replaced too.
+  bool is_replaced(uint32_t group) const {
+    return candidates_.contains(group) || !layout_.groups.contains(group);
+  }
+
+  // Guards against admitting the copy of a drill. The other groups would refuse the live book then.
+  void find_running_originals() {
+    if (!context_.stored.layout) return;
+    const sharding::Directory& former = context_.stored.layout->groups;
+    gateway::PeerLink link(context_.access, [&](uint32_t group) { return former.at(group).hosts; });
+    for (const auto& [group, hosts] : former) {
+      if (!is_replaced(group)) continue;
+      const auto book = link.ask(layout_.cluster, group, sharding::Describe{}, kShortAnswerTimeout);
+      if (book && book->cluster == layout_.cluster && book->group == group &&
+          book->admission.is_admitted)
+        problems_.obstacles.push_back("group " + std::to_string(group) + " is still served at " +
+                                      hosts.hosts +
+                                      ". Stop those gateways and their daemons first");
+    }
+  }
+
+  bool is_admissible() const {
+    return problems_.obstacles.empty() &&
+           (problems_.differences.empty() || context_.accepts_differences);
+  }
+
+  // Draws the admissions' number from the layout, and has the other groups refuse all earlier ones.
+  Result<sharding::Admit> fence_originals() {
+    const sharding::Directory named = layout_.groups;
+    catch_up(layout_, audit_.books);
+    layout_.groups = named;
+    if (cut_) layout_.owners = merge_owners(audit_.books);
+    ++layout_.revision;
+    sharding::Admit news{{}, sharding::merge_admissions(audit_.books)};
+    for (const auto& [group, book] : candidates_) {
+      layout_.groups.at(group).revision = layout_.revision;
+      news.admissions[group] = layout_.revision;
+    }
+    news.groups = layout_.groups;
+    const sharding::Layout& former = context_.stored.layout ? *context_.stored.layout : layout_;
+    for (const auto& [group, hosts] : former.groups) {
+      if (layout_.groups.contains(group)) continue;
+      news.groups[group] = {"", layout_.revision};
+      news.admissions[group] = layout_.revision;
+    }
+    if (auto written = context_.etcd.write(layout_, context_.stored); !written)
+      return written.error();
+    for (const auto& [group, hosts] : layout_.groups) {
+      if (candidates_.contains(group)) continue;
+      if (auto told = context_.link.ask(layout_.cluster, group, news, kAnswerTimeout); !told)
+        return told.error();
+    }
+    return news;
+  }
+
+  Result<void> plan_repairs() {
+    auto plan = sharding::plan_repairs(context_.link, layout_.cluster, audit_, list_groups(),
+                                       context_.timeout);
+    if (!plan) return plan.error();
+    repairs_ = std::move(*plan);
+    for (const uint32_t group : repairs_->incomplete)
+      cli::print_error("warning: the history of group " + std::to_string(group) +
+                       " has a gap since the backup, so the list may lack payments");
+    return {};
+  }
+
+  Result<void> repair() {
+    if (auto planned = plan_repairs(); !planned) return planned;
+    auto made = sharding::make_repairs(context_.link, layout_.cluster, audit_, repairs_->repairs,
+                                       context_.timeout);
+    if (!made) {
+      cli::print_error(
+          "the reconciliation has stopped, and the named groups are out of service. Remove the "
+          "cause, and run the command again");
+      return made;
+    }
+    is_repaired_ = true;
+    return judge();
+  }
+
+  cli::ExitCode report() const {
+    const bool fits = is_admissible();
+    cli::Json groups = cli::Json::array(), incarnations = cli::Json::array();
+    for (const auto& [group, book] : candidates_) {
+      groups.push_back(group);
+      incarnations.push_back(base::format_incarnation(book.admission.incarnation));
+    }
+    cli::Json summary{{"admitted", fits && !context_.only_checks},
+                      {"groups", groups},
+                      {"incarnations", incarnations},
+                      {"obstacles", problems_.obstacles},
+                      {"differences", problems_.differences}};
+    if (repairs_)
+      print_with_repairs(summary, repairs_->repairs, context_.as_json);
+    else
+      cli::print_object(summary, context_.as_json);
+    if (fits) return cli::ExitCode::done;
+    cli::flush_output();
+    cli::print_error(!problems_.obstacles.empty()
+                         ? "not_admitted: remove the listed obstacles, then run the command again. "
+                           "If slots have moved since the backup, restore a later state"
+                     : repairs_ ? "not_admitted: the records of the other groups do not explain "
+                                  "these differences. Restore a later "
+                                  "state, or pass --accept-differences"
+                                : "not_admitted: the restored book does not agree with the other "
+                                  "groups. Run casbook groups "
+                                  "reconcile, restore a later state, or pass --accept-differences");
+    return cli::ExitCode::refused;
+  }
+
+  CommandContext& context_;
+  sharding::Layout& layout_;
+  const Candidates candidates_;
+  const Cut* cut_ = nullptr;
+  std::optional<sharding::RepairPlan> repairs_;  // set if the books are to be reconciled
+  bool is_repaired_ = false;
+  sharding::ClusterAudit audit_;
+  sharding::AdmissionProblems problems_;
+};
+
+Result<Candidates> find_named_candidates(CommandContext& context) {
+  const auto named = parse_named_groups(context.operands);
+  return named ? find_candidates(context, *named) : named.error();
 }
 
 }  // namespace
 
 Result<cli::ExitCode> admit_groups(CommandContext& context) {
-  const auto named = parse_named_groups(context.operands);
+  const auto candidates = find_named_candidates(context);
+  return candidates ? Admission(context, *candidates).admit() : candidates.error();
+}
+
+Result<cli::ExitCode> reconcile_groups(CommandContext& context) {
+  const auto candidates = find_named_candidates(context);
+  return candidates ? Admission(context, *candidates).reconcile() : candidates.error();
+}
+
+// The layout gets exactly the groups of the backup, whichever were added or removed since.
+Result<cli::ExitCode> restore_groups(CommandContext& context) {
+  const auto cut = Cut::read(context.operands.at(0));
+  const auto named = cut ? parse_named_groups(std::span(context.operands).subspan(1)) : cut.error();
   if (!named) return named.error();
+  sharding::Layout& layout = context.layout;
+  if (layout.cluster != 0 && layout.cluster != cut->cluster)
+    return base::bad_argument(
+        "the backup is of another sharded deployment than the layout in etcd");
+  layout.cluster = cut->cluster;
+  const sharding::Directory former = std::exchange(layout.groups, {});
+  std::string numbers;
+  for (const auto& [group, position] : cut->positions) {
+    numbers += (numbers.empty() ? "" : ", ") + std::to_string(group);
+    layout.groups[group] = former.contains(group) ? former.at(group) : book::GroupHosts{};
+  }
+  const auto is_named = [&](const auto& entry) { return named->contains(entry.first); };
+  if (named->size() != cut->positions.size() || !std::ranges::all_of(cut->positions, is_named))
+    return base::bad_argument("expected the gateways of exactly the groups of the backup: " +
+                              numbers);
   const auto candidates = find_candidates(context, *named);
   if (!candidates) return candidates.error();
-  if (candidates->empty()) return report_admission(context, {}, {});
-  auto audit = take_audit(context);
-  if (!audit) return audit.error();
-  sharding::AdmissionProblems problems = list_admission_problems(*audit, *candidates);
-  find_running_originals(context, *candidates, problems);
-  if (context.only_checks || !is_admissible(context, problems))
-    return report_admission(context, *candidates, problems);
-  auto news = fence_originals(context, *audit, *candidates);
-  if (!news) return news.error();
-  // An original that this command cannot reach may have gone on until it was fenced.
-  audit = take_audit(context);
-  if (!audit) return audit.error();
-  problems = list_admission_problems(*audit, *candidates);
-  if (!is_admissible(context, problems)) {
-    cli::print_error(
-        "warning: the second audit failed after the other groups were told to refuse the original "
-        "books. The named groups are out of service until an admission succeeds");
-    return report_admission(context, *candidates, problems);
-  }
-  for (const auto& [group, book] : *candidates) {
-    news->incarnation = book.admission.incarnation;
-    if (auto told = context.link.ask(context.layout.cluster, group, *news, kAnswerTimeout); !told)
-      return told.error();
-  }
-  return report_admission(context, *candidates, problems);
+  return Admission(context, *candidates).restore(*cut);
 }
 
 }  // namespace casbook::groups

@@ -24,18 +24,33 @@ struct CommandContext {
   std::set<uint32_t> drained;
   std::chrono::milliseconds timeout;
   bool as_json;
-  bool only_checks = false, accepts_differences = false;  // of admit
+  bool only_checks = false, accepts_differences = false;  // of admit and reconcile
+  gateway::PeerAccess access{};                           // for further links
+  std::string assumed{};                                  // of end: paid, refused, or empty
 };
 
 // Returns GroupHosts::hosts for these gateways. Errors: bad_argument.
 Result<std::string> join_hosts(std::span<const std::string> words);
 // Fills a layout that etcd has lost from the book of `group`, whose gateways it has already.
 void restore_layout(sharding::Layout& layout, uint32_t group, const sharding::Description& book);
+using Books = std::map<uint32_t, sharding::Description>;
+// Returns the books of the layout's groups that answer soon.
+Books describe_reachable(CommandContext& context);
+// Takes into the layout what the books know and etcd has lost, as after a restore of etcd.
+void catch_up(sharding::Layout& layout, const Books& books);
+// Returns each slot's owner by the latest report of any book.
+std::vector<uint32_t> merge_owners(const Books& books);
 // Audits the groups of the context's layout.
 Result<sharding::ClusterAudit> take_audit(CommandContext& context);
 
 Result<cli::ExitCode> add_group(CommandContext& context);
 Result<cli::ExitCode> admit_groups(CommandContext& context);
+Result<cli::ExitCode> reconcile_groups(CommandContext& context);
+Result<cli::ExitCode> back_up_groups(CommandContext& context);
+Result<cli::ExitCode> restore_groups(CommandContext& context);
+Result<cli::ExitCode> end_payment(CommandContext& context);
+Result<cli::ExitCode> remove_group(CommandContext& context);
+Result<cli::ExitCode> cancel_moves(CommandContext& context);
 Result<cli::ExitCode> show_groups(CommandContext& context);
 Result<cli::ExitCode> plan_slots(CommandContext& context);
 Result<cli::ExitCode> apply_plan(CommandContext& context);

@@ -13,8 +13,13 @@ namespace {
 using Keys = gateway::ConfigTexts;
 
 const std::map<std::string, Result<cli::ExitCode> (*)(CommandContext&)> kCommands{
-    {"add", add_group},     {"show", show_groups},   {"plan", plan_slots},   {"apply", apply_plan},
-    {"where", show_routes}, {"audit", audit_groups}, {"admit", admit_groups}};
+    {"add", add_group},         {"show", show_groups},
+    {"plan", plan_slots},       {"apply", apply_plan},
+    {"where", show_routes},     {"audit", audit_groups},
+    {"admit", admit_groups},    {"reconcile", reconcile_groups},
+    {"backup", back_up_groups}, {"restore", restore_groups},
+    {"end", end_payment},       {"remove", remove_group},
+    {"cancel", cancel_moves}};
 
 std::vector<std::string> take_key(Keys& keys, const char* key) {
   auto node = keys.extract(key);
@@ -38,7 +43,9 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const auto timeouts = take_key(keys, "timeout"), files = take_key(keys, "config");
   const bool only_checks = !take_key(keys, "check").empty();
   const bool accepts_differences = !take_key(keys, "accept-differences").empty();
-  const char* const usual_timeout = command == "admit" ? "30s" : "10m";
+  const auto assumed = take_key(keys, "assume");
+  const bool is_brief = command == "admit" || command == "remove" || command == "cancel";
+  const char* const usual_timeout = is_brief ? "30s" : "10m";
   const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
   if (!timeout) return gateway::bad_word("--timeout", "a time such as 30s", timeouts[0]);
   const std::string file = files.empty()                             ? ""
@@ -52,19 +59,26 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
         "in [gateway]");
   const auto access = gateway::load_peer_access(*config);
   if (!access) return access.error();
-  gateway::Etcd etcd(config->etcd, config->etcd_key);
+  gateway::Etcd etcd(*config);
   const auto stored = etcd.read();
   if (!stored) return stored.error();
-  if (!stored->layout && command != "add" && command != "admit")
-    return base::error_of(Code::setting_missing, "etcd has no layout under the key " +
-                                                     config->etcd_key +
-                                                     ". Run casbook groups add 1 to create it");
+  const bool rebuilds_layout =
+      command == "add" || command == "admit" || command == "reconcile" || command == "restore";
+  if (!stored->layout && !rebuilds_layout)
+    return base::error_of(
+        Code::setting_missing,
+        "etcd has no layout under the key " + config->etcd_key +
+            ". Run casbook groups add 1 to create it, or to rebuild it from that group's book");
   sharding::Layout layout = stored->layout.value_or(sharding::Layout{});
   gateway::PeerLink link(*access, [&](uint32_t group) { return layout.groups.at(group).hosts; });
   const auto groups = parse_drained(drained, layout);
   if (!groups) return groups.error();
-  CommandContext context{etcd,    *stored,  layout,  link,        operands,
-                         *groups, *timeout, as_json, only_checks, accepts_differences};
+  CommandContext context{etcd,        *stored,
+                         layout,      link,
+                         operands,    *groups,
+                         *timeout,    as_json,
+                         only_checks, accepts_differences,
+                         *access,     assumed.empty() ? "" : assumed[0]};
   return kCommands.at(command)(context);
 }
 

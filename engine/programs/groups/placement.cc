@@ -1,8 +1,9 @@
-// casbook groups show, plan, apply and where.
+// casbook groups show, plan, apply, cancel and where.
 #include <cmath>
 #include <thread>
 
-#include "groups/command_context.h"
+#include "base/clock.h"
+#include "groups/group_states.h"
 #include "protocol/admission.h"
 #include "protocol/audit.h"
 #include "shared/output.h"
@@ -13,45 +14,9 @@ namespace casbook::groups {
 namespace {
 
 using cli::Align;
-using Owners = std::vector<uint32_t>;
 
 constexpr const char* kPhaseNames[] = {"none",      "copying",   "fenced",  "given",
                                        "withdrawn", "receiving", "clearing"};
-
-struct GroupStates {
-  std::map<uint32_t, sharding::Description> books;
-  std::map<uint32_t, Error> failures;
-  Owners owners;
-  book::SlotWeights weights{std::vector<uint64_t>(kSlotCount), std::vector<uint64_t>(kSlotCount)};
-};
-
-GroupStates read_group_states(CommandContext& context, bool weighs) {
-  GroupStates found;
-  for (const auto& [group, hosts] : context.layout.groups) {
-    auto book =
-        context.link.ask(context.layout.cluster, group, sharding::Describe{}, kAnswerTimeout);
-    if (book && (book->cluster != context.layout.cluster || book->group != group))
-      book = base::bad_argument(
-          "group " + std::to_string(group) +
-          ": the book at its gateways has not joined as this group. Run casbook groups add");
-    const auto weights = !book    ? book.error()
-                         : weighs ? context.link.ask(context.layout.cluster, group,
-                                                     sharding::Weigh{}, context.timeout)
-                                  : book::SlotWeights{};
-    if (!weights) {
-      found.failures.emplace(group, weights.error());
-      continue;
-    }
-    found.books.emplace(group, std::move(*book));
-    for (size_t slot = 0;
-         slot < std::min<size_t>({kSlotCount, weights->accounts.size(), weights->payments.size()});
-         ++slot)
-      found.weights.accounts[slot] += weights->accounts[slot],
-          found.weights.payments[slot] += weights->payments[slot];
-  }
-  found.owners = sharding::find_owners(found.books);
-  return found;
-}
 
 template <class Number>
 Number sum_of(uint32_t group, const Owners& owners, const std::vector<Number>& of_slots) {
@@ -103,8 +68,32 @@ std::string describe_trouble(uint32_t group, const GroupStates& found) {
   return text;
 }
 
-// Prints the plan, and puts it into the layout.
-Result<GroupStates> make_plan(CommandContext& context) {
+// Adds the unfinished payments to other groups to a group's row.
+void describe_crossings(CommandContext& context, uint32_t group, cli::Json& row) {
+  constexpr int64_t kPatienceSeconds = 10;
+  const auto report =
+      context.link.ask(context.layout.cluster, group, sharding::ReadTransit{true}, context.timeout);
+  if (!report) return;
+  row["crossings_open"] = report->open.size();
+  const auto oldest = std::ranges::min_element(report->open, {}, &sharding::CrossingLine::since_ms);
+  if (oldest == report->open.end() || oldest->since_ms == 0) return;
+  const int64_t seconds = std::max<int64_t>(base::wall_clock_ms() - oldest->since_ms, 0) / 1000;
+  row["oldest_crossing_seconds"] = seconds;
+  if (seconds < kPatienceSeconds) return;
+  const auto trouble = row["trouble"].get<std::string>();
+  row["trouble"] = trouble + (trouble.empty() ? "" : "; ") + "payment " + oldest->id +
+                   " has waited for group " + std::to_string(oldest->peer) + " for " +
+                   std::to_string(seconds) + " seconds";
+}
+
+struct MovePlan {
+  GroupStates found;
+  bool is_possible = true;
+};
+
+// Prints the plan with its obstacles, and puts it into the layout.
+Result<MovePlan> make_plan(CommandContext& context) {
+  catch_up(context.layout, describe_reachable(context));
   GroupStates found = read_group_states(context, true);
   if (!found.failures.empty()) return found.failures.begin()->second;
   for (const auto& [group, book] : found.books)
@@ -132,7 +121,15 @@ Result<GroupStates> make_plan(CommandContext& context) {
                     {"planned_payments", Align::right},
                     {"planned_load_percent", Align::right}},
                    context.as_json);
-  for (const auto& [group, hosts] : context.layout.groups)
+  std::vector<std::string> remarks;
+  bool is_possible = true;
+  for (const auto& [group, hosts] : context.layout.groups) {
+    const MoveObstacles obstacles = find_obstacles(group, found, planned);
+    is_possible &= obstacles.lasting.empty();
+    for (const std::string& obstacle : obstacles.lasting)
+      remarks.push_back("obstacle: " + obstacle);
+    if (!obstacles.wait.empty())
+      remarks.push_back("group " + std::to_string(group) + " has to wait: " + obstacles.wait);
     table.add({{"group", group},
                {"slots", std::ranges::count(found.owners, group)},
                {"load_percent", percent_of(group, found.owners, loads)},
@@ -141,10 +138,14 @@ Result<GroupStates> make_plan(CommandContext& context) {
                {"planned_accounts", sum_of(group, planned, found.weights.accounts)},
                {"planned_payments", sum_of(group, planned, found.weights.payments)},
                {"planned_load_percent", percent_of(group, planned, loads)},
-               {"planned_ranges", ranges_of(group, planned)}});
+               {"planned_ranges", ranges_of(group, planned)},
+               {"obstacles", obstacles.lasting},
+               {"wait", obstacles.wait}});
+  }
   table.finish();
   cli::flush_output();
-  return found;
+  for (const std::string& remark : remarks) cli::print_error(remark);
+  return MovePlan{std::move(found), is_possible};
 }
 
 // A group that fails over, or a move that goes back, is said and waited out.
@@ -170,7 +171,8 @@ Result<cli::ExitCode> wait_for_moves(CommandContext& context) {
     if (std::chrono::steady_clock::now() < deadline) continue;
     cli::print_error(std::to_string(left) +
                      " slots had not moved when the timeout expired. The groups continue to move "
-                     "them. Run casbook groups show to follow the progress");
+                     "them. Run casbook groups show to follow the progress, or casbook groups "
+                     "cancel to stop them");
     return cli::ExitCode::outcome_unknown;
   }
 }
@@ -188,6 +190,7 @@ Result<cli::ExitCode> show_groups(CommandContext& context) {
                     {"payments", Align::right},
                     {"load_percent", Align::right},
                     {"move", Align::left, "none"},
+                    {"crossings_open", Align::right, "0"},
                     {"trouble", Align::left, ""}},
                    context.as_json);
   for (const auto& [group, hosts] : context.layout.groups) {
@@ -209,6 +212,7 @@ Result<cli::ExitCode> show_groups(CommandContext& context) {
            {"trouble", describe_trouble(group, found)}});
     else
       row["trouble"] = found.failures.at(group).message();
+    if (found.books.contains(group)) describe_crossings(context, group, row);
     table.add(row);
   }
   table.finish();
@@ -217,24 +221,36 @@ Result<cli::ExitCode> show_groups(CommandContext& context) {
 
 Result<cli::ExitCode> plan_slots(CommandContext& context) {
   const auto planned = make_plan(context);
-  return planned ? Result(cli::ExitCode::done) : planned.error();
+  if (!planned) return planned.error();
+  return planned->is_possible ? cli::ExitCode::done : cli::ExitCode::refused;
 }
 
 Result<cli::ExitCode> apply_plan(CommandContext& context) {
-  const auto found = make_plan(context);
-  if (!found) return found.error();
+  const auto plan = make_plan(context);
+  if (!plan) return plan.error();
+  if (!plan->is_possible) return cli::ExitCode::refused;
   sharding::Layout& layout = context.layout;
-  if (layout.owners == found->owners && layout.owners == context.stored.layout->owners)
+  if (layout.owners == plan->found.owners && layout.text() == context.stored.layout->text())
     return wait_for_moves(context);
-  // Past what the books know, should etcd have been restored from a backup.
-  for (const auto& [group, book] : found->books) {
-    layout.revision = std::max(layout.revision, book.move.epoch);
-    for (const sharding::SlotRun& run : book.runs)
-      layout.revision = std::max(layout.revision, run.epoch);
-  }
   ++layout.revision;
   if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
   return wait_for_moves(context);
+}
+
+// Slots that are given away before the groups have read the new layout move back.
+Result<cli::ExitCode> cancel_moves(CommandContext& context) {
+  sharding::Layout& layout = context.layout;
+  const Books books = describe_reachable(context);
+  if (books.empty()) return base::error_of(Code::io_error, "no group answers");
+  catch_up(layout, books);
+  const Owners owners = merge_owners(books);
+  const size_t cancelled = count_leaving(owners, std::exchange(layout.owners, owners));
+  ++layout.revision;
+  if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
+  cli::print_object({{"cancelled_slots", cancelled}, {"revision", layout.revision}},
+                    context.as_json);
+  cli::flush_output();
+  return books.size() == layout.groups.size() ? wait_for_moves(context) : cli::ExitCode::done;
 }
 
 Result<cli::ExitCode> show_routes(CommandContext& context) {
@@ -245,7 +261,9 @@ Result<cli::ExitCode> show_routes(CommandContext& context) {
     accounts.push_back(*id);
   }
   const GroupStates found = read_group_states(context, false);
-  if (!found.failures.empty()) return found.failures.begin()->second;
+  for (const AccountId& id : accounts)
+    if (found.owners[slot_of(id)] == 0 && !found.failures.empty())
+      return found.failures.begin()->second;
   cli::Table table({{"account"}, {"slot", Align::right}, {"group", Align::right}, {"leader"}},
                    context.as_json);
   for (const AccountId& id : accounts) {

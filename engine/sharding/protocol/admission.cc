@@ -55,7 +55,7 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
     const std::string fact = name_group(group) + " has received messages from " +
                              name_group(candidate) + " up to position " +
                              std::to_string(heard->second);
-    problems.differences.push_back(
+    problems.lost_messages.push_back(
         fact + ", but the backup ends at " + std::to_string(own.shared_position) +
         ". If a payment between these groups is retried, its payee may be credited twice");
     if (heard->second > own.position)
@@ -71,15 +71,11 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
 void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate,
                               AdmissionProblems& problems) {
   for (const CrossingLine& open : audit.transits.at(candidate).open) {
-    const auto target = audit.transits.find(open.peer);
-    if (target == audit.transits.end()) continue;
-    const auto is_same = [&](const CrossingLine& line) {
-      return line.peer == candidate && line.attempt == open.attempt;
-    };
-    if (std::ranges::any_of(target->second.redirected, is_same))
-      problems.obstacles.push_back("payment " + open.id + " of " + name_group(candidate) +
-                                   " would be sent to its payee's new group, which may have "
-                                   "credited it already");
+    if (is_redirected(audit, candidate, open))
+      problems.redirected_payments.push_back(
+          "payment " + open.id + " of " + name_group(candidate) +
+          " would be sent to its payee's new group, which may have "
+          "credited it already");
   }
 }
 

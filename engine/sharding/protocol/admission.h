@@ -23,6 +23,8 @@ struct AdmissionProblems {
   std::vector<std::string> obstacles;
   // What the restore has lost. It stays as it is if the books are admitted nevertheless.
   std::vector<std::string> differences;
+  // Further obstacles and differences, which a reconciliation removes.
+  std::vector<std::string> redirected_payments, lost_messages;
 };
 // Precondition: `audit` was taken with the candidates' books in place of their groups.
 AdmissionProblems find_admission_problems(const ClusterAudit& audit,

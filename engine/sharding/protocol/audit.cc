@@ -50,17 +50,14 @@ void add_difference(const std::string& text, ClusterAudit& audit) {
   audit.differences.insert(text);
 }
 
-// Only a restore brings back an attempt that its source has called finished.
-void find_stranded_payments(const Transits& groups, ClusterAudit& audit) {
-  for (const auto& [group, report] : groups)
+void find_stranded_payments(ClusterAudit& audit) {
+  for (const auto& [group, report] : audit.transits)
     for (const CrossingLine& open : report.open) {
-      const auto target = groups.find(open.peer);
-      if (target == groups.end()) continue;
-      const auto settled = target->second.settled.find(group);
-      if (settled == target->second.settled.end() || open.attempt >= settled->second) continue;
+      if (!is_stranded(audit, group, open)) continue;
       add_difference("payment " + open.id + " stays held in group " + std::to_string(group) +
                          ": group " + std::to_string(open.peer) +
-                         " has settled it, and no longer knows whether it credited the payee",
+                         " has settled it, and no longer knows whether it credited the payee. Run "
+                         "casbook groups end",
                      audit);
     }
 }
@@ -153,9 +150,9 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
       add_difference(mismatch, audit);
   const auto has_terms = [](const auto& group) { return group.second.terms.is_known(); };
   sum_ledgers(**transits, std::ranges::all_of(*before, has_terms), audit);
-  find_stranded_payments(**transits, audit);
   audit.books = *before;
   audit.transits = **transits;
+  find_stranded_payments(audit);
   return std::optional(audit);
 }
 
@@ -172,6 +169,21 @@ Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
     if (std::chrono::steady_clock::now() > deadline)
       return base::error_of(Code::wait_timeout, auditor.stop_reason());
   }
+}
+
+bool is_stranded(const ClusterAudit& audit, uint32_t source, const CrossingLine& open) {
+  const auto target = audit.transits.find(open.peer);
+  if (target == audit.transits.end()) return false;
+  const auto settled = target->second.settled.find(source);
+  return settled != target->second.settled.end() && open.attempt < settled->second;
+}
+
+bool is_redirected(const ClusterAudit& audit, uint32_t source, const CrossingLine& open) {
+  const auto target = audit.transits.find(open.peer);
+  const auto is_same = [&](const CrossingLine& line) {
+    return line.peer == source && line.attempt == open.attempt;
+  };
+  return target != audit.transits.end() && std::ranges::any_of(target->second.redirected, is_same);
 }
 
 std::vector<std::string> list_mismatches_with_earlier(uint32_t group, const Descriptions& groups) {

@@ -36,6 +36,11 @@ struct ClusterAudit {
 Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
                                    std::chrono::milliseconds timeout);
 
+// These two are about an open crossing of `source`. Its attempt is stranded if the payee's group
+// has forgotten its decision, which only a restore can cause.
+bool is_stranded(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
+bool is_redirected(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
+
 // Returns how the terms of `group` differ from those of the first lower group that has others.
 std::vector<std::string> list_mismatches_with_earlier(
     uint32_t group, const std::map<uint32_t, Description>& groups);

@@ -30,7 +30,22 @@ void read_marks(const commit::Store& store, TransitReport& report) {
     report.heard[source] = settled - 1;
   }
   report.position = log::last_position(store).value;
-  report.shared_position = find_shared_position(store).value;
+  const Position shared = find_shared_position(store);
+  report.shared_position = shared.value;
+  if (log::Record record; log::fetch(store, shared.lsn(), record) == log::Fetch::got)
+    report.shared_ms = record.time_ms;
+}
+
+CrossingLine describe_open(const api::Core& core, const book::HoldTable& table,
+                           const book::HoldCell& cell) {
+  const auto stored = book::read_order(core.store, core.tables, table, cell);
+  const PaymentId id = stored ? stored->order.payment.id() : table.id_of(cell);
+  return {.peer = cell.payee_group(),
+          .attempt = cell.image.word_version[book::kHoldInfo],
+          .id = base::quoted(id.value.text()),
+          .payment = id.value,
+          .hold = cell.id().value,
+          .since_ms = cell.crossing_since_ms()};
 }
 
 void note_decision(const book::HoldCell& cell, const std::vector<std::string>& ledgers,
@@ -88,10 +103,7 @@ TransitReport read_transit(const api::Core& core, bool lists_crossings) {
   if (!lists_crossings) return report;
   const book::HoldTable table(core.store, core.tables);
   table.visit_all([&](const book::HoldCell& cell) {
-    if (cell.is_open() && cell.payee_group() != 0)
-      report.open.push_back({.peer = cell.payee_group(),
-                             .attempt = cell.image.word_version[book::kHoldInfo],
-                             .id = base::quoted(table.id_of(cell).value.text())});
+    if (cell.is_crossing()) report.open.push_back(describe_open(core, table, cell));
     if (cell.state() == book::kDecisionState && !table.is_free(cell, 0))
       note_decision(cell, ledgers, report);
     return true;

@@ -6,32 +6,51 @@ namespace casbook::sharding {
 
 namespace {
 
-constexpr ptrdiff_t kCreditsPerMessage = 128;  // of up to 465 bytes
+constexpr size_t kCreditBytesPerMessage = 60 << 10;
 constexpr std::chrono::seconds kCourierPatience{2};
 // When no crossing has followed for so long, a message of its own frees the last decisions.
 constexpr std::chrono::milliseconds kSettlePause{50};
 
+// Returns at least the number of bytes that the credit takes in a message.
+size_t bound_size(const book::Credit& credit) {
+  constexpr size_t kNumberBytes = 80;
+  const auto bound_id = [](const ExternalId& id) { return size_t{16} + 2 * size_t{id.size()}; };
+  return kNumberBytes + credit.ledger.size() + credit.reference.size() + credit.user.size() +
+         bound_id(credit.id) + bound_id(credit.payee) +
+         bound_id(credit.payer.value_or(ExternalId{})) +
+         bound_id(credit.refunded.value_or(ExternalId{}));
+}
+
 }  // namespace
 
 // Oldest first: a payee sees them in the order in which they were sent.
-std::vector<book::Credit> CreditSender::collect() {
+CreditSender::Backlog CreditSender::collect() {
   changes_.look();
   changes_.visit(arena::CellTable::holds, [this](uint64_t cell) { cells_.insert(cell); });
-  std::vector<book::Credit> credits;
+  Backlog backlog;
+  std::map<uint64_t, book::Credit> by_attempt;
   std::erase_if(cells_, [&](uint32_t cell) {
-    auto credit = session_.crossings().read_credit(cell, target_);
-    if (!credit) return true;
+    auto open = session_.crossings().read_credit(cell, target_);
+    if (!open) return true;
+    ++backlog.crossings;
+    backlog.cells += open->cells;
+    backlog.oldest_ms = std::min(backlog.oldest_ms, open->since_ms);
     // An attempt that began after the look would overtake earlier ones that the look has missed.
-    if (credit->attempt > stranded_until_ && credit->attempt <= changes_.until().value)
-      credits.push_back(std::move(*credit));
+    const uint64_t attempt = open->credit.attempt;
+    if (attempt > stranded_until_ && attempt <= changes_.until().value)
+      by_attempt.emplace(attempt, std::move(open->credit));
     return false;
   });
-  std::ranges::sort(credits, {}, &book::Credit::attempt);
-  return credits;
+  credits_.clear();
+  for (auto& [attempt, credit] : by_attempt) credits_.push_back(std::move(credit));
+  is_collected_ = true;
+  return backlog;
 }
 
 Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
-  const std::vector<book::Credit> credits = collect();
+  if (!is_collected_) collect();
+  is_collected_ = false;
+  const std::vector<book::Credit>& credits = credits_;
   const auto now = std::chrono::steady_clock::now();
   if (credits.empty() && (is_settled_ || now < asked_at_ + kSettlePause)) return size_t{0};
   asked_at_ = now, is_settled_ = false;
@@ -42,8 +61,12 @@ Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
   if (auto synced = session_.sync(kCourierPatience); !synced) return synced.error();
   size_t decided = 0;
   do {
-    const auto first = credits.begin() + static_cast<ptrdiff_t>(decided);
-    request.credits.assign(first, first + std::min(credits.end() - first, kCreditsPerMessage));
+    request.credits.clear();
+    for (size_t i = decided, bytes = 0; i < credits.size(); ++i) {
+      bytes += bound_size(credits[i]);
+      if (bytes > kCreditBytesPerMessage) break;
+      request.credits.push_back(credits[i]);
+    }
     const auto done = deliver_batch(request, decided);
     if (finished) finished();
     if (!done) return decided == 0 ? done.error() : Result<size_t>(decided);

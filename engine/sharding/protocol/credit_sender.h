@@ -17,12 +17,19 @@ class CreditSender {
   CreditSender(PinnedSession& session, Link& link, uint32_t target)
       : session_(session), link_(link), target_(target), changes_(session.core().store) {}
 
+  struct Backlog {
+    uint64_t crossings = 0;
+    uint64_t cells = 0;  // of the table of holds
+    int64_t oldest_ms = INT64_MAX;
+  };
+  // Finds the open crossings. deliver() does that itself unless this was called since its last
+  // call.
+  Backlog collect();
   // Asks once for each open crossing, and calls `finished` after each batch of decisions. Returns
   // how many were decided. An error leaves the rest to the next call.
   Result<size_t> deliver(const std::function<void()>& finished = {});
 
  private:
-  std::vector<book::Credit> collect();
   Result<void> deliver_batch(const Credits& request, size_t& decided);
 
   PinnedSession& session_;
@@ -30,11 +37,13 @@ class CreditSender {
   const uint32_t target_;
   book::CellChanges changes_;
   std::set<uint32_t> cells_;  // of the table of holds: those that may have a crossing to the target
+  std::vector<book::Credit> credits_;
   std::chrono::steady_clock::time_point asked_at_;
   // The target has settled the attempts up to this one. If a restore has brought such an attempt
   // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.
   uint64_t stranded_until_ = 0;
-  bool is_settled_ = false;  // the target keeps no decision for this book
+  bool is_collected_ = false;  // since the last delivery
+  bool is_settled_ = false;    // the target keeps no decision for this book
 };
 
 }  // namespace casbook::sharding

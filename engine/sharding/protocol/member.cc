@@ -64,7 +64,8 @@ Result<void> admit(PinnedSession& session, const Admit& request) {
 Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   const Request& request = envelope.request;
   if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
-      !std::holds_alternative<MoveStep>(request))
+      !std::holds_alternative<MoveStep>(request) && !std::holds_alternative<FindPayment>(request) &&
+      !std::holds_alternative<CancelAttempt>(request))
     return {};
   if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
       book::check_admitted(core.store))
@@ -72,12 +73,14 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   return book::check_admitted(core.store);
 }
 
+bool is_sound(const book::Credit& credit) {
+  return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
+         credit.reference.find('\0') == std::string::npos && !book::defect_of_user(credit.user) &&
+         !(credit.payer && credit.payer->has_digest()) && !credit.payee.has_digest();
+}
+
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
   const book::PeerIdentity source{request.source, admission};
-  const auto is_sound = [](const book::Credit& credit) {
-    return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
-           credit.reference.find('\0') == std::string::npos && !book::defect_of_user(credit.user);
-  };
   if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
@@ -94,6 +97,48 @@ Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_
   return answer;
 }
 
+// The command acts for whichever book of that group is admitted.
+book::PeerIdentity identify(const PinnedSession& session, uint32_t group) {
+  return {group, session.slots().admission_of(group)};
+}
+
+Result<Decisions> cancel(PinnedSession& session, const CancelAttempt& request) {
+  if (!is_group(request.source)) return base::bad_argument("group: expected 1 to 32");
+  const auto decision = session.crossings().decide(
+      identify(session, request.source), {.attempt = request.attempt}, book::Ruling::refuse);
+  if (!decision) return Decisions{{}, decision.error().code};
+  return Decisions{{*decision}};
+}
+
+Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
+  const CrossingLine& open = request.open;
+  const Code code = request.decision.code;
+  const bool is_decision = code == Code{} || code == Code::slot_moved ||
+                           code == Code::payee_missing || book::is_recorded(code);
+  if (!is_group(open.peer) || !open.hold || !is_decision)
+    return base::bad_argument("malformed end of a payment across groups");
+  return session.crossings().finish(identify(session, open.peer),
+                                    {.attempt = open.attempt, .hold = open.hold}, request.decision);
+}
+
+Result<void> mend(PinnedSession& session, const Mend& request) {
+  if (!is_group(request.peer) || !std::ranges::all_of(request.halves, is_sound, &Half::credit))
+    return base::bad_argument("malformed list of payments to reconcile");
+  if (book::check_admitted(session.core().store))
+    return base::bad_argument("only a book that has not been admitted can be reconciled");
+  const book::PeerIdentity peer = identify(session, request.peer);
+  book::Crossings& crossings = session.crossings();
+  if (auto settled = crossings.settle(peer, request.settled); !settled) return settled;
+  for (const Half& half : request.halves) {
+    if (half.is_credit) {
+      if (auto booked = crossings.restore_debit(peer, half.credit); !booked) return booked;
+    } else if (auto booked = crossings.decide(peer, half.credit, book::Ruling::credit); !booked) {
+      return booked.error();
+    }
+  }
+  return {};
+}
+
 // Hearsay neither gives this book a slot nor takes one: only a move does.
 bool plan_owner(const book::SlotTable& table, book::SlotEdit& edit, const SlotRun& run) {
   const uint32_t own = edit.head().group;
@@ -105,15 +150,6 @@ bool plan_owner(const book::SlotTable& table, book::SlotEdit& edit, const SlotRu
     has_news = true;
   }
   return has_news;
-}
-
-template <class Value>
-Result<Answer> as_answer(Result<Value> result) {
-  if (!result) return result.error();
-  if constexpr (std::is_void_v<Value>)
-    return Answer(Done{});
-  else
-    return Answer(std::move(*result));
 }
 
 }  // namespace
@@ -138,14 +174,18 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
 bool is_slow(const Request& request) {
   const auto* const transit = std::get_if<ReadTransit>(&request);
   return std::holds_alternative<Weigh>(request) || std::holds_alternative<AuditBook>(request) ||
-         (transit && transit->lists_crossings);
+         (transit && transit->lists_crossings) || std::holds_alternative<FindPayment>(request) ||
+         std::holds_alternative<ListHalves>(request) ||
+         std::holds_alternative<TakeCheckpoint>(request) ||
+         std::holds_alternative<CopyBackup>(request);
 }
 
-Result<Answer> answer_slow(const api::Core& core, const Request& request) {
-  if (std::holds_alternative<Weigh>(request))
-    return Answer(book::weigh_slots(core.store, core.tables));
+Result<Answer> answer_slow(const api::Core& core, const Request& request,
+                           const book::RecordSource& records) {
+  if (std::holds_alternative<Weigh>(request)) return Answer(book::weigh_slots(core, records));
   if (std::holds_alternative<AuditBook>(request)) return as_answer(audit_book(core));
-  return Answer(read_transit(core, true));
+  if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(core, true));
+  return base::bad_argument("only a gateway can answer this request");
 }
 
 Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
@@ -157,6 +197,11 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
   if (const auto* asked = std::get_if<MoveStep>(&request))
     return as_answer(take_move_step(session, *asked, envelope.admission));
   if (const auto* asked = std::get_if<Admit>(&request)) return as_answer(admit(session, *asked));
+  if (const auto* asked = std::get_if<CancelAttempt>(&request))
+    return as_answer(cancel(session, *asked));
+  if (const auto* asked = std::get_if<EndAttempt>(&request))
+    return as_answer(end_attempt(session, *asked));
+  if (const auto* asked = std::get_if<Mend>(&request)) return as_answer(mend(session, *asked));
   if (const auto* asked = std::get_if<Join>(&request))
     return as_answer(join(session, envelope, *asked));
   if (std::holds_alternative<ReadTransit>(request))

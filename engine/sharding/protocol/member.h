@@ -10,11 +10,13 @@ namespace casbook::sharding {
 // not_admitted: the request would have a restored or replaced book act as its group.
 Result<void> check_addressee(const api::Core& core, const Envelope& envelope);
 
-// Returns whether it reads whole tables. Such a request changes nothing.
+// Returns whether it reads whole tables or files. Such a request does not change the book.
 bool is_slow(const Request& request);
 // Precondition of both: check_addressee(). The caller holds the answer back until the end of the
 // log has the best level. Pause is the caller's to keep, Description::trouble the caller's to fill.
-Result<Answer> answer_slow(const api::Core& core, const Request& request);
+// The slow requests that messages.h leaves to the gateway fail here with bad_argument.
+Result<Answer> answer_slow(const api::Core& core, const Request& request,
+                           const book::RecordSource& records);
 Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope);
 
 // Keeps in the book what is newer than it has: the gateways of groups, and who owns the slots that

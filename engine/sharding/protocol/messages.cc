@@ -9,8 +9,7 @@
 // the first `required` ones, and the others keep their defaults then.
 #define CASBOOK_GROWN_FIELDS(Type, required, ...)                                                \
   inline void to_json(nlohmann::json& json, const Type& of) {                                    \
-    json = nlohmann::json::array();                                                              \
-    std::apply([&](auto&... field) { (json.emplace_back(field), ...); }, std::tie(__VA_ARGS__)); \
+    json = std::apply([](auto&... field) { return array_of(field...); }, std::tie(__VA_ARGS__)); \
   }                                                                                              \
   inline void from_json(const nlohmann::json& json, Type& of) {                                  \
     const size_t count = std::max<size_t>(required, json.size());                                \
@@ -24,9 +23,17 @@
 
 namespace casbook {
 
+template <class... Field>
+nlohmann::json array_of(const Field&... field) {
+  nlohmann::json::array_t items;
+  items.reserve(sizeof...(field));
+  (items.emplace_back(field), ...);
+  return items;
+}
+
 // A long ID is its digest followed by its bytes, so that release 0.2 reads the digest.
 inline void to_json(nlohmann::json& json, const ExternalId& id) {
-  json = {id.kind(), std::min<uint32_t>(id.size(), kIdBytesMax), id.words()};
+  json = array_of(id.kind(), std::min<uint32_t>(id.size(), kIdBytesMax), id.words());
   if (id.has_digest())
     json.push_back(nlohmann::json::binary({id.long_text().begin(), id.long_text().end()}));
 }
@@ -40,12 +47,20 @@ inline void from_json(const nlohmann::json& json, ExternalId& id) {
   id = *whole;
 }
 
+inline void to_json(nlohmann::json& json, const std::optional<ExternalId>& id) {
+  json = id ? nlohmann::json(*id) : nlohmann::json();
+}
+inline void from_json(const nlohmann::json& json, std::optional<ExternalId>& id) {
+  id = json.is_null() ? std::nullopt : std::optional(json.get<ExternalId>());
+}
+
 namespace book {
 
 CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
 CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
 CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
-                     of.code, of.user_data, of.reference, of.user)
+                     of.code, of.user_data, of.reference, of.user, of.payer, of.content,
+                     of.payer_debit, of.refunded)
 CASBOOK_FIELDS(Decision, of.code, of.group)
 CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
@@ -55,8 +70,13 @@ CASBOOK_GROWN_FIELDS(MovedHold, 10, of.id, of.account, of.state, of.amount, of.c
 CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
 CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)
-CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms)
-CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments)
+CASBOOK_FIELDS(MovedSums, of.slot, of.hash, of.sums)
+CASBOOK_GROWN_FIELDS(SlotContents, 5, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms,
+                     of.refunds)
+CASBOOK_FIELDS(BookRoom, of.is_known, of.free_accounts, of.free_holds, of.free_ids, of.used_ids,
+               of.ledgers, of.transits, of.wait)
+CASBOOK_GROWN_FIELDS(SlotWeights, 2, of.accounts, of.payments, of.holds, of.former_accounts,
+                     of.room)
 
 }  // namespace book
 
@@ -77,10 +97,25 @@ CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.s
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
-CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id)
+CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id, of.payment,
+                     of.hold, of.since_ms)
 CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redirected, of.settled,
-                     of.heard, of.position, of.shared_position)
+                     of.heard, of.position, of.shared_position, of.shared_ms)
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
+CASBOOK_FIELDS(CancelAttempt, of.source, of.attempt)
+CASBOOK_FIELDS(EndAttempt, of.open, of.decision)
+CASBOOK_FIELDS(Half, of.is_credit, of.peer, of.credit)
+CASBOOK_FIELDS(Mend, of.peer, of.settled, of.halves)
+CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount, of.is_remote)
+CASBOOK_FIELDS(RecordedPayment, of.group, of.id, of.position, of.time_ms, of.lines, of.refunded,
+               of.is_part)
+CASBOOK_FIELDS(FoundPayment, of.found)
+CASBOOK_FIELDS(FindPayment, of.id, of.account, of.position)
+CASBOOK_FIELDS(Halves, of.halves, of.next_lsn, of.is_complete)
+CASBOOK_FIELDS(ListHalves, of.peer, of.since_ms, of.first_lsn, of.id)
+CASBOOK_FIELDS(BackupState, of.position, of.path)
+CASBOOK_FIELDS(TakeCheckpoint, of.name)
+CASBOOK_FIELDS(CopyBackup, of.name, of.position, of.cut)
 
 namespace {
 

@@ -8,9 +8,10 @@
 
 #include <chrono>
 
-#include "book/pay/crossings.h"
+#include "crossing/crossings.h"
 #include "slots/layout.h"
 #include "slots/slot_contents.h"
+#include "slots/slot_weights.h"
 #include "slots/terms.h"
 
 namespace casbook::sharding {
@@ -112,7 +113,10 @@ struct CrossingLine {
   uint64_t attempt = 0;
   std::string ledger{};  // of a credit
   Amount amount = 0;
-  std::string id{};  // of an open one, quoted
+  // These are of an open one. Release 0.2 sends only the first.
+  std::string id{};  // quoted
+  std::optional<ExternalId> payment{}, hold{};
+  int64_t since_ms = 0;
 };
 struct TransitReport {
   std::vector<TransitLine> transit;
@@ -122,16 +126,97 @@ struct TransitReport {
   std::map<uint32_t, uint64_t> settled{}, heard{};
   // The book's last position, and the last that it shares with the incarnation that was admitted.
   uint64_t position = 0, shared_position = 0;
+  int64_t shared_ms = 0;  // the time of that commit, or 0 if the ring lacks it
 };
 struct ReadTransit {
   using Answer = TransitReport;
   bool lists_crossings = false;
 };
 
-using Request =
-    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit>;
-using Answer =
-    std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport>;
+// Has the payee's group refuse an attempt that it has not decided yet, and returns the decision.
+struct CancelAttempt {
+  using Answer = Decisions;
+  uint32_t source = 0;
+  uint64_t attempt = 0;
+};
+
+// Has the payer's group act on a decision that the command has found out.
+struct EndAttempt {
+  using Answer = Done;
+  CrossingLine open;
+  book::Decision decision;
+};
+
+// What one group has booked of a payment across groups.
+struct Half {
+  bool is_credit = false;
+  uint32_t peer = 0;  // 0: the record does not name it, and has only the ID and the amount
+  book::Credit credit;
+};
+
+// Has a restored book make up for the lost counterparts of another group's halves.
+struct Mend {
+  using Answer = Done;
+  uint32_t peer = 0;
+  uint64_t settled = 0;      // as in Credits
+  std::vector<Half> halves;  // as the peer has them
+};
+
+// The next four need the book's history or its daemon, so the gateway answers them.
+
+struct FoundPayment {
+  std::vector<RecordedPayment> found;  // at most one
+};
+// Asks for the latest payment with that ID that has credited the account in this group.
+struct FindPayment {
+  using Answer = FoundPayment;
+  ExternalId id, account;
+  uint64_t position = 0;  // 0: any
+};
+
+struct Halves {
+  std::vector<Half> halves;
+  uint64_t next_lsn = 0;    // at which to ask again; 0: these are the last
+  bool is_complete = true;  // the history has no gap since that time
+};
+struct ListHalves {
+  using Answer = Halves;
+  uint32_t peer = 0;
+  int64_t since_ms = 0;
+  uint64_t first_lsn = 0;          // in place of the time
+  std::optional<ExternalId> id{};  // only those of this payment
+};
+
+struct BackupState {
+  uint64_t position = 0;
+  std::string path{};  // on the leader's host
+};
+struct TakeCheckpoint {
+  using Answer = BackupState;
+  std::string name;  // of the backup, which must not exist yet
+};
+struct CopyBackup {
+  using Answer = BackupState;
+  std::string name;
+  uint64_t position = 0;  // of a checkpoint
+  std::string cut;        // the text of the file that ties the groups' backups together
+};
+
+// Add at the end only: the index is the type on the wire.
+using Request = std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook,
+                             ReadTransit, Admit, CancelAttempt, EndAttempt, Mend, FindPayment,
+                             ListHalves, TakeCheckpoint, CopyBackup>;
+using Answer = std::variant<Done, Description, Decisions, book::SlotWeights, BookReport,
+                            TransitReport, FoundPayment, Halves, BackupState>;
+
+template <class Value>
+Result<Answer> as_answer(Result<Value> result) {
+  if (!result) return result.error();
+  if constexpr (std::is_void_v<Value>)
+    return Answer(Done{});
+  else
+    return Answer(std::move(*result));
+}
 
 struct Envelope {
   uint64_t cluster = 0;

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "base/error.h"
+#include "crossing/transit.h"
 #include "slots/moved_leases.h"
 #include "slots/slot_store.h"
 
@@ -19,11 +20,6 @@ constexpr size_t kCargoBytesPerMessage = 40 << 10;
 // Before the fence it copies until so little has changed meanwhile, or so often.
 constexpr size_t kFewChanges = 200, kCopiesMax = 8;
 
-size_t count_items(const SlotContents& contents) {
-  return contents.accounts.size() + contents.holds.size() + contents.ids.size() +
-         contents.leases.size();
-}
-
 // Splits the contents into messages, in order; one at least.
 std::vector<SlotContents> split_cargo(const SlotContents& contents) {
   std::vector<SlotContents> pages(1);
@@ -37,6 +33,7 @@ std::vector<SlotContents> split_cargo(const SlotContents& contents) {
   };
   add(&SlotContents::accounts, 160), add(&SlotContents::holds, 310), add(&SlotContents::ids, 72),
       add(&SlotContents::leases, 170);
+  add(&SlotContents::refunds, 96);
   pages.back().date_floor_ms = contents.date_floor_ms;
   return pages;
 }
@@ -94,13 +91,25 @@ Result<void> Mover::join() {
 }
 
 // A slot moves once by each revision, and never by an older one than that by which it came.
+bool Mover::is_leaving(const Layout& wanted, uint32_t slot, uint32_t group) const {
+  if (wanted.owners[slot] == group) return false;
+  const SlotState state = session_.slots().state(slot);
+  return state.group == group && state.epoch < wanted.revision;
+}
+
+uint32_t Mover::count_leaving(const Layout& wanted) const {
+  const uint32_t group = session_.slots().head().group;
+  uint32_t count = 0;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) count += is_leaving(wanted, slot, group);
+  return count;
+}
+
 std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head) const {
   std::vector<uint32_t> slots;
   for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
     const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
-    if (target == head.group || (!slots.empty() && target != wanted.owners[slots[0]])) continue;
-    const SlotState state = session_.slots().state(slot);
-    if (state.group == head.group && state.epoch < wanted.revision) slots.push_back(slot);
+    if (!slots.empty() && target != wanted.owners[slots[0]]) continue;
+    if (is_leaving(wanted, slot, head.group)) slots.push_back(slot);
   }
   return slots;
 }
@@ -108,6 +117,7 @@ std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::Slot
 Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverPatience);
   if (!theirs) return theirs.error();
+  is_target_current_ = theirs->terms.is_known();
   Terms own = read_terms(session_.core());
   own.scales = read_scales(session_.core());
   return check_same_terms(head.group, own, target, theirs->terms);
@@ -149,14 +159,14 @@ Result<bool> Mover::move_next(const Layout& wanted) {
 }
 
 Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
-  book::SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots));
+  book::SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots), records_);
   for (size_t copy = 0; copy < kCopiesMax; ++copy) {
     SlotContents contents;
     if (auto loaded = loader.load(contents); !loaded) return loaded.error();
     if (copy == 0)
       if (auto told = tell(MoveStep::Kind::receive, slots); !told) return told;
     if (auto sent = send_contents(contents); !sent) return sent;
-    if (copy > 0 && count_items(contents) <= kFewChanges) break;
+    if (copy > 0 && contents.count_items() <= kFewChanges) break;
   }
   fenced_at_ = Clock::now();
   if (auto fenced = enter(MovePhase::fenced); !fenced) return fenced;
@@ -164,14 +174,23 @@ Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
   return enter(MovePhase::given, give);  // LINEARIZATION POINT of the move
 }
 
-// Only the crossings that were open at the fence still change these slots.
+// Only the crossings that were open at the fence still change these slots. One that ends during the
+// first look is in the second.
 Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
+  SlotContents first;
+  if (auto loaded = loader.load(first); !loaded) return loaded.error();
   for (;; std::this_thread::sleep_for(std::chrono::microseconds(200))) {
-    SlotContents contents;
-    const auto is_whole = loader.load(contents);
+    SlotContents later;
+    const auto is_whole = loader.load(later);
     if (!is_whole) return is_whole.error();
-    if (*is_whole) contents.leases = load_leases(session_, slots);
-    auto sent = *is_whole || count_items(contents) != 0 ? send_contents(contents) : Result<void>();
+    SlotContents contents = std::exchange(first, {});
+    contents.append(later);
+    if (*is_whole) {
+      auto leases = load_leases(session_, slots);
+      if (!leases) return leases.error();
+      contents.leases = std::move(*leases);
+    }
+    auto sent = *is_whole || contents.count_items() != 0 ? send_contents(contents) : Result<void>();
     if (*is_whole || !sent) return sent;
     if (remaining_timeout().count() == 0)
       return base::error_of(
@@ -180,7 +199,26 @@ Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::Slot
   }
 }
 
+// Now, because the money of slots that have been given away can leave only through them.
+Result<void> Mover::open_transits(const SlotContents& contents) {
+  const api::Core& core = session_.core();
+  std::set<std::string> ledgers;
+  for (const book::MovedAccount& account : contents.accounts)
+    if (account.available != 0 || account.held != 0) ledgers.insert(account.ledger);
+  for (const std::string& name : ledgers) {
+    const auto ledger = core.accounts.find_ledger(name);
+    if (!ledger) return ledger.error();
+    if (auto opened = book::open_transit(session_.writer(), core.tables, ledger->index); !opened)
+      return opened.error();
+  }
+  return {};
+}
+
 Result<void> Mover::send_contents(const SlotContents& contents) {
+  if (!contents.refunds.empty() && !is_target_current_)
+    return base::error_of(Code::format_older,
+                          "the target group runs release 0.2, which would forget refunds");
+  if (auto opened = open_transits(contents); !opened) return opened;
   for (SlotContents& page : split_cargo(contents))
     if (auto told = tell(MoveStep::Kind::write, {}, std::move(page)); !told) return told;
   return {};
@@ -210,6 +248,11 @@ Result<void> Mover::clear() {
   const book::SlotSet slots = set_of(list_moving());
   book::SlotStore store(session_.writer(), session_.core().tables, move_);
   if (auto emptied = store.empty(slots); !emptied) return emptied;
+  const std::vector<uint32_t> moving = list_moving();
+  const bool was_withdrawn =
+      !moving.empty() && session_.slots().state(moving[0]).epoch < move_.epoch;
+  if (was_withdrawn)
+    if (auto discarded = store.discard_copy(slots); !discarded) return discarded;
   if (auto released = release_leases(session_, move_, slots); !released) return released;
   return enter(MovePhase::none, unmark);
 }

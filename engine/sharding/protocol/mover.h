@@ -15,12 +15,20 @@ constexpr uint32_t kSlotsPerMoveMax = 256;
 class Mover {
  public:
   // A move goes back if it is not decided `fence_max` after its slots stopped taking payments.
-  Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max)
-      : session_(session), link_(link), fence_max_(fence_max) {}
+  // Without `records` it has only those of the ring.
+  Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max,
+        const book::RecordSource& records = {})
+      : session_(session),
+        link_(link),
+        fence_max_(fence_max),
+        records_(records ? records : book::records_in_ring(session.core().store)) {}
 
   // Does the next thing that is due; with `wanted` that may be a new move. Returns false where
   // nothing was due. After an error the book is in a phase from which the next call goes on.
   Result<bool> advance(const Layout* wanted);
+
+  // Returns how many slots this book still has to give away.
+  uint32_t count_leaving(const Layout& wanted) const;
 
   // Of the move that the last call has decided.
   struct CompletedMove {
@@ -32,11 +40,13 @@ class Mover {
  private:
   using Clock = std::chrono::steady_clock;
 
+  bool is_leaving(const Layout& wanted, uint32_t slot, uint32_t group) const;
   std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head) const;
   Result<void> compare_terms(const book::SlotHead& head, uint32_t target);
   Result<bool> move_next(const Layout& wanted);
   Result<void> copy_and_give(const std::vector<uint32_t>& slots);
   Result<void> copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots);
+  Result<void> open_transits(const book::SlotContents& contents);
   Result<void> send_contents(const book::SlotContents& contents);
   Result<void> tell(MoveStep::Kind kind, std::vector<uint32_t> slots = {},
                     book::SlotContents contents = {});
@@ -52,8 +62,10 @@ class Mover {
   PinnedSession& session_;
   Link& link_;
   const std::chrono::milliseconds fence_max_;
-  book::Move move_;     // as the book has it
-  uint32_t pages_ = 0;  // sent in it
+  const book::RecordSource records_;
+  bool is_target_current_ = false;  // It does not run release 0.2.
+  book::Move move_;                 // as the book has it
+  uint32_t pages_ = 0;              // sent in it
   Clock::time_point fenced_at_;
   uint32_t next_slot_ = 0;                      // slots that cannot move now hold up no others
   uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure

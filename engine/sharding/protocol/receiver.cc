@@ -95,7 +95,8 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
   if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
       !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.contents.ids, is_id) ||
-      !std::ranges::all_of(step.contents.holds, is_hold))
+      !std::ranges::all_of(step.contents.holds, is_hold) ||
+      !std::ranges::all_of(step.contents.refunds, is_slot, &book::MovedSums::slot))
     return base::bad_argument("malformed step of a slot move");
   // For each page too, because a resize may change the window while slots are copied.
   if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {

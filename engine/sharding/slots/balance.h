@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "slots/slot_contents.h"
+#include "slots/slot_weights.h"
 
 namespace casbook::sharding {
 

@@ -9,11 +9,15 @@ namespace casbook::sharding {
 
 namespace {
 
-std::vector<std::string> list_lease_names(const api::Core& core, const book::SlotSet& slots) {
-  std::vector<std::string> names;
-  for (LeaseInfo& holder : lease::Listing(core.store, core.lives).all())
-    if (!holder.shared && slots[slot_of(holder.name)]) names.push_back(std::move(holder.name));
-  return names;
+std::vector<LeaseInfo> list_holders(const api::Core& core, const book::SlotSet& slots) {
+  std::vector<LeaseInfo> holders = lease::Listing(core.store, core.lives).all();
+  std::erase_if(holders, [&](const LeaseInfo& holder) { return !slots[slot_of(holder.name)]; });
+  return holders;
+}
+
+// The gateway grants these only until its book joins. They have their owner as their value.
+bool is_gateway_share(const LeaseInfo& holder) {
+  return holder.shared && holder.detached && !holder.value.empty() && holder.remaining.count() > 0;
 }
 
 int64_t read_grace_ms(PinnedSession& session, const std::string& name) {
@@ -43,9 +47,15 @@ Result<Position> change_moved_lease(PinnedSession& session, const book::Move& mo
 
 }  // namespace
 
-std::vector<book::MovedLease> load_leases(PinnedSession& session, const book::SlotSet& slots) {
+Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
+                                                  const book::SlotSet& slots) {
   std::vector<book::MovedLease> leases;
-  for (const std::string& name : list_lease_names(session.core(), slots)) {
+  for (const LeaseInfo& holder : list_holders(session.core(), slots)) {
+    const std::string& name = holder.name;
+    if (is_gateway_share(holder))
+      return base::error_of(Code::lease_held, "the shared lock " + base::quoted(name) +
+                                                  " cannot move. Wait until it is released");
+    if (holder.shared) continue;
     Result<LeaseView> view = Code::lease_superseded;
     // Progress: another round follows a commit on a lease.
     while (!view && view.error().code == Code::lease_superseded)
@@ -86,7 +96,9 @@ Result<void> write_leases(PinnedSession& session, const book::Move& move,
 
 Result<void> release_leases(PinnedSession& session, const book::Move& move,
                             const book::SlotSet& slots) {
-  for (const std::string& name : list_lease_names(session.core(), slots)) {
+  for (const LeaseInfo& holder : list_holders(session.core(), slots)) {
+    if (holder.shared) continue;
+    const std::string& name = holder.name;
     const auto release = [&](LeaseStep& step, const LeaseView& view) {
       if (!view.native) step.release(name);
       return Result<void>();

@@ -8,8 +8,9 @@
 
 namespace casbook::sharding {
 
-// Behind the fence only: it does not look twice.
-std::vector<book::MovedLease> load_leases(PinnedSession& session, const book::SlotSet& slots);
+// Behind the fence only: it does not look twice. Errors: lease_held: a lock there is shared.
+Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
+                                                  const book::SlotSet& slots);
 // Errors of both: undone: `move` is over. Of the first: lease_held: a process here holds that name.
 Result<void> write_leases(PinnedSession& session, const book::Move& move,
                           const std::vector<book::MovedLease>& leases);

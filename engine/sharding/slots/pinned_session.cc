@@ -18,7 +18,17 @@ PinnedSession::PinnedSession(std::shared_ptr<api::Core> core, uint32_t session)
       writer_(core_->store, session),
       leases_(core_->store, core_->attachment->ref(), &core_->lives),
       crossings_(writer_, core_->tables),
-      payer_(writer_, core_->tables) {}
+      payer_(*core_, writer_) {}
+
+Result<OrderOutcome> PinnedSession::pay(const Order& order, const AdmitCrossing& admit) {
+  book::Guard guards[kPaymentGuardsMax];
+  const uint32_t count = std::min(order.payment.guard_count(), kPaymentGuardsMax);
+  for (uint32_t i = 0; i < count; ++i) {
+    const Lease& lease = order.payment.guards()[i];
+    guards[i] = {leases_.table().unit_of(lease), lease::kHolder, lease.token.value};
+  }
+  return payer_.pay(order, {guards, count}, admit);
+}
 
 Result<void> PinnedSession::sync(std::chrono::milliseconds timeout) const {
   if (core_->has_moved()) return Code::book_moved;

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "api/core.h"
-#include "book/pay/compound_payer.h"
-#include "book/pay/crossings.h"
+#include "crossing/crossings.h"
+#include "crossing/order_payer.h"
 
 namespace casbook::sharding {
 
@@ -17,11 +17,13 @@ class PinnedSession {
   PinnedSession& operator=(const PinnedSession&) = delete;
 
   const api::Core& core() const { return *core_; }
+  std::shared_ptr<api::Core> share_core() const { return core_; }
   const book::SlotTable& slots() const { return slots_; }
   log::LogWriter& writer() { return writer_; }
   lease::Leases& leases() { return leases_; }
   book::Crossings& crossings() { return crossings_; }
-  book::CompoundPayer& payer() { return payer_; }
+  // As OrderPayer::pay(), with the payment's own guards.
+  Result<OrderOutcome> pay(const Order& order, const AdmitCrossing& admit);
 
   // Waits until all that the book has now has its best level. Nothing is told to another group
   // before. Errors: those of Book::wait(); book_moved.
@@ -38,7 +40,7 @@ class PinnedSession {
   log::LogWriter writer_;
   lease::Leases leases_;
   book::Crossings crossings_;
-  book::CompoundPayer payer_;
+  OrderPayer payer_;
 };
 
 }  // namespace casbook::sharding

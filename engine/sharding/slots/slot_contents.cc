@@ -4,43 +4,31 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/window.h"
 #include "book/accounts/slot_check.h"
 #include "book/ids/id_entry.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
+#include "crossing/order_cells.h"
 
 namespace casbook::book {
 
-namespace {
-
 using arena::CellTable;
 
-// visit(entry) of each entry of a bucket that begins an id.
-template <class Visit>
-void visit_ids(const commit::CellImage& bucket, const commit::IdBucket& shape, Visit visit) {
-  for (uint32_t i = 0; i < shape.entries; ++i)
-    if (const uint64_t print = shape.print_at(bucket.value[kSummary], i);
-        print != 0 && print != shape.print_mask())
-      visit(i);
+size_t SlotContents::count_items() const {
+  return accounts.size() + holds.size() + ids.size() + leases.size() + refunds.size();
 }
 
-Error unplaced_ids(std::chrono::milliseconds window) {
-  if (window == kWindowForever)
-    return base::error_of(Code::payment_window_full,
-                          std::string(kUnplacedIds) +
-                              ", and its window is forever. Its slots can move only after all "
-                              "groups have been given a window that those IDs have left");
-  return base::error_of(
-      Code::payment_window_full,
-      std::string(kUnplacedIds) +
-          ", or from a time when its clock was wrong. Its slots can move once those IDs have "
-          "left the window of " +
-          base::format_window(window) +
-          ", normally about that long after it joined. The move then continues by itself");
+void SlotContents::append(const SlotContents& later) {
+  const auto add = [&](auto SlotContents::*items) {
+    (this->*items).insert((this->*items).end(), (later.*items).begin(), (later.*items).end());
+  };
+  add(&SlotContents::accounts);
+  add(&SlotContents::holds);
+  add(&SlotContents::ids);
+  add(&SlotContents::leases);
+  add(&SlotContents::refunds);
+  date_floor_ms = std::max(date_floor_ms, later.date_floor_ms);
 }
-
-}  // namespace
 
 Result<bool> SlotLoader::load(SlotContents& contents) {
   const bool had_crossings = !crossings_.empty();
@@ -61,10 +49,10 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   changes_.visit(CellTable::payments, [&](uint64_t index) {
     knows_all &= load_bucket(index, head.placed, contents, gone_ms);
   });
-  const auto knows_spilled = knows_all ? load_spilled(head.placed, gone_ms, contents) : false;
-  if (!knows_spilled) return knows_spilled.error();
-  if (!*knows_spilled)
-    return unplaced_ids(std::chrono::milliseconds(store_.mapping().geometry().window_ms));
+  if (auto loaded = load_spilled(head.placed, gone_ms, contents); !loaded) return loaded.error();
+  const auto knows_unplaced = knows_all ? load_unplaced(head.placed, contents) : false;
+  if (!knows_unplaced) return knows_unplaced.error();
+  if (!*knows_unplaced) return refuse_unplaced_ids(store_);
   // A hold that has ended since may have given its cell to another.
   if (changes_.since().value != 0 && age_.peek_horizon() > changes_.since().value)
     return base::error_of(Code::overrun,
@@ -102,9 +90,26 @@ void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
   const HoldTable table(store_, tables_, &writer_.executor());
   const HoldCell cell = table.read(index);
   crossings_.erase(index);
-  if (index == 0 || !cell.is_hold() || !is_loaded(cell.account())) return;
-  if (cell.payee_group() != 0) return void(crossings_.insert(index));
-  if (!table.is_free(cell, age_.horizon())) contents.holds.push_back(describe_hold(cell));
+  if (index == 0 || table.is_free(cell, age_.horizon())) return;
+  if (cell.is_crossing() && concerns_slots(cell)) crossings_.insert(index);
+  if (cell.is_hold() && cell.payee_group() == 0 && is_loaded(cell.account()))
+    contents.holds.push_back(describe_hold(cell));
+  load_refunds(cell, contents.refunds);
+}
+
+// A crossing that has just ended counts too. The next look has its cell.
+bool SlotLoader::concerns_slots(const HoldCell& crossing) const {
+  const auto stored =
+      read_order(store_, tables_, HoldTable(store_, tables_, &writer_.executor()), crossing);
+  return !stored ||
+         std::ranges::any_of(postings_of(stored->order.payment), [this](const Posting& posting) {
+           return is_loaded(posting.account.index);
+         });
+}
+
+void SlotLoader::load_refunds(const HoldCell& cell, std::vector<MovedSums>& refunds) const {
+  if (const auto slot = cell.slot_of_refunds(); slot && slots_[*slot])
+    refunds.push_back({*slot, cell.image.value[kHoldKey + 1], refunded_in(cell)});
 }
 
 MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
@@ -125,21 +130,42 @@ MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
           .captured_in_parts = parts};
 }
 
-bool SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const {
-  const int64_t date_ms = date_of(id.form, age_.date_ms() + kFutureToleranceMs);
-  if (id.answer.position <= age_.horizon() && date_ms < age_.horizon_date_ms()) {
+bool SlotLoader::has_expired(const MovedId& id) const {
+  return id.answer.position <= age_.horizon() &&
+         date_of(id.form, age_.date_ms() + kFutureToleranceMs) < age_.horizon_date_ms();
+}
+
+void SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) {
+  if (has_expired(id)) {
+    const int64_t date_ms = date_of(id.form, age_.date_ms() + kFutureToleranceMs);
     contents.date_floor_ms = std::max(contents.date_floor_ms, date_ms);
-    return true;
-  }
-  if (id.answer.position <= placed) return false;
-  if (slots_[slot_in_content(id.answer.content)] && id.answer.code != kCrossing &&
-      id.answer.position > changes_.since().value && !base::mutated(base::Mutant::ids_left_behind))
+  } else if (id.answer.position <= placed) {
+    if (changes_.since().value == 0) unplaced_.add(id.answer.position);
+  } else if (slots_[slot_in_content(id.answer.content)] && id.answer.code != kCrossing &&
+             id.answer.position > changes_.since().value &&
+             !base::mutated(base::Mutant::ids_left_behind)) {
     contents.ids.push_back(id);
-  return true;
+  }
+}
+
+// Such ids never change, so only the first look needs them. They precede all others.
+Result<bool> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) const {
+  if (changes_.since().value != 0 || unplaced_.count == 0) return true;
+  std::vector<MovedId> ids;
+  uint64_t count = 0;
+  const auto take = [&](const IdForm& form, const IdAnswer& answer) {
+    if (has_expired({form, answer})) return;
+    ++count;
+    if (slots_[slot_in_content(answer.content)]) ids.push_back({form, answer});
+  };
+  const auto read = place_ids(store_, tables_, records_, {unplaced_.oldest, {placed}}, take);
+  if (!read) return read.error().code == Code::past_missing ? Result<bool>(false) : read.error();
+  contents.ids.insert(contents.ids.begin(), ids.begin(), ids.end());
+  return count >= unplaced_.count;
 }
 
 bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& contents,
-                             int64_t& gone_ms) const {
+                             int64_t& gone_ms) {
   const commit::IdBucket& shape = tables_.id_bucket();
   commit::CellImage bucket;
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
@@ -148,31 +174,28 @@ bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& cont
   // Of a time when the clock was far ahead; judged as PaymentIds does, when a window has passed.
   const bool is_ahead = own_gone_ms > latest_ms;
   const uint64_t spilled = find_spilled_word(store_, tables_).load_relaxed();
-  bool knows_all = !is_ahead || spilled != 0 || bucket.word_version[kGone] <= age_.horizon();
+  const bool knows_all = !is_ahead || spilled != 0 || bucket.word_version[kGone] <= age_.horizon();
   gone_ms = std::max(gone_ms, is_ahead && spilled == 0 ? age_.horizon_date_ms() + kFutureToleranceMs
                                                        : own_gone_ms);
   visit_ids(bucket, shape, [&](uint32_t entry) {
     const MovedId id{whole_form_of(bucket, entry, shape.entries), answer_of(bucket, entry)};
-    if (id.answer.position > spilled) knows_all &= load_id(id, placed, contents);
+    if (id.answer.position > spilled) load_id(id, placed, contents);
   });
   return knows_all;
 }
 
-Result<bool> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms,
-                                      SlotContents& contents) const {
+Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents) {
   const bool has_spilled = find_spilled_word(store_, tables_).load_relaxed() != 0;
   SlotContents spilled;
   std::multimap<uint64_t, MovedHold> holds;
-  bool knows_all = true;
+  std::map<uint64_t, std::vector<MovedSums>> refunds;
   const auto forgotten_ms =
       visit_spilled(store_, changes_.since().value, [&](const SpillEntry& entry) {
-        if (entry.is_id()) {
-          knows_all &= load_id({entry.form(), answer_of(entry)}, placed, spilled);
-        } else if (const HoldCell cell = cell_of(entry); cell.is_hold() &&
-                                                         entry.position() > age_.horizon() &&
-                                                         is_loaded(cell.account())) {
+        if (entry.is_id()) return load_id({entry.form(), answer_of(entry)}, placed, spilled);
+        const HoldCell cell = cell_of(entry);
+        if (cell.slot_of_refunds()) load_refunds(cell, refunds[entry.position()]);
+        if (cell.is_hold() && entry.position() > age_.horizon() && is_loaded(cell.account()))
           holds.emplace(entry.position(), describe_hold(cell));
-        }
       });
   if (!forgotten_ms) return forgotten_ms.error();
   // In a book that spills, GONE also covers the ids on disk, which move with their slots.
@@ -180,34 +203,13 @@ Result<bool> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms,
       {contents.date_floor_ms, spilled.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms});
   // They are older than what the tables have, and later contents overwrite earlier ones.
   std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
-  contents.ids.insert(contents.ids.begin(), spilled.ids.begin(), spilled.ids.end());
   for (const auto& [position, hold] : holds) spilled.holds.push_back(hold);
-  contents.holds.insert(contents.holds.begin(), spilled.holds.begin(), spilled.holds.end());
-  return knows_all;
-}
-
-SlotWeights weigh_slots(const commit::Store& store, const Tables& tables) {
-  SlotWeights weights{std::vector<uint64_t>(kSlotCount), std::vector<uint64_t>(kSlotCount)};
-  const SlotTable table(store);
-  const SlotHead head = table.head();
-  const uint64_t since = std::max(head.placed, Age(store, tables).peek_horizon());
-  CellChanges all(store);
-  all.look();
-  all.visit(CellTable::accounts, [&](uint64_t index) {
-    const uint64_t traits = commit::peek_word(store, tables.account(index), kTraits).value;
-    weights.accounts[slot_in_traits(traits)] += (traits & (kNamed | kTransit)) == kNamed;
-  });
-  commit::CellImage bucket;
-  all.visit(CellTable::payments, [&](uint64_t index) {
-    commit::peek_cell(store, tables.payments(index), tables.id_bucket().words, bucket);
-    visit_ids(bucket, tables.id_bucket(), [&](uint32_t entry) {
-      const IdAnswer answer = answer_of(bucket, entry);
-      weights.payments[slot_in_content(answer.content)] += answer.position > since;
-    });
-  });
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot)
-    if (table.state(slot).group != head.group) weights.accounts[slot] = weights.payments[slot] = 0;
-  return weights;
+  for (const auto& [position, sums] : refunds)
+    spilled.refunds.insert(spilled.refunds.end(), sums.begin(), sums.end());
+  if (spilled.count_items() == 0) return {};
+  spilled.append(contents);
+  contents = std::move(spilled);
+  return {};
 }
 
 }  // namespace casbook::book

@@ -9,13 +9,11 @@
 #include "book/accounts/hold_table.h"
 #include "book/accounts/slot_table.h"
 #include "book/ids/payment_ids.h"
+#include "book/pay/refunds.h"
 #include "slots/cell_changes.h"
+#include "slots/unplaced_ids.h"
 
 namespace casbook::book {
-
-// Begins the detail of a payment_window_full that is not about a lack of space.
-constexpr std::string_view kUnplacedIds =
-    "the book has payment IDs from before it joined the sharded deployment";
 
 struct MovedAccount {
   ExternalId id;
@@ -51,6 +49,13 @@ struct MovedLease {
   uint32_t user_tag = 0;
 };
 
+// What an account of the slot has refunded of a payment: book/pay/refunded_sums.h.
+struct MovedSums {
+  uint32_t slot = 0;
+  uint64_t hash = 0;
+  Refunded sums{};
+};
+
 // To be written in this order.
 struct SlotContents {
   std::vector<MovedAccount> accounts;
@@ -58,6 +63,10 @@ struct SlotContents {
   std::vector<MovedId> ids;
   std::vector<MovedLease> leases;  // of the layer above
   int64_t date_floor_ms = 0;       // SlotHead::date_floor_ms
+  std::vector<MovedSums> refunds{};
+
+  size_t count_items() const;
+  void append(const SlotContents& later);
 };
 
 using SlotSet = std::bitset<kSlotCount>;
@@ -65,18 +74,21 @@ using SlotSet = std::bitset<kSlotCount>;
 // Reads slots while payments go on: all of them at first, then what has changed since.
 class SlotLoader {
  public:
-  SlotLoader(log::LogWriter& writer, const Tables& tables, const SlotSet& slots)
+  SlotLoader(log::LogWriter& writer, const Tables& tables, const SlotSet& slots,
+             RecordSource records)
       : writer_(writer),
         store_(writer.store()),
         tables_(tables),
         slots_(slots),
         accounts_(store_, tables),
         age_(store_, tables),
-        changes_(store_) {}
+        changes_(store_),
+        records_(std::move(records)) {}
 
   // Fills `contents`. Returns true if no crossing was open in these slots from the call's start to
-  // its end: behind a fence nothing is left to load then. Errors: payment_window_full: the book
-  // remembers ids that do not say their slot; overrun: the last call is a window ago.
+  // its end: if the last call was behind a fence too, nothing is left to load then. Errors:
+  // payment_window_full: the book remembers ids whose slots it cannot tell; overrun: the last call
+  // is a window ago.
   Result<bool> load(SlotContents& contents);
 
  private:
@@ -85,11 +97,15 @@ class SlotLoader {
   bool load_account(uint32_t index, SlotContents& contents) const;
   void load_hold(uint32_t index, SlotContents& contents);
   MovedHold describe_hold(const HoldCell& cell) const;
-  // This and the next two return false for an id that may be of these slots, and does not say so.
-  bool load_id(const MovedId& id, uint64_t placed, SlotContents& contents) const;
+  bool concerns_slots(const HoldCell& crossing) const;
+  void load_refunds(const HoldCell& cell, std::vector<MovedSums>& refunds) const;
+  bool has_expired(const MovedId& id) const;
+  void load_id(const MovedId& id, uint64_t placed, SlotContents& contents);
   // Precondition: the tables have been read, and `gone_ms` is the greatest GONE in them.
-  Result<bool> load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents) const;
-  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents, int64_t& gone_ms) const;
+  Result<void> load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents);
+  // These two return false if an id may be of these slots, and that cannot be found out.
+  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents, int64_t& gone_ms);
+  Result<bool> load_unplaced(uint64_t placed, SlotContents& contents) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;
@@ -98,14 +114,9 @@ class SlotLoader {
   const Accounts accounts_;
   Age age_;
   CellChanges changes_;
+  const RecordSource records_;
   std::set<uint32_t> crossings_;  // their cells
+  UnplacedIds unplaced_;          // that the first look has met
 };
-
-// Of each slot that the book serves: its accounts, and the payments of the window that it
-// remembers.
-struct SlotWeights {
-  std::vector<uint64_t> accounts, payments;
-};
-SlotWeights weigh_slots(const commit::Store& store, const Tables& tables);
 
 }  // namespace casbook::book

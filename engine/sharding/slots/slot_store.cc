@@ -5,9 +5,14 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/id_entry.h"
 #include "book/ids/long_ids.h"
+#include "book/ids/window_fill.h"
 #include "book/pay/pay.h"
-#include "book/pay/transit.h"
+#include "book/pay/refunded_sums.h"
+#include "book/spill/spill_state.h"
+#include "crossing/transit.h"
+#include "slots/slot_weights.h"
 
 namespace casbook::book {
 
@@ -60,6 +65,10 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
 }
 
 Result<void> SlotStore::write(const SlotContents& contents) {
+  if (!contents.ids.empty() && !can_spill(store_, tables_) &&
+      estimate_window_share(store_) > kMovedIdsShareMax)
+    return base::error_of(Code::payment_window_full,
+                          "the target group has no room for the payment IDs of the slots");
   for (const MovedAccount& account : contents.accounts)
     if (auto done = write_account(account); !done) return done;
   for (const MovedHold& hold : contents.holds)
@@ -70,6 +79,8 @@ Result<void> SlotStore::write(const SlotContents& contents) {
     if (auto done = converge(slot_in_content(id.answer.content), [&] { return plan_id(id); });
         !done)
       return done;
+  for (const MovedSums& sums : contents.refunds)
+    if (auto done = converge(sums.slot, [&] { return plan_refunds(sums); }); !done) return done;
   return {};
 }
 
@@ -231,9 +242,11 @@ Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const H
 
 Result<SlotStore::Planned> SlotStore::plan_return(const HoldCell& hold) {
   if (!can_take(store_, tables_, {hold.account(), 0}, hold.held())) return Code::amount_overflow;
-  holds_.add_return(set_, hold, HoldState::voided);
-  holds_.put(set_, hold, kHoldInfo,
-             kSpentState);  // "voided" would be untrue, should the slot come back
+  // Release 0.2 can read only a void.
+  const Result<bool> may_note_move = admit_users(writer_, tables_);
+  if (!may_note_move) return may_note_move.error();
+  holds_.add_return(set_, hold, *may_note_move ? HoldState::moved : HoldState::voided);
+  holds_.put(set_, hold, kHoldInfo, kSpentState);  // The hold may come back.
   return Planned::more;
 }
 
@@ -243,6 +256,69 @@ Result<SlotStore::Planned> SlotStore::plan_id(const MovedId& moved) {
   const auto planned = ids_.put(writer_.executor(), key, slots_.head().placed, moved.answer, set_);
   if (planned == IdPlan::Kind::window_full) return window_full(writer_, tables_);
   return Planned::last;
+}
+
+Result<SlotStore::Planned> SlotStore::plan_refunds(const MovedSums& moved) {
+  if (auto admitted = admit_long_ids(writer_, tables_, "refunds after a move"); !admitted)
+    return admitted.error();
+  auto cell = read_sums(holds_.table(), {{kMovedRefundsKey + moved.slot, moved.hash}, 0});
+  if (!cell) return cell.error();
+  if (std::exchange(cell->sums, moved.sums) == moved.sums) return Planned::nothing;
+  if (auto written = write_sums(holds_, set_, *cell); !written) return written.error();
+  return Planned::last;
+}
+
+// GONE stays as it is. If the slots come again, they bring these IDs or a date floor.
+SlotStore::Planned SlotStore::plan_discarding_ids(uint64_t bucket, const SlotSet& slots) {
+  const commit::IdBucket& shape = tables_.id_bucket();
+  commit::CellImage image;
+  commit::read_cell(store_, writer_.executor(), tables_.payments(bucket), shape.words, image);
+  uint64_t prints = image.value[kSummary];
+  visit_ids(image, shape, [&](uint32_t entry) {
+    const IdAnswer answer = answer_of(image, entry);
+    if (answer.position <= slots_.head().placed || !slots[slot_in_content(answer.content)]) return;
+    prints = shape.with_print(prints, entry, 0);
+    const uint64_t rest_1 = image.value[word_of(entry, kIdAnswer)] & kContinuationMask;
+    if (rest_1 != 0) prints = shape.with_print(prints, static_cast<uint32_t>(rest_1) - 1, 0);
+  });
+  if (prints == image.value[kSummary]) return Planned::nothing;
+  set_.set(tables_.payments(bucket), kSummary, image.version, prints, image.value[kSummary]);
+  return Planned::last;
+}
+
+bool SlotStore::is_copied_cell(const HoldCell& cell, const SlotSet& slots) const {
+  if (const auto slot = cell.slot_of_refunds()) return slots[*slot];
+  if (!cell.is_hold() || cell.is_open() || cell.account() >= tables_.account_count()) return false;
+  return slots[slot_in_traits(
+      commit::peek_word(store_, tables_.account(cell.account()), kTraits).value)];
+}
+
+Result<void> SlotStore::discard_copy(const SlotSet& slots) {
+  CASBOOK_ASSERT(slots.any());
+  uint32_t slot = 0;
+  while (!slots[slot]) ++slot;
+  // The copy was written after the move had begun here.
+  const uint64_t begun =
+      commit::peek_word(store_, SlotTable(store_).unit(move_.peer), kLastAttempt).version;
+  // Relaxed: a commit that was answered has left its version or its lock, which is greater.
+  const auto is_written = [&](Unit unit) { return store_.cell(unit).state.load_relaxed() > begun; };
+  for (uint64_t bucket = 0; bucket < tables_.payment_buckets(); ++bucket) {
+    if (!is_written(tables_.payments(bucket))) continue;
+    auto done =
+        converge(slot, [&]() -> Result<Planned> { return plan_discarding_ids(bucket, slots); });
+    if (!done) return done;
+  }
+  for (uint32_t index = 1; index < holds_.table().count(); ++index) {
+    if (!is_written(tables_.hold(index))) continue;
+    auto done = converge(slot, [&]() -> Result<Planned> {
+      const HoldCell cell = holds_.table().read(index);
+      if (!is_copied_cell(cell, slots)) return Planned::nothing;
+      holds_.put(set_, cell, kHoldInfo, kSpentState);
+      return Planned::last;
+    });
+    if (!done) return done;
+  }
+  return {};
 }
 
 Result<void> SlotStore::empty(const SlotSet& slots) {

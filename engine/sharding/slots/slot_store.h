@@ -28,8 +28,11 @@ class SlotStore {
   // Writes all but leases and date. Errors: undone: the move is over; book_full,
   // payment_window_full; ledger_exists, account_exists, payment_conflict: this book has another.
   Result<void> write(const SlotContents& contents);
-  // Voids the holds of the accounts in these slots, and takes their money.
+  // Ends the holds of the accounts in these slots, and takes their money.
   Result<void> empty(const SlotSet& slots);
+  // Removes the payment IDs, ended holds and refunded sums of these slots, of which a move that was
+  // withdrawn has left a copy. Precondition: there is a slot.
+  Result<void> discard_copy(const SlotSet& slots);
 
  private:
   // Calls `plan` until it says that nothing is left to do, and commits what it has put into set_.
@@ -45,6 +48,9 @@ class SlotStore {
   Result<void> plan_held(Account account, Amount change);
   Result<Planned> plan_return(const HoldCell& hold);
   Result<Planned> plan_id(const MovedId& moved);
+  Result<Planned> plan_refunds(const MovedSums& moved);
+  Planned plan_discarding_ids(uint64_t bucket, const SlotSet& slots);
+  bool is_copied_cell(const HoldCell& cell, const SlotSet& slots) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;

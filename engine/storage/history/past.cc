@@ -6,6 +6,7 @@
 #include "api/log_impl.h"
 #include "api/payment_uses.h"
 #include "base/error.h"
+#include "book/accounts/slot_table.h"
 #include "history/balances.h"
 #include "history/time_cuts.h"
 
@@ -105,6 +106,24 @@ Result<LogRecord> Past::fetch(Position position) {
 
 Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint64_t lsn) {
   return find_balances(*timeline_, open_index(), accounts, lsn);
+}
+
+Result<void> Past::check_served(const AccountId& account, uint64_t lsn) {
+  const book::SlotTable slots(timeline_->core().store);
+  if (account.value.text().starts_with(book::kTransitPrefix)) return {};
+  const uint32_t slot = slot_of(account);
+  book::SlotState then = slots.state(slot);
+  const Range later{lsn + 1, slots.changed_at(slot).lsn()};
+  if (later.first <= later.last) {
+    if (auto whole = expect_no_gap(*timeline_, later); !whole) return whole;
+    auto read = timeline_->read(later, [&](const log::Record& record) {
+      const auto before = slots.state_before(slot, record);
+      then = before.value_or(then);
+      return !before;
+    });
+    if (!read) return read;
+  }
+  return book::check_served_then(slots.head(), slot, then);
 }
 
 Result<void> Past::read_records(Period period, const RecordSink& sink) {

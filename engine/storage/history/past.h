@@ -61,6 +61,8 @@ class Past {
   Result<LogRecord> fetch(Position position);
   // Returns what the accounts held behind that record, without those that were opened later.
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
+  // Fails with slot_moved, naming the group, if another group had the account behind that record.
+  Result<void> check_served(const AccountId& account, uint64_t lsn);
   // Sinks return whether to go on.
   using RecordSink = std::function<bool(const LogRecord&)>;
   Result<void> read_records(Period period, const RecordSink& sink);

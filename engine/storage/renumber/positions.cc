@@ -22,7 +22,8 @@ uint64_t PositionWords::renumber_value(commit::Unit unit, uint32_t word, uint64_
   } else if (unit == holds_) {
     is_position = word == book::kRefundFloor || word == book::kSpilled;
   } else if (unit > holds_ && unit < settings_) {
-    is_position = word == book::kHoldKey && first_word == book::kRefundsState;
+    is_position = word == book::kHoldKey && first_word == book::kRefundsState &&
+                  value < book::kMovedRefundsKey;
   } else if (unit - incarnations_.first_unit < incarnations_.count) {
     // The terms that a restore skipped may be opened again.
     if (word == log::kIncarnationStart)

@@ -55,7 +55,7 @@ class RecordEntries {
     }
     for (const PaymentInfo& payment : book::read_payments(tables_, record))
       if (payment.executed && book::concerns_hold(payment) && payment.kind != PaymentKind::hold)
-        take_hold_step(payment, has_spent_cell);
+        take_hold_step(payment, has_spent_cell && book::hold_id_of(payment) == payment.id);
     return {};
   }
 
@@ -70,7 +70,7 @@ class RecordEntries {
         // Only the answer is new. If a move of slots has written it, an earlier record has it too.
         const auto payments = book::read_payments(tables_, record);
         if (payments.empty()) continue;
-        form.take(payments.front().id.value);
+        form.take(payments.back().id.value);
       }
       add(book::encode_spilled_id(form, book::answer_of(bucket, i)));
     }
@@ -112,7 +112,8 @@ class RecordEntries {
   Result<void> complete_sums(const log::Record& record, HoldCell& cell) {
     if (cell.last_change() == 0) return {};
     const auto payments = book::read_payments(tables_, record);
-    if (payments.empty() || payments.front().kind != PaymentKind::refund || payments.front().linked)
+    if (payments.empty() || payments.front().kind != PaymentKind::refund ||
+        payments.front().linked || book::concerns_hold(payments.front()))
       return {};
     const uint64_t id_hash = HoldKey::of_refunds({.id = payments.front().related}).words[1];
     const auto position = refunded_positions_.find(id_hash);

@@ -34,6 +34,7 @@ const std::vector<std::string> kPrecedence = {
     "slot_moved",
     "slot_moving",
     "not_admitted",
+    "group_unavailable",
     "payment_conflict",
     "payment_too_old",
     "payment_from_future",
@@ -182,7 +183,7 @@ TEST(CodeTable, RefusalsThatMayPassAreNotFinal) {
 TEST(CodeTable, SaysWhenToSendAgain) {
   const std::set<Code> passing = {Code::book_closed, Code::level_unavailable, Code::backpressure,
                                   Code::lease_held,  Code::wait_timeout,      Code::wait_cancelled,
-                                  Code::undone,      Code::outcome_unknown,   Code::slot_moving};
+                                  Code::undone,      Code::outcome_unknown,   Code::slot_moving, Code::group_unavailable};
   for (const Row& row : kTable) {
     const Retry expected = passing.contains(row.code) ? Retry::now
                            : code_is_final(row.code)  ? Retry::never

@@ -313,7 +313,7 @@ TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutNorByHearsay) {
   EXPECT_EQ(books.find_problems(), "");
 }
 
-TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAfterItsWindow) {
+TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAtOnce) {
   const GroupFiles files(2);
   GroupBooks books(files);
   books.open("bank", {}), books.open("alice");
@@ -322,10 +322,10 @@ TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAfterItsWindow) {
   books.found();
   EXPECT_TRUE(must(books.pay(payment_id("before"), "bank", "alice", 100)).replayed);
   books.want("alice", 2, 1);
-  EXPECT_THAT(books.try_move().error().message(), HasSubstr("have left the window of 24h"));
-  pass_window(books[1].book, books[1].session);
+  books.want("bank", 2, 1);
   must(books.try_move());
   EXPECT_EQ(books.group_of("alice"), 2u);
+  EXPECT_TRUE(must(books.pay(payment_id("before"), "bank", "alice", 100)).replayed);
   EXPECT_EQ(books.funds_of("alice") + books.find_problems(), "100/0");
 }
 

@@ -8,7 +8,7 @@ from .errors import Error, Retry, class_of
 
 DEBIT, CREDIT, FOREVER, NO_WAIT = 1, 2, -1, -1
 HAS_MIN, HAS_MAX, SET_LIMITS, SET_FROZEN = 1, 2, 4, 8
-KINDS = "payment", "capture", "refund", "hold", "hold_void", "hold_expiry", "hold_change"
+KINDS = "payment", "capture", "refund", "hold", "hold_void", "hold_expiry", "hold_change", "hold_move"
 KEEPS_HOLD, CLOSES_ACCOUNT = 1, 8
 BALANCES: dict[Literal["debit", "credit"] | None, int] = {None: 0, "debit": 2, "credit": 4}
 OVERRUN, FORKED = 150, 212

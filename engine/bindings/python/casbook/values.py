@@ -103,7 +103,7 @@ class _PaymentFields(NamedTuple):
     position: int
     time_ms: int
     postings: tuple[Posting, ...]  # empty once its record has left the ring, as all below
-    kind: str | None  # payment, capture, refund, hold, hold_change, hold_void, hold_expiry
+    kind: str | None  # payment, capture, refund, hold, hold_change, hold_void, hold_expiry, hold_move
     related: str  # the hold of a capture, change or void; the payment of a refund
     reference: str
     code: int

@@ -7,13 +7,13 @@
 #include <casbook/account.h>
 
 #include "book/layout.h"
+#include "book/payment_kinds.h"
 #include "commit/read.h"
 #include "log/log_writer.h"
 
 namespace casbook::book {
 
 // In a cluster the ledger's name follows this, for the id of its transit account.
-constexpr std::string_view kTransitPrefix = "casbook:transit:";
 
 class Accounts {
  public:

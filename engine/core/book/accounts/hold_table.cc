@@ -4,7 +4,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
-#include "book/accounts/slot_table.h"
+#include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
 #include "commit/fresh_cells.h"
@@ -28,6 +28,13 @@ HoldKey HoldKey::of_hold(const PaymentId& id) {
 HoldKey HoldKey::of_refunds(const PaymentInfo& payment) {
   const HoldKey id = of_hold(payment.id);
   return {{payment.position.value, base::hash_bytes(&id, sizeof id)}, 0};
+}
+
+// Unlike its position, the time of a payment is the same for all groups.
+HoldKey HoldKey::of_moved_refunds(const PaymentInfo& payment, uint64_t name) {
+  const uint64_t words[] = {of_refunds(payment).words[1], static_cast<uint64_t>(payment.time_ms),
+                            name};
+  return {{kMovedRefundsKey + (name >> kPrintBits), base::hash_bytes(words, sizeof words)}, 0};
 }
 
 HoldKey HoldKey::of_id_text(const PaymentId& id, uint32_t part) {
@@ -194,7 +201,7 @@ HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
                 .captured = cell.captured(),
                 .code = cell.code(),
                 .placed_ms = number(kHoldPlacedMs),
-                .ended_ms = number(kHoldEndedMs),
+                .ended_ms = cell.is_open() ? 0 : number(kHoldEndedMs),
                 .placed = {cell.placed()},
                 .ended = {cell.is_open() ? 0 : image.word_version[kHoldInfo]}};
   if (cell.is_open() && image.value[kHoldDue] < kNeverDue)

@@ -10,6 +10,7 @@
 #include <functional>
 
 #include <casbook/hold.h>
+#include <casbook/slots.h>
 
 #include "book/layout.h"
 #include "commit/read.h"
@@ -26,11 +27,11 @@ enum HoldWord : uint32_t {
   kHoldContent = 5,  // its version is the position at which the hold was placed
   kHoldCode = 6,     // code | tag_of_user() << 32
   kHoldPlacedMs = 7,
-  kHoldEndedMs = 8,
-  kHoldKey = 9,  // 5 words: the id as it was sent, or its digest
-  kReach = 14,   // of the keys at home here: how many cells of their sequences they have used
+  kHoldEndedMs = 8,  // in an open hold: since when it is being captured across groups, or 0
+  kHoldKey = 9,      // 5 words: the id as it was sent, or its digest
+  kReach = 14,       // of the keys at home here: how many cells of their sequences they have used
   kHoldWords = 15,
-  // In state kRefundsState. Its key is the payment's position and a hash of its id.
+  // In state kRefundsState. Its key is HoldKey::of_refunds() or of_moved_refunds().
   kRefunded = 1,  // 8 words, one for each posting
   // In the states from kIdTextState on.
   kIdText = 1,  // kIdTextWords words
@@ -44,7 +45,8 @@ enum HoldWord : uint32_t {
   kSpilled = 7,
   kFirstSpill = 8,
 };
-// Beside those of HoldState. The keys of the first three have two words; crossings.h has the rest.
+// Beside those of HoldState. The keys of the first three have two words. sharding/crossing/
+// describes orders and decisions.
 constexpr uint64_t kRefundsState = 5;
 constexpr uint64_t kOrderState = 6;
 constexpr uint64_t kDecisionState = 7;
@@ -58,6 +60,10 @@ constexpr uint32_t count_id_text_cells(uint32_t id_bytes) {
 }
 static_assert(kIdTextState + count_id_text_cells(kPaymentIdBytesMax) == kHoldStatesEnd);
 constexpr uint64_t kNeverDue = INT64_MAX;
+// The payee's group in the holds of a payment across groups other than the one that has its order.
+constexpr uint32_t kFurtherLeg = 0xff;
+// The key of refunded sums that move with a slot begins with this plus the slot. No position does.
+constexpr uint64_t kMovedRefundsKey = UINT64_MAX - (kSlotCount - 1);
 // In a table that is four fifths full, fewer than one key in 10^12 finds no room.
 constexpr uint64_t kHoldProbesMax = 128;
 
@@ -81,7 +87,7 @@ struct HoldCell {
   uint64_t state() const { return image.value[kHoldInfo] & 0xff; }
   bool is_open() const { return state() == static_cast<uint64_t>(HoldState::open); }
   bool is_due(int64_t age_ms) const {
-    return is_open() && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
+    return is_open() && payee_group() == 0 && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
   }
   bool is_hold() const { return state() != 0 && state() < kRefundsState; }
   // Whether it has an ended hold or refunded sums, which can move to disk.
@@ -92,6 +98,21 @@ struct HoldCell {
   }
   // Of a hold that is a payment across groups; else 0.
   uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
+  // Whether it has the order of a payment across groups that is under way.
+  bool is_crossing() const {
+    return is_open() && payee_group() != 0 && payee_group() != kFurtherLeg;
+  }
+  // Whether that payment is the capture of this hold, which was placed before it.
+  bool is_being_captured() const { return is_crossing() && image.value[kHoldEndedMs] != 0; }
+  // Precondition: is_crossing().
+  int64_t crossing_since_ms() const {
+    return static_cast<int64_t>(image.value[is_being_captured() ? kHoldEndedMs : kHoldPlacedMs]);
+  }
+  // Returns the slot with which refunded sums move, or nothing for any other cell.
+  std::optional<uint32_t> slot_of_refunds() const {
+    if (state() != kRefundsState || image.value[kHoldKey] < kMovedRefundsKey) return std::nullopt;
+    return static_cast<uint32_t>(image.value[kHoldKey] - kMovedRefundsKey);
+  }
   uint32_t account() const { return static_cast<uint32_t>(image.value[kHoldInfo] >> 32); }
   uint32_t code() const { return static_cast<uint32_t>(image.value[kHoldCode]); }
   uint32_t user_tag() const { return static_cast<uint32_t>(image.value[kHoldCode] >> 32); }
@@ -111,6 +132,9 @@ struct HoldCell {
 struct HoldKey {
   static HoldKey of_hold(const PaymentId& id);
   static HoldKey of_refunds(const PaymentInfo& payment);
+  // For what an account has refunded outside the group that has the payment's record. `name` is
+  // the account's name (slot_check.h).
+  static HoldKey of_moved_refunds(const PaymentInfo& payment, uint64_t name);
   static HoldKey of_id_text(const PaymentId& id, uint32_t part);
   static HoldKey of(const HoldCell& cell);
   bool operator==(const HoldKey&) const = default;
@@ -138,7 +162,8 @@ class HoldTable {
   Result<HoldCell> recall(const HoldKey& key) const;
   // Returns whether a payment across groups is under way with this id. That may outlast the window.
   bool has_crossing(const PaymentId& id) const {
-    return find(HoldKey::of_hold(id)).payee_group() != 0;
+    const HoldCell hold = find(HoldKey::of_hold(id));
+    return hold.is_crossing() && !hold.is_being_captured();
   }
   // Whether another key may take the cell. Everything up to `horizon` is older than the window.
   bool is_free(const HoldCell& cell, uint64_t horizon) const;

@@ -56,7 +56,12 @@ bool has_ttl(PaymentKind kind) {
 
 constexpr uint64_t kKindInTerms = 7;
 constexpr uint32_t kTermsWords = 5, kBalancedShift = 11;
-enum TermsFlag : uint64_t { kHasRelated = 1 << 8, kKeepsHold = 1 << 9, kClosesAccount = 1 << 10 };
+enum TermsFlag : uint64_t {
+  kHasRelated = 1 << 8,
+  kKeepsHold = 1 << 9,
+  kClosesAccount = 1 << 10,
+  kIsAcrossGroups = 1 << 13
+};
 
 uint64_t flags_of(const PaymentTerms& terms) {
   return (terms.keeps_hold ? kKeepsHold : uint64_t{0}) |
@@ -70,16 +75,26 @@ bool is_noted_with_terms(const Payment& payment, const NoteContext& context) {
   const WideAmount captured_now = context.terms.kind == PaymentKind::capture
                                       ? -net_of(postings_of(payment), hold.account.index)
                                       : 0;
-  return needs_terms(context.terms, context.is_in_list) || hold.captured > captured_now;
+  return needs_terms(context.terms, context.is_in_list) || hold.captured > captured_now ||
+         context.crossing;
 }
 
 void note_terms(commit::WriteSet& set, const NoteContext& context) {
   const PaymentTerms& terms = context.terms;
   const HoldEffect& hold = context.hold;
   set.note(static_cast<uint64_t>(terms.kind) | (is_given(terms.related) ? kHasRelated : uint64_t{0}) |
-           flags_of(terms) | uint64_t{hold.account.index} << 32);
+           flags_of(terms) | (context.crossing ? kIsAcrossGroups : uint64_t{0}) |
+           uint64_t{hold.account.index} << 32);
   for (const Amount amount : {hold.held_change, hold.amount, hold.captured, context.asked})
     set.note(static_cast<uint64_t>(amount));
+}
+
+void note_crossing(commit::WriteSet& set, const CrossingNote& note) {
+  const ExternalId& account = note.counterparty.account.value;
+  set.note(id_head(account) | uint64_t{note.counterparty.group} << 16);
+  note_id_words(set, account);
+  for (const uint64_t word : {note.attempt, note.content, static_cast<uint64_t>(note.payer_debit)})
+    set.note(word);
 }
 
 // Takes the payments of a record one after the other. Its notes are input.
@@ -98,6 +113,11 @@ class PaymentReader {
   }
 
   bool is_list() const { return is_list_; }
+  // Precondition: `last` is what next() has filled last, and has a counterparty.
+  CrossingNote crossing_note(const PaymentInfo& last) const {
+    const uint64_t* const words = record_.notes + crossing_at_;
+    return {last.counterparty, words[0], words[1], static_cast<Amount>(words[2])};
+  }
 
   // Returns false at the end, and for notes that nobody wrote.
   bool next(PaymentInfo& info) {
@@ -165,10 +185,19 @@ class PaymentReader {
     for (Amount* amount : {&hold.held_change, &hold.amount, &hold.captured, &info.asked})
       *amount = static_cast<Amount>(take());
     if (word & kHasRelated) info.related = take_id(take());
+    if (word & kIsAcrossGroups) take_crossing(info);
     const bool lacks_account =
         info.executed && concerns_hold(info) && hold.account.index >= tables_.account_count();
-    return info.kind <= PaymentKind::hold_change && info.balanced <= BalancedSide::credit &&
+    return info.kind <= PaymentKind::hold_move && info.balanced <= BalancedSide::credit &&
            !lacks_account;
+  }
+
+  void take_crossing(PaymentInfo& info) {
+    constexpr uint32_t kNumberWords = 3;
+    const uint64_t head = take();
+    info.counterparty = {{take_id(head).value}, static_cast<uint32_t>(head >> 16 & 0xff)};
+    crossing_at_ = at_;
+    at_ += kNumberWords;
   }
 
   void derive_hold_effect(PaymentInfo& info) const {
@@ -209,7 +238,7 @@ class PaymentReader {
     if (so_far_ + info.posting_count >= std::size(moves_)) return false;
     for (const Posting& posting : postings_of(info))
       moves_[so_far_++] = {posting.account.index, static_cast<uint64_t>(signed_amount(posting))};
-    if (info.kind == PaymentKind::capture)
+    if (is_transfer(info.kind) && concerns_hold(info))
       moves_[so_far_++] = {info.hold.account.index, -static_cast<uint64_t>(info.hold.held_change)};
     for (uint32_t i = 0; i < info.posting_count; ++i) {
       const uint32_t account = info.postings[i].account.index;
@@ -231,7 +260,7 @@ class PaymentReader {
   const log::Record& record_;
   bool is_list_, is_refused_;
   uint64_t left_;
-  uint32_t at_ = 0, so_far_ = 0;
+  uint32_t at_ = 0, so_far_ = 0, crossing_at_ = 0;
   uint64_t user_[commit::kUserWordsMax] = {};  // the last one that was read
   Move moves_[2 * kLinkedPostingsMax];  // one for each posting, and one more for each capture
 };
@@ -286,6 +315,7 @@ void PaymentContent::relate(const Relation& relation) {
 }
 
 bool needs_terms(const PaymentTerms& terms, bool is_in_list) {
+  if (terms.kind == PaymentKind::hold_move) return true;
   if (flags_of(terms) != 0 || (is_in_list && terms.kind != PaymentKind::payment)) return true;
   return !is_related(terms.kind) && is_given(terms.related);
 }
@@ -311,6 +341,7 @@ void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentCo
     set.note(id_head(terms.related.value));
     note_id_words(set, terms.related.value);
   }
+  if (context.crossing) note_crossing(set, *context.crossing);
   note_padded(set, reference, count_reference_words(reference.size()));
   note_padded(set, payment.user(), user_words);
   if (has_ttl(terms.kind)) set.note(static_cast<uint64_t>(terms.ttl.count()));
@@ -353,6 +384,13 @@ std::vector<PaymentInfo> read_payments(const Tables& tables, const log::Record& 
   PaymentInfo info;
   for (PaymentReader reader(tables, record); reader.next(info);) payments.push_back(info);
   return payments;
+}
+
+std::optional<CrossingNote> read_crossing_note(const Tables& tables, const log::Record& record) {
+  PaymentInfo info;
+  for (PaymentReader reader(tables, record); reader.next(info);)
+    if (info.counterparty.group != 0) return reader.crossing_note(info);
+  return std::nullopt;
 }
 
 std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record& record,

@@ -7,12 +7,14 @@
 //        .. user data, 2 words; then per posting {account << 1 | side, amount}
 //        .. if the head has 7 for the kind, five words of terms:
 //             PaymentKind | has a related id << 8 | keeps the hold << 9 | closes << 10 |
-//               BalancedSide << 11 | the hold's account << 32
+//               BalancedSide << 11 | is across groups << 13 | the hold's account << 32
 //             the change of what that account has held
 //             the hold's amount afterwards, and what was captured of it
 //             PaymentInfo::asked
 //        .. of a capture and a refund, or as the terms say, the related id:
 //           kind | bytes << 8, and its words
+//        .. of a payment across groups, its counterparty: kind | bytes << 8 | group << 16, and its
+//           words; then the other three fields of CrossingNote
 //        .. the reference, with 1 to 8 zeros that fill its last word
 //        .. the name of the user, filled up with zeros
 //        .. of a hold and of its change the TTL, in ms
@@ -67,12 +69,21 @@ class PaymentContent {
   uint64_t words_[2 + 2 * kPostingsMax];  // as in the notes: user data, then the postings
 };
 
+// What the record of each half of a payment across groups says about the whole.
+struct CrossingNote {
+  Counterparty counterparty;
+  uint64_t attempt = 0;    // the same in both halves; 0 in a refusal by the payer's group
+  uint64_t content = 0;    // that stands under the ID in the payer's group
+  Amount payer_debit = 0;  // what the whole payment takes from the payer that the payee sees
+};
+
 struct NoteContext {
   const PaymentTerms& terms = kPlainTerms;
   HoldEffect hold{};
   Amount asked = 0;
   bool is_in_list = false;
   const Payment* previous = nullptr;  // in that list
+  const CrossingNote* crossing = nullptr;
 };
 // Returns whether release 0.2 lacks such a request, so that its record needs the words of terms.
 bool needs_terms(const PaymentTerms& terms, bool is_in_list);
@@ -89,6 +100,8 @@ bool find_payment(const Tables& tables, const log::Record& record, const Payment
                   PaymentInfo& info);
 // Returns all that any record has, in order.
 std::vector<PaymentInfo> read_payments(const Tables& tables, const log::Record& record);
+// Returns the note of the payment across groups that the record has, which is its last payment.
+std::optional<CrossingNote> read_crossing_note(const Tables& tables, const log::Record& record);
 // Returns whether the record of one payment has the words of terms.
 bool has_noted_terms(const log::Record& record);
 // Returns null where the record does not write that word.

@@ -54,6 +54,20 @@ Result<void> check_served(const commit::Store& store, const Tables& tables,
   return {};
 }
 
+Result<void> check_served_at(const commit::Store& store, const Tables& tables,
+                             std::span<const Account> accounts, Position at) {
+  const SlotTable slots(store);
+  for (const Account& account : accounts) {
+    const uint64_t traits = commit::peek_word(store, tables.account(account.index), kTraits).value;
+    if ((traits & (kNamed | kTransit)) != kNamed) continue;
+    const uint32_t slot = slot_in_traits(traits);
+    const auto then = slots.state_at(slot, at);
+    if (!then) return then.error();
+    if (auto served = check_served_then(slots.head(), slot, *then); !served) return served;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Balance> read_balance(const commit::Store& store, const Tables& tables, Account account) {
@@ -92,6 +106,8 @@ Result<std::vector<Balance>> read_balances(const commit::Store& store, const Tab
   if (slots_version != 0 && at.value == 0)
     if (auto served = check_served(store, tables, accounts, slots_version); !served)
       return served.error();
+  if (slots_version != 0 && at.value != 0)
+    if (auto served = check_served_at(store, tables, accounts, at); !served) return served.error();
   std::vector<Balance> balances;
   balances.reserve(accounts.size());
   for (const uint64_t place : places) {

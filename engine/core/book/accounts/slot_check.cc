@@ -73,8 +73,8 @@ Result<void> SlotCheck::admit_account(uint32_t account) const {
   const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;
   if (traits & kTransit)
     return base::bad_argument(
-        "a transit account cannot be used directly, and a payment across groups cannot be "
-        "refunded");
+        "a transit account cannot be used directly. Refund a payment across groups through a "
+        "gateway");
   return traits & kNamed ? admit_slot(slot_in_traits(traits)) : Result<void>();
 }
 

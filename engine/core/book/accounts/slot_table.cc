@@ -6,6 +6,7 @@
 #include "book/accounts/accounts.h"
 #include "commit/fresh_cells.h"
 #include "log/incarnations.h"
+#include "log/snapshot.h"
 
 namespace casbook::book {
 
@@ -85,6 +86,34 @@ SlotState SlotTable::state(uint32_t slot, SlotHead& then) const {
     const SlotState found = state(slot);
     if (version() == then.version) return found;
   }
+}
+
+Position SlotTable::changed_at(uint32_t slot) const {
+  if (!exists()) return {};
+  return {commit::peek_word(store_, unit(cell_of_slot(slot)), word_of_slot(slot)).version};
+}
+
+Result<SlotState> SlotTable::state_at(uint32_t slot, Position at) const {
+  if (const SlotState now = state(slot); changed_at(slot) <= at) return now;
+  const log::UnitRange cell{unit(cell_of_slot(slot)), 1, commit::units_of(kCellWordsMax)};
+  const auto then = log::take_snapshot_at(store_, cell, kCellWordsMax, at);
+  if (!then) return then.error();
+  return unpack_slot(then->values[word_of_slot(slot)], slot);
+}
+
+std::optional<SlotState> SlotTable::state_before(uint32_t slot, const log::Record& record) const {
+  for (const log::Change& change : std::span(record.changes, record.change_count))
+    if (change.writes() && change.unit() == unit(cell_of_slot(slot)) &&
+        change.word() == word_of_slot(slot))
+      return unpack_slot(change.old_value, slot);
+  return std::nullopt;
+}
+
+Result<void> check_served_then(const SlotHead& head, uint32_t slot, const SlotState& then) {
+  if (!head.is_placed() || then.group == head.group) return {};
+  return base::error_of(Code::slot_moved, "slot " + std::to_string(slot) + " was in group " +
+                                              std::to_string(then.group) +
+                                              " at that time. Ask that group, by time");
 }
 
 std::vector<SlotState> SlotTable::states() const {

@@ -14,6 +14,7 @@
 
 #include "commit/read.h"
 #include "log/log_writer.h"
+#include "log/record.h"
 
 namespace casbook::book {
 
@@ -83,12 +84,14 @@ enum class SlotStanding {
 SlotStanding standing_of(const SlotHead& head, const SlotState& state);
 // Returns slot_moving for a slot that is fenced, else slot_moved.
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
+// Fails with slot_moved unless this book's group had the slot when that was its state.
+Result<void> check_served_then(const SlotHead& head, uint32_t slot, const SlotState& then);
 inline bool is_slot_refusal(const Error& error) {
   return error.code == Code::slot_moved || error.code == Code::slot_moving;
 }
 
 struct GroupHosts {
-  std::string hosts;  // "HOST:PORT,HOST:PORT": its gateways
+  std::string hosts;  // "HOST:PORT,HOST:PORT": its gateways; empty if it was removed
   uint32_t revision = 0;
   bool operator==(const GroupHosts&) const = default;
 };
@@ -117,6 +120,12 @@ class SlotTable {
   // Returns the state with the head of the same moment.
   SlotState state(uint32_t slot, SlotHead& head) const;
   std::vector<SlotState> states() const;
+  // Returns a position at or after the last change of the slot's state.
+  Position changed_at(uint32_t slot) const;
+  // Returns the state as of a position that the ring has. Errors: those of take_snapshot_at().
+  Result<SlotState> state_at(uint32_t slot, Position at) const;
+  // Returns the state that the slot had before a record, if that record has written it.
+  std::optional<SlotState> state_before(uint32_t slot, const log::Record& record) const;
   uint64_t group_word(uint32_t group, GroupWord word) const;
   GroupHosts hosts(uint32_t group) const;
   uint64_t admitted_incarnation() const;

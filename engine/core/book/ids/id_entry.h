@@ -49,6 +49,15 @@ inline IdForm whole_form_of(const commit::CellImage& image, uint32_t entry, uint
   return form;
 }
 
+// Calls visit(entry) for each entry of a bucket that begins an id.
+template <class Visit>
+void visit_ids(const commit::CellImage& bucket, const commit::IdBucket& shape, Visit visit) {
+  for (uint32_t i = 0; i < shape.entries; ++i)
+    if (const uint64_t print = shape.print_at(bucket.value[kSummary], i);
+        print != 0 && print != shape.print_mask())
+      visit(i);
+}
+
 // The date by which an entry is kept, or -1. A UUIDv7 that was sent without hyphens has one too, as
 // it may be sent again with them; but digits that were drawn at random say any date.
 inline int64_t date_of(IdForm form, int64_t latest_ms) {

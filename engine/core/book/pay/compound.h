@@ -12,18 +12,10 @@ namespace casbook::book {
 
 constexpr uint32_t kLinkedPaymentsMax = kLinkedPostingsMax / 2;
 
-// What makes a hold the first step of a payment across groups: crossings.h.
-struct Payee {
-  AccountId account;
-  uint32_t group = 0;
-  uint64_t content = 0;  // of the whole payment
-};
-
 struct Compound {
   std::span<const Payment> payments;    // only a list has more than one
   std::span<const PaymentTerms> terms;  // one for each payment, or none if all are plain
   bool is_list = false;
-  const Payee* payee = nullptr;
 
   static Compound of_one(const Payment& payment, const PaymentTerms& terms) {
     return {{&payment, 1}, {&terms, 1}};

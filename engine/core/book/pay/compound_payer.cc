@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
-#include "book/pay/crossings.h"
 #include "book/pay/refunds.h"
 
 namespace casbook::book {
@@ -98,8 +97,8 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
 void CompoundPayer::choose_contents(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.payments.size(); ++p) {
-    uint64_t& kept = kept_contents_[p] = request.payee ? request.payee->content : contents_[p];
-    if (!slots_.is_placed() || request.payee) continue;
+    uint64_t& kept = kept_contents_[p] = contents_[p];
+    if (!slots_.is_placed()) continue;
     kept = placed_content(store_, tables_, request.payments[p], relation_of(request.terms_of(p)));
     if (const std::optional<Payment>& made = plan_.payments()[p].made)
       kept =
@@ -144,11 +143,13 @@ Result<void> CompoundPayer::read_refunds(PlannedRefunds& refunds) {
   const HoldCell head = holds_.table().read(0);
   if (refunds.original.position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
   if (&refunds == plan_.refunds().data()) floor_version_ = head.image.version;
-  const auto sums = holds_.table().recall(HoldKey::of_refunds(refunds.original), refunds.home);
-  if (!sums) return sums.error();
-  refunds.sums = refunded_in(*sums);
-  // Sums from the disk get a new cell. That commit writes the home, as it was read before them.
-  if (sums->index != HoldCell::kOnDisk) refunds.cell = *sums;
+  const auto own = read_sums(holds_.table(), HoldKey::of_refunds(refunds.original));
+  if (!own) return own.error();
+  const auto elsewhere = read_moved_refunds(store_, tables_, refunds.original);
+  if (!elsewhere) return elsewhere.error();
+  refunds.own = *own;
+  refunds.elsewhere = *elsewhere;
+  refunds.sums = add_sums(own->sums, *elsewhere);
   return {};
 }
 
@@ -202,9 +203,7 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
       return now.request.at_payment(still_crossing(), p);
     slots_.judge_date(key, plan);
     if (plan.kind == IdPlan::Kind::fresh) {
-      const bool is_crossing = now.request.payee && now.answer_of(p) == 0;
-      ids_.insert(id_set_, is_crossing ? kCrossing : now.answer_of(p), kept_contents_[p],
-                  now.date_ms);
+      ids_.insert(id_set_, now.answer_of(p), kept_contents_[p], now.date_ms);
       if (set_.has_room(id_set_.entries().size() + reserved, 0)) {
         set_.merge(id_set_);
         continue;
@@ -220,30 +219,19 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
 }
 
 Result<void> CompoundPayer::add_refunds(const PlannedRefunds& refunds) {
-  const HoldKey key = HoldKey::of_refunds(refunds.original);
-  const Result<HoldCell> cell =
-      refunds.cell.index == 0 ? holds_.take_cell(set_, key, refunds.home) : refunds.cell;
-  if (!cell) return cell.error();
-  // Also if they are unchanged: a run can then be rebuilt from this record alone.
-  holds_.put(set_, *cell, kHoldInfo, kRefundsState);
-  for (uint32_t i = 0; i < 2; ++i) holds_.put(set_, *cell, kHoldKey + i, key.words[i]);
-  for (uint32_t i = 0; i < refunds.sums.size(); ++i)
-    if (refunds.sums[i] != 0)
-      holds_.put(set_, *cell, kRefunded + i, static_cast<uint64_t>(refunds.sums[i]));
-  return {};
+  SumsCell after = refunds.own;
+  std::ranges::transform(refunds.sums, refunds.elsewhere, after.sums.begin(), std::minus());
+  return write_sums(holds_, set_, after);
 }
 
 Result<void> CompoundPayer::add_hold(const Attempt& now, size_t payment) {
   const Payment& hold = now.request.payments[payment];
-  const Payee* const payee = now.request.payee;
-  const Room room = payee ? Room::of_crossings : Room::all;
-  const auto cell = holds_.take_cell(set_, HoldKey::of_hold(hold.id()), homes_[payment], room);
+  const auto cell = holds_.take_cell(set_, HoldKey::of_hold(hold.id()), homes_[payment]);
   if (!cell) return cell.error();
   holds_.add_open(set_, *cell,
-                  {hold, now.request.terms[payment].ttl, kept_contents_[payment], now.date_ms,
-                   payee ? payee->group : 0, payee ? 0 : tag_of_user(hold.user())});
-  if (auto added = holds_.add_id_text(set_, hold.id(), room); !added) return added;
-  return payee ? add_order(holds_, set_, hold, payee->account) : Result<void>();
+                  {hold, now.request.terms[payment].ttl, kept_contents_[payment], now.date_ms, 0,
+                   tag_of_user(hold.user())});
+  return holds_.add_id_text(set_, hold.id());
 }
 
 // The cells that were found are written first. One whose sums are on disk too counts as free, and
@@ -254,7 +242,7 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
                       hold.ttl.count() != 0 ? std::optional(hold.ttl) : std::nullopt);
   for (const bool is_found : {true, false})
     for (const PlannedRefunds& refunds : plan_.refunds())
-      if ((refunds.cell.index != 0) == is_found)
+      if ((refunds.own.cell.index != 0) == is_found)
         if (auto added = add_refunds(refunds); !added) return added;
   if (!plan_.refunds().empty()) set_.guard(tables_.hold(0), floor_version_);
   for (size_t p = 0; p < now.request.terms.size(); ++p)
@@ -270,7 +258,7 @@ void CompoundPayer::guard_table() {
   };
   for (const PlannedHold& hold : plan_.holds()) guard(hold.read);
   for (const PlannedRefunds& refunds : plan_.refunds())
-    guard(refunds.cell.index != 0 ? refunds.cell : refunds.home);
+    guard(refunds.own.cell.index != 0 ? refunds.own.cell : refunds.own.home);
   for (size_t p = 0; p < plan_.payments().size(); ++p)
     if (plan_.payments()[p].terms->kind == PaymentKind::hold) guard(homes_[p]);
 }

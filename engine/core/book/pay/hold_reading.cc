@@ -94,6 +94,9 @@ HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
   HoldCounts counts;
   table.visit_all([&](const HoldCell& cell) {
     counts.open += cell.is_open(), counts.used += !table.is_free(cell, horizon);
+    if (!cell.is_crossing()) return true;
+    ++counts.crossings;
+    counts.oldest_crossing_ms = std::min(counts.oldest_crossing_ms, cell.crossing_since_ms());
     return true;
   });
   return counts;

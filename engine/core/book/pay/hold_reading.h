@@ -16,6 +16,8 @@ Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Table
 
 struct HoldCounts {
   uint64_t open = 0, used = 0;
+  uint64_t crossings = 0;                  // payments to other groups that are under way
+  int64_t oldest_crossing_ms = INT64_MAX;  // when it began
 };
 HoldCounts count_holds(const commit::Store& store, const Tables& tables);
 struct HoldFill {

@@ -134,18 +134,22 @@ void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_
 void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state,
                        std::string_view user) const {
   const int64_t date_ms = base::wall_clock_ms();
-  const bool is_void = state == HoldState::voided;
-  set.describe(is_void ? commit::Kind::hold_void : commit::Kind::hold_expiry, date_ms);
+  const bool is_expiry = state == HoldState::expired;
+  const bool is_move = state == HoldState::moved;
+  set.describe(is_expiry ? commit::Kind::hold_expiry : commit::Kind::hold_void, date_ms);
   set.add(tables_.account(hold.account()), kAvailable, hold.held(), INT64_MIN, INT64_MAX);
   set.add(tables_.account(hold.account()), kHeld, -hold.held(), 0, INT64_MAX);
   add_end(set, hold, state, date_ms);
+  if (is_move) put(set, hold, kHoldInfo, kSpentState);
   Payment back(table_.id_of(hold));
   const HoldEffect effect = effect_of_return(hold);
   back.add(posting_of(effect));
   back.code(hold.code()).user(user);
   PaymentContent content;
   content.take(back);
-  const PaymentTerms terms{is_void ? PaymentKind::hold_void : PaymentKind::hold_expiry};
+  const PaymentTerms terms{is_expiry ? PaymentKind::hold_expiry
+                           : is_move ? PaymentKind::hold_move
+                                     : PaymentKind::hold_void};
   note_payment(set, back, content, 0, {terms, effect});
 }
 

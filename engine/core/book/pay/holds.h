@@ -39,6 +39,9 @@ class Holds {
   // Returns the kHoldDue of a hold whose TTL begins now.
   uint64_t due_after(std::chrono::milliseconds ttl) const;
 
+  // Returns whether `set` has given the cell to a key, or has changed its state.
+  bool is_taken_in(const commit::WriteSet& set, const HoldCell& cell) const;
+
   // These seven add to `set` and commit nothing of it.
   void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
   // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
@@ -53,7 +56,8 @@ class Holds {
   void add_update(commit::WriteSet& set, const HoldCell& hold, const HoldCell& after,
                   std::optional<std::chrono::milliseconds> ttl) const;
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
-  // Ends it, gives its money back, and describes the commit.
+  // Ends it, gives its money back, and describes the commit. The cell of a hold that has moved is
+  // left spent, because the hold may come back.
   void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state,
                   std::string_view user = {}) const;
 
@@ -72,7 +76,6 @@ class Holds {
   Result<void> forget_refunds(Position before);
 
  private:
-  bool is_taken_in(const commit::WriteSet& set, const HoldCell& cell) const;
   Result<void> check_return(const HoldCell& hold) const;
   enum class Link { older, newer };
   // Sets one link of a member of an account's ring, and returns what it was.

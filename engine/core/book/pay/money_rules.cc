@@ -15,7 +15,10 @@ Error hold_ended(const HoldCell& hold) {
           .detail = hold_state_name(static_cast<HoldState>(hold.state()))};
 }
 
-Error hold_is_crossing() {
+Error hold_is_crossing(const HoldCell& hold) {
+  if (hold.is_being_captured())
+    return base::error_of(Code::backpressure, "a capture of this hold is waiting for group " +
+                                                  std::to_string(hold.payee_group()));
   return base::bad_argument(
       "this hold belongs to a payment across groups. It ends automatically, and cannot be "
       "captured, "
@@ -139,7 +142,7 @@ bool is_same_older_hold(const SlotHead& slots, const HoldCell& hold, const Payme
 Result<void> expect_open(const HoldCell& hold, const PaymentId& id) {
   if (hold.index == 0) return hold_missing(id);
   if (!hold.is_open()) return hold_ended(hold);
-  if (hold.payee_group() != 0) return hold_is_crossing();
+  if (hold.payee_group() != 0) return hold_is_crossing(hold);
   return {};
 }
 
@@ -181,7 +184,7 @@ Posting posting_of(const HoldEffect& effect) {
 
 Result<void> judge_void(const HoldCell& hold, const PaymentId& id) {
   if (hold.index == 0) return hold_missing(id);
-  if (hold.payee_group() != 0) return hold_is_crossing();
+  if (hold.payee_group() != 0) return hold_is_crossing(hold);
   if (static_cast<HoldState>(hold.state()) == HoldState::captured) return hold_ended(hold);
   return {};
 }

@@ -11,13 +11,6 @@ namespace casbook::book {
 
 namespace {
 
-// Returns how many there are where none is the account's.
-uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
-  uint32_t i = 0;
-  while (i < postings.size() && postings[i].account.index != account) ++i;
-  return i;
-}
-
 Error not_made_here() {
   return base::bad_argument("original: expected a payment or a capture that this book has made");
 }
@@ -40,6 +33,8 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   const PaymentInfo& given = *refund.original;
   if (!(given.id == refund.of) || !given.record_held || given.posting_count > kPostingsMax)
     return base::bad_argument("original: expected the payment with that ID, with its postings");
+  // Its content names an account of another group, and the payee's group has no entry for its ID.
+  if (given.counterparty.group != 0) return expect_in_history(store, given);
   Payment again(given.id);
   again.code(given.code).user_data(given.user_data[0], given.user_data[1]);
   again.reference(given.reference());
@@ -70,22 +65,6 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   return not_made_here();
 }
 
-// Payers of two groups have used the id, and a move has brought them together.
-Result<bool> is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
-  const SlotHead head = SlotTable(store).head();
-  if (!head.is_placed()) return false;
-  PaymentIds::Key key;
-  ids.make_key(id, key);
-  const auto first = ids.find(key);
-  if (!first) return false;
-  if (is_unreadable(first)) return spill_unreadable();
-  const uint32_t slot =
-      first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
-  const auto other = ids.find_in_slot(key, {slot, head.placed, true});
-  if (is_unreadable(other)) return spill_unreadable();
-  return other.has_value();
-}
-
 Error exceeded(WideAmount left) {
   return base::error_of(Code::refund_exceeded,
                         std::to_string(static_cast<Amount>(left)) + " minor units are left");
@@ -111,14 +90,36 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
 
 }  // namespace
 
+uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
+  uint32_t i = 0;
+  while (i < postings.size() && postings[i].account.index != account) ++i;
+  return i;
+}
+
+Result<bool> is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
+  const SlotHead head = SlotTable(store).head();
+  if (!head.is_placed()) return false;
+  PaymentIds::Key key;
+  ids.make_key(id, key);
+  const auto first = ids.find(key);
+  if (!first) return false;
+  if (is_unreadable(first)) return spill_unreadable();
+  const uint32_t slot =
+      first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
+  const auto other = ids.find_in_slot(key, {slot, head.placed, true});
+  if (is_unreadable(other)) return spill_unreadable();
+  return other.has_value();
+}
+
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund) {
   const Result<bool> ambiguous = is_ambiguous(store, ids, refund.of);
   if (!ambiguous) return ambiguous.error();
   if (*ambiguous)
     return base::bad_argument(
-        "payers in two slots have used this payment ID, so it cannot be refunded. Return the money "
-        "with an ordinary payment");
+        "payers in two slots have used this payment ID, so only a gateway can tell which payment "
+        "is "
+        "meant. Refund it there, outside a linked list");
   Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
   const bool is_in_ring = found && found->record_held;
   if (refund.original && !(is_in_ring && found->position == refund.original->position)) {

@@ -9,6 +9,7 @@
 
 #include "book/pay/compound.h"
 #include "book/pay/money_rules.h"
+#include "book/pay/refunded_sums.h"
 #include "book/pay/refunds.h"
 
 namespace casbook::book {
@@ -24,8 +25,10 @@ struct PlannedHold {
 // The sums of a payment that the request refunds.
 struct PlannedRefunds {
   PaymentInfo original;
-  Refunded sums{};          // including the refunds of the request
-  HoldCell cell{}, home{};  // where the source has found them, and where it has looked first
+  Refunded sums{};  // including the refunds of the request
+  // Where the source has found them, and how much of them other groups have paid.
+  SumsCell own{};
+  Refunded elsewhere{};
 };
 
 class PlanSource {

@@ -11,6 +11,7 @@ Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& com
   if (!is_url(book)) return target;
   auto remote = RemoteBook::open(book, access, level);
   if (!remote) return remote.error();
+  (*remote)->require_all_groups();
   target.remote_ = std::move(*remote);
   return target;
 }

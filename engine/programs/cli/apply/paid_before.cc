@@ -36,10 +36,18 @@ Account hash_account(const AccountId& id) {
   return {static_cast<uint32_t>(std::hash<std::string>()(strip_account_form(id))), 0};
 }
 
-// A row has the maximum of a balancing payment, and not what it moved.
+// A row has the maximum of a balancing payment, and not what it moved. The payer's group records a
+// payment across groups as the capture of a hold with the same ID.
 std::string describe_movement(PaymentInfo paid, PaidHistory& history) {
+  if (paid.counterparty.group != 0 && paid.kind == PaymentKind::capture &&
+      paid.related == paid.id) {
+    paid.kind = PaymentKind::payment;
+    paid.related = {};
+  }
   for (Posting& posting : std::span(paid.postings).first(paid.posting_count)) {
-    posting.account = hash_account(history.name_account(posting.account));
+    const AccountId booked = history.name_account(posting.account);
+    const bool is_remote = stands_for_counterparty(paid, booked.value.text());
+    posting.account = hash_account(is_remote ? paid.counterparty.account : booked);
     if (paid.balanced != BalancedSide::none) posting.amount = paid.asked;
   }
   return describe_movement(paid.id, paid.kind, paid.related, postings_of(paid));

@@ -98,14 +98,14 @@ class RemotePaidHistory final : public PaidHistory {
           refuse_uncomparable(Code::no_permission, reply["hidden"].at(0).id<PaymentId>(),
                               "this user may not read that payment");
     for (const ReplyPart& part : reply["payments"].items()) {
-      PaymentInfo& payment =
+      const PaymentInfo& payment =
           found.payments.emplace_back(book_.directory().read_payment_details(part));
       part.expect(payment.record_held);
-      for (Posting& posting : std::span(payment.postings).first(payment.posting_count)) {
-        if (book_.is_sharded() && book_.directory().is_transit(posting.account))
+      if (!book_.is_sharded() || payment.counterparty.group != 0) continue;
+      for (const Posting& posting : std::span(payment.postings).first(payment.posting_count))
+        if (book_.directory().is_transit(posting.account))
           found.comparable = refuse_uncomparable(Code::bad_argument, payment.id,
                                                  "no group has both accounts of that payment");
-      }
     }
     return found;
   }

@@ -148,7 +148,10 @@ Result<void> run_remote_worker(const ApplySetting& setting, uint32_t worker) {
                            .is_memory = setting.level == Level::memory,
                            .timeout = setting.patience};
   const auto book = RemoteBook::open(setting.book, Access::write, level, setting.remote_book);
-  if (book) (*book)->adopt_ledgers(setting.plan.ledgers);
+  if (book) {
+    (*book)->adopt_ledgers(setting.plan.ledgers);
+    (*book)->require_all_groups();
+  }
   auto done = book ? RemoteWorker(setting, worker, **book).run() : book.error();
   if (done || (book && done.error().code != Code::outcome_unknown)) return done;
   print_error("worker process " + std::to_string(worker) + " has stopped: " + done.error().detail);

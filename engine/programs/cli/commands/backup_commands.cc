@@ -1,10 +1,9 @@
 // checkpoint, backup, restore.
 #include <filesystem>
 
-#include "api/book_impl.h"
+#include "backup/book_backup.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/owner_option.h"
@@ -98,9 +97,7 @@ Result<void> bring_archive(const std::string& from, const std::string& to, Posit
     print_error("warning: the history in " + from + " was not copied: " + copied.error().message());
     return {};
   }
-  return base::error_of(copied.error().code,
-                        "the book was copied completely to " + to +
-                            ", but its archive was not: " + copied.error().detail);
+  return backup::archive_not_copied(to, copied.error());
 }
 
 ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common) {
@@ -113,16 +110,6 @@ ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common)
   return ExitCode::done;
 }
 
-Result<journal::CheckpointInfo> back_up(const Book& book, Position at, const std::string& target) {
-  auto from = DirectoryStorage::observe(book.status().journal.directory);
-  if (!from) return from.error();
-  const auto owner = geteuid() == 0 ? journal::find_owner((*from)->describe()) : std::nullopt;
-  if (auto made = journal::make_directory_for(target, owner); !made) return made.error();
-  auto to = DirectoryStorage::open(target);
-  if (!to) return to.error();
-  return journal::back_up(**from, journal::checkpoint_name(at), **to);
-}
-
 // A host that has joined a cluster lacks the records from before that, and so does its backup.
 void warn_of_gaps(const std::string& backup, Position last) {
   const auto archive = past::verify_archive(backup, last);
@@ -133,18 +120,6 @@ void warn_of_gaps(const std::string& backup, Position last) {
         "warning: the backup has the complete book, but its history has gaps. Old payments may be "
         "missing from statements, and refunds of them may fail. In a cluster, another host may "
         "have the missing records");
-}
-
-// Without them, a restored book would refuse payments.
-Result<void> back_up_id_runs(const Book& book, const std::string& directory,
-                             const std::string& target) {
-  const auto core = BookAccess::core_of(book);
-  const uint64_t spilled = book::read_spill_state(core->store, core->tables).spilled;
-  const auto copied = spill::copy_runs(directory, target, spilled);
-  if (copied) return {};
-  return base::error_of(copied.error().code,
-                        "the backup in " + target +
-                            " lacks old payment IDs, and is incomplete: " + copied.error().detail);
 }
 
 // Precondition: the checkpoint and the archive have been restored.
@@ -175,17 +150,11 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
   for (uint32_t tries = 1;; ++tries) {
     const auto position = book->request_checkpoint(arguments.timeout);
     if (!position) return refuse(common, position.error());
-    const auto copied = back_up(*book, *position, arguments.target);
+    const auto copied = backup::copy_book(*book, *position, arguments.target, arguments.without_archive ? backup::Archive::omitted : backup::Archive::included);
     if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
     if (!copied) return refuse(common, copied.error());
-    const std::string directory = book->status().journal.directory;
-    if (auto kept = back_up_id_runs(*book, directory, arguments.target); !kept)
-      return refuse(common, kept.error());
-    if (!arguments.without_archive && past::has_archive(directory)) {
-      if (auto kept = bring_archive(directory, arguments.target, *position); !kept)
-        return refuse(common, kept.error());
+    if (!arguments.without_archive && past::has_archive(book->status().journal.directory))
       warn_of_gaps(arguments.target, *position);
-    }
     print_object(checkpoint_json(*copied), common.json);
     return ExitCode::done;
   }

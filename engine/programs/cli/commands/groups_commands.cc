@@ -28,13 +28,61 @@ constexpr CommandText kGroupsAdmitText{
     "Examples:\n"
     "  casbook groups admit 2 10.0.4.1:7379 --check --config /etc/casbook/demo.toml\n"
     "  casbook groups admit 1 10.0.3.1:7379 2 10.0.4.1:7379 --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsReconcileText{
+    "reconcile", "Book what a restored group has lost, and put it into service",
+    "The other groups have records of the payments that they exchanged with this\n"
+    "group after its backup. The command lists them, books their lost halves under\n"
+    "their own IDs, and then admits the book as casbook groups admit does. Payments\n"
+    "within the group cannot be recovered in this way.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups reconcile 2 10.0.4.1:7379 --check --config /etc/casbook/demo.toml\n"
+    "  casbook groups reconcile 2 10.0.4.1:7379 --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsBackupText{
+    "backup", "Back up all groups at one consistent cut",
+    "Each group's leader writes its part to NAME/group-N in the backup_directory of\n"
+    "its gateway. Payments within a group continue. Payments across groups wait until\n"
+    "all groups have written a checkpoint.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups backup 2026-12-27 --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsRestoreText{
+    "restore", "Put all groups into service from one backup",
+    "First run casbook restore for each group's part of the backup, and start the\n"
+    "daemons and gateways. This command then checks that every book is at the cut of\n"
+    "that backup, and admits them together. CUT is the file cut.json from any part.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups restore cut.json 1 10.0.3.1:7379 2 10.0.4.1:7379 --config demo.toml"};
+constexpr CommandText kGroupsEndText{
+    "end", "End a payment across groups that is stuck",
+    "If the payee has been credited, the payment is completed. Otherwise the payee's\n"
+    "group records that it never will be, and the money is released. The payer's and\n"
+    "the payee's groups must be up.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups end order-4711 --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsCancelText{"cancel",
+                                        "Stop the moves that casbook groups apply has ordered",
+                                        "Every slot stays in the group that has it now.\n"
+                                        "\n"
+                                        "Examples:\n"
+                                        "  casbook groups cancel --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsRemoveText{
+    "remove", "Remove a drained group",
+    "All groups must be up. The group's number cannot be used again. Payments that\n"
+    "only its history has can no longer be refunded, so keep a drained group for as\n"
+    "long as you accept refunds of them.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups remove 2 --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsShowText{"show", "Show the groups, their slots and their load",
                                       "Examples:\n"
                                       "  casbook groups show --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsPlanText{
     "plan", "Show a balanced slot map without changing anything",
     "The load of a slot is its share of all accounts and of all payments in the\n"
-    "window.\n"
+    "window. The exit status is 1 if a group lacks the room for the moves.\n"
     "\n"
     "Examples:\n"
     "  casbook groups plan --config /etc/casbook/demo.toml"};
@@ -43,7 +91,7 @@ constexpr CommandText kGroupsApplyText{
     "Writes the map that casbook groups plan shows to etcd, and waits until the\n"
     "groups have moved the slots. Payments continue meanwhile. The exit status is 4\n"
     "if the timeout expires. The moves continue even if the command times out or is\n"
-    "interrupted.\n"
+    "interrupted, until you run casbook groups cancel.\n"
     "\n"
     "Examples:\n"
     "  casbook groups apply --config /etc/casbook/demo.toml\n"
@@ -100,6 +148,7 @@ void add_groups_commands(Menu& menu) {
   constexpr gateway::ConfigKey kDrain{"drain", "GROUP", "Move all slots away from this group",
                                       true};
   constexpr gateway::ConfigKey kTimeout{"timeout", "TIME", "How long to wait (default: 10m)"};
+  constexpr gateway::ConfigKey kBriefTimeout{"timeout", "TIME", "How long to wait (default: 30s)"};
   CLI::App& group = menu.group("groups", "Shard accounts across several groups");
   add_groups_command(menu, group, kGroupsAddText, {}, "GROUP_AND_GATEWAYS",
                      "Group number (1 to 32), then each gateway's HOST:PORT for clients");
@@ -109,6 +158,25 @@ void add_groups_commands(Menu& menu) {
        {"accept-differences", nullptr, "Admit the book even if payments across groups were lost"},
        {"timeout", "TIME", "How long to wait for slot moves to finish (default: 30s)"}},
       "GROUP_AND_GATEWAYS", "For each restored group: its number, then HOST:PORT of each gateway");
+  add_groups_command(menu, group, kGroupsReconcileText,
+                     {{"check", nullptr, "List the lost payments without changing anything"},
+                      {"accept-differences", nullptr, "Admit the book even if differences remain"},
+                      kTimeout},
+                     "GROUP_AND_GATEWAYS",
+                     "For each restored group: its number, then HOST:PORT of each gateway");
+  add_groups_command(menu, group, kGroupsBackupText, {kTimeout}, "NAME", "Name of the backup");
+  add_groups_command(
+      menu, group, kGroupsRestoreText,
+      {{"check", nullptr, "Report inconsistencies without changing anything"}, kTimeout},
+      "CUT_AND_GATEWAYS",
+      "The file cut.json, then each group's number and the HOST:PORT of its gateways");
+  add_groups_command(
+      menu, group, kGroupsEndText,
+      {{"assume", "paid|refused", "The outcome, if a gap in the history hides it"}, kTimeout},
+      "PAYMENT", "ID of the payment");
+  add_groups_command(menu, group, kGroupsCancelText, {kBriefTimeout});
+  add_groups_command(menu, group, kGroupsRemoveText, {kBriefTimeout}, "GROUP",
+                     "Number of the group");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});

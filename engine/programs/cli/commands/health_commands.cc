@@ -5,9 +5,12 @@
 #include "api/admission.h"
 #include "api/book_impl.h"
 #include "base/error.h"
+#include "book/accounts/slot_table.h"
+#include "book/pay/hold_reading.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "daemon/metrics/gateway_status.h"
 #include "daemon/runtime/troubles.h"
 
 namespace casbook::cli {
@@ -38,6 +41,7 @@ constexpr CommandText kHealthText{
 
 struct Health {
   std::vector<std::string> problems, warnings;
+  Json figures = Json::object();  // of a sharded deployment
 };
 
 void judge_service(const BookStatus& status, Health& health) {
@@ -119,12 +123,43 @@ void judge_admission(const BookStatus& status, const Common& common, Health& hea
     health.problems.push_back(admitted.error().message());
 }
 
+// These are warnings, because the accounts of this group are still served.
+void judge_groups(const Book& book, const BookStatus& status, const Common& common,
+                  Health& health) {
+  constexpr int64_t kCrossingPatienceMs = 10'000;
+  const auto core = BookAccess::core_of(book);
+  if (!book::SlotTable(core->store).head().is_member()) return;
+  const book::HoldCounts holds = book::count_holds(core->store, core->tables);
+  const int64_t age_ms =
+      holds.crossings == 0 ? 0
+                           : std::max<int64_t>(base::wall_clock_ms() - holds.oldest_crossing_ms, 0);
+  uint64_t unavailable = 0, slots = 0, failing = 0;
+  for (const auto& gateway : daemon::read_gateway_statuses(common.directory, status.name)) {
+    unavailable = std::max(unavailable, gateway.get("casbook_groups_unavailable"));
+    slots = std::max(slots, gateway.get("casbook_slots_to_move"));
+    failing = std::max(failing, gateway.get("casbook_move_failing"));
+  }
+  health.figures = {{"crossings_open", holds.crossings},
+                    {"oldest_crossing_seconds", age_ms / 1000},
+                    {"slots_to_move", slots}};
+  if (age_ms >= kCrossingPatienceMs)
+    health.warnings.push_back("a payment to another group has been unfinished for " +
+                              std::to_string(age_ms / 1000) + " seconds. Run casbook groups show");
+  if (unavailable != 0)
+    health.warnings.push_back(
+        "payments to " + std::to_string(unavailable) +
+        " of the other groups are refused, because they are unavailable. Run casbook groups show");
+  if (failing != 0)
+    health.warnings.emplace_back("a move of slots is failing. Run casbook groups show");
+}
+
 Health judge_health(const Book& book, const BookStatus& status, const Common& common) {
   Health health;
   judge_service(status, health);
   judge_admission(status, common, health);
   judge_window(book, status, health);
   judge_room(status, health);
+  judge_groups(book, status, common, health);
   for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))
     (trouble.severity == daemon::Severity::error ? health.problems : health.warnings)
         .push_back(trouble.name + ": " + trouble.text);
@@ -143,11 +178,12 @@ ExitCode show_health(const std::string& name, const Common& common) {
       daemon::is_daemon_frozen(common.directory, status.name))
     health.problems.emplace_back(
         "the daemon has shown no sign of life for 10 seconds. Check whether it is paused");
-  print_object({{"book", name},
-                {"healthy", health.problems.empty()},
-                {"problems", health.problems},
-                {"warnings", health.warnings}},
-               common.json);
+  Json report{{"book", name},
+              {"healthy", health.problems.empty()},
+              {"problems", health.problems},
+              {"warnings", health.warnings}};
+  report.update(health.figures);
+  print_object(report, common.json);
   return health.problems.empty() ? ExitCode::done : ExitCode::refused;
 }
 

@@ -36,6 +36,13 @@ const AccountDirectory::Entry& AccountDirectory::entry(Account account) const {
   return entries_[account.index];
 }
 
+Account AccountDirectory::party_of(const PaymentInfo& payment, Account account) {
+  if (payment.counterparty.group == 0 || !is_transit(account)) return account;
+  const Account party{handle_of(payment.counterparty.account).index, account.ledger};
+  entries_[party.index].ledger = party.ledger;
+  return party;
+}
+
 bool AccountDirectory::is_transit(Account account) const {
   return entry(account).id.value.text().starts_with(book::kTransitPrefix);
 }
@@ -138,12 +145,15 @@ PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
   if (!payment.record_held) return payment;
   read_postings(form["postings"], reply["available"], payment);
   payment.kind =
-      form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_change);
+      form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_move);
   if (!form["related"].text().empty()) payment.related = form["related"].id<PaymentId>();
   payment.code = form["code"].count();
   payment.user_data = {form["user_data"].at(0).number(), form["user_data"].at(1).number()};
   std::ranges::copy(form["reference"].text(kReferenceBytesMax), payment.reference_bytes.begin());
   std::ranges::copy(form["user"].text(kUserNameBytesMax), payment.user_bytes.begin());
+  if (form.has("counterparty"))
+    payment.counterparty = {form["counterparty"].id<AccountId>(),
+                            form["counterparty_group"].count()};
   payment.linked = reply["linked"].flag();
   const int64_t ttl_ms = reply["ttl_ms"].integer(-1);
   payment.ttl = ttl_ms < 0 ? kHoldForever : std::chrono::milliseconds(ttl_ms);

@@ -25,6 +25,9 @@ class AccountDirectory {
   const Entry& entry(Account account) const;
   // Returns whether the account stands for the accounts of the other groups.
   bool is_transit(Account account) const;
+  // Returns the counterparty of a payment across groups for its transit account, and any other
+  // account as it is.
+  Account party_of(const PaymentInfo& payment, Account account);
   // Replaces all ledgers. Precondition: each one's index is its place.
   void set_ledgers(std::span<const LedgerInfo> ledgers);
 

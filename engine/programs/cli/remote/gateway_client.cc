@@ -91,20 +91,21 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
 Result<void> GatewayClient::load_groups() {
   std::vector<Group> groups;
   std::vector<uint8_t> owners(kSlotCount);
-  const auto read = read_reply(call({{"CLUSTER", "SLOTS"}}), [&](ReplyPart reply) {
-    for (const ReplyPart& run : reply.items(kSlotCount)) {
-      Group group;
-      const auto parts = run.items(2 + kGroupAddressesMax);
-      for (size_t i = 2; i < parts.size(); ++i)
-        group.addresses.push_back(
-            {parts[i].at(0).text(), static_cast<uint16_t>(parts[i].at(1).integer(1, UINT16_MAX))});
-      auto place = std::ranges::find(groups, group.addresses, &Group::addresses);
-      if (place == groups.end()) place = groups.insert(place, group);
-      if (!run.expect(!group.addresses.empty() && groups.size() <= kGroupsMax)) break;
-      const int64_t first = run.at(0).integer(0, kSlotCount - 1);
-      const int64_t last = run.at(1).integer(first, kSlotCount - 1);
-      std::fill(owners.begin() + first, owners.begin() + last + 1,
-                static_cast<uint8_t>(place - groups.begin()));
+  const auto read = read_reply(call({{"CLUSTER", "SHARDS"}}), [&](ReplyPart reply) {
+    for (const ReplyPart& shard : reply.items(kGroupsMax)) {
+      Group& group = groups.emplace_back();
+      for (const ReplyPart& node : shard["nodes"].items(kGroupAddressesMax)) {
+        const int64_t port = node[node.has("port") ? "port" : "tls-port"].integer(1, UINT16_MAX);
+        group.addresses.push_back({node["endpoint"].text(), static_cast<uint16_t>(port)});
+      }
+      if (!shard.expect(!group.addresses.empty())) break;
+      const auto bounds = shard["slots"].items(2 * size_t{kSlotCount});
+      for (size_t i = 0; i + 1 < bounds.size(); i += 2) {
+        const int64_t first = bounds[i].integer(0, kSlotCount - 1);
+        const int64_t last = bounds[i + 1].integer(first, kSlotCount - 1);
+        std::fill(owners.begin() + first, owners.begin() + last + 1,
+                  static_cast<uint8_t>(groups.size() - 1));
+      }
     }
     return reply.expect(!groups.empty());
   });
@@ -163,6 +164,9 @@ void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pendi
       pending->logins_refused += error.code != Code::io_error;
       if (pending->logins_refused >= group_of(*pending->request).addresses.size())
         fail(*pending, base::error_of(error.code, pending->last_problem));
+      else if (pending->request->is_optional &&
+               ++pending->gateways_missed >= group_of(*pending->request).addresses.size())
+        give_up(*pending);
     }
     return;
   }
@@ -326,6 +330,11 @@ void GatewayClient::fail(Pending& pending, const Error& error) {
 }
 
 void GatewayClient::give_up(Pending& pending) {
+  if (pending.request->is_optional) {
+    CASBOOK_ASSERT(!pending.request->is_change);
+    pending.answer = base::error_of(Code::group_unavailable, pending.last_problem);
+    return;
+  }
   const bool is_unknown = pending.is_in_doubt || (is_paying_ && has_reached_gateway_);
   fail(pending, base::error_of(is_unknown ? Code::outcome_unknown : Code::io_error,
                                "no gateway gave a definite reply within " +

@@ -23,6 +23,8 @@ struct GatewayRequest {
   size_t group = 0;
   bool is_change = false;
   bool is_search = false;  // may take minutes
+  // A read that ends with group_unavailable, which is no failure(), if its group is down.
+  bool is_optional = false;
 };
 
 class GatewayClient {
@@ -39,7 +41,7 @@ class GatewayClient {
   std::optional<uint64_t> expected_book() const { return expected_book_; }
   bool has_met_other_book() const { return has_met_other_book_; }
 
-  // Asks which group serves which slots.
+  // Asks which group serves which slots. A group without slots counts, because it has history.
   Result<void> load_groups();
   size_t group_count() const { return groups_.size(); }
   // Returns the first failure that was not a gateway's reply to the request itself.
@@ -57,6 +59,7 @@ class GatewayClient {
     bool is_asking = false;
     bool is_in_doubt = false;
     size_t logins_refused = 0;
+    size_t gateways_missed = 0;
     std::string last_problem{};
   };
 

@@ -61,6 +61,8 @@ class RemoteBook final : public BookClient {
   AccountDirectory& directory() { return directory_; }
   bool is_sharded() const { return is_sharded_; }
   bool reads_all() const { return reads_all_; }
+  // Makes lookups fail while a group is down, because its history may show that a row was paid.
+  void require_all_groups() { needs_all_groups_ = true; }
   // Returns whether the gateways have begun to serve another book, as after a restore.
   bool has_been_replaced();
   // Makes the ledger indexes of another client mean the same here.
@@ -101,22 +103,34 @@ class RemoteBook final : public BookClient {
   Result<void> describe_book();
   Result<void> refuse_if_sharded(const char* what) const;
   // Returns what `read` makes of the reply of the one group that has the ID in `request`. It passes
-  // over a value that `is_copy`, unless there is no other.
+  // over a value that `is_copy`, unless there is no other. It waits for a group that is down only
+  // if no other group has the ID.
   template <class Read, class IsCopy>
-  auto ask_owning_group(const GatewayRequest& request, Code if_missing, Read read, IsCopy is_copy) {
-    std::vector<decltype(read_reply(Code{}, read))> found;
-    for (const auto& reply : ask_groups(request)) {
-      auto value = note_failure(read_reply(reply, read));
-      if (!value && value.error().code != if_missing) return value;
-      found.push_back(std::move(value));
+  auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, IsCopy is_copy) {
+    using Value = decltype(read_reply(Code{}, read));
+    const auto is_own = [&](const Value& value) { return value && !is_copy(*value); };
+    std::vector<Value> found;
+    for (const bool is_optional : {is_sharded_ && !needs_all_groups_, false}) {
+      request.is_optional = is_optional;
+      found.clear();
+      const auto replies = ask_groups(request);
+      for (const auto& reply : replies) {
+        if (is_optional && is_unavailable(reply)) continue;
+        Value value = note_failure(read_reply(reply, read));
+        if (!value && value.error().code != if_missing) return value;
+        found.push_back(std::move(value));
+      }
+      if (found.size() == replies.size() || std::ranges::any_of(found, is_own)) break;
     }
-    const auto is_own = [&](const auto& value) { return value && !is_copy(*value); };
     if (std::ranges::count_if(found, is_own) > 1)
       found.assign(1, refuse_shared_id(request.words[1]));
     auto chosen = std::ranges::find_if(found, is_own);
     if (chosen == found.end())
       chosen = std::ranges::find_if(found, [](const auto& value) { return !!value; });
     return chosen == found.end() ? found.front() : *chosen;
+  }
+  static bool is_unavailable(const Result<RespValue>& reply) {
+    return !reply && reply.error().code == Code::group_unavailable;
   }
   static Error refuse_shared_id(const std::string& id);
   template <class T>
@@ -149,6 +163,7 @@ class RemoteBook final : public BookClient {
   AccountDirectory directory_;
   ConflictExplainer conflicts_;
   Result<void> failure_;
+  bool needs_all_groups_ = false;
 
   // From CASBOOK.BOOK.
   std::vector<LedgerInfo> ledgers_;

@@ -98,7 +98,11 @@ Result<std::vector<std::optional<RemoteAnswer>>> RemoteBook::find_answers(
   size_t first = 0;
   for (const std::string& list : join_lists(texts)) {
     const auto count = static_cast<size_t>(std::ranges::count(list, '\n')) + 1;
-    for (const auto& reply : ask_groups({{"CASBOOK.USED", list}})) {
+    // An ID moves with its payer, so a request that can be paid has its ID in a group that is up.
+    const GatewayRequest request{.words = {"CASBOOK.USED", list},
+                                 .is_optional = is_sharded_ && !needs_all_groups_};
+    for (const auto& reply : ask_groups(request)) {
+      if (request.is_optional && is_unavailable(reply)) continue;
       const auto read = read_reply(reply, [&](ReplyPart uses) {
         for (size_t i = 0; i < count; ++i)
           if (!answers[first + i]) answers[first + i] = read_id_answer(uses.at(i), ids[first + i]);
@@ -134,10 +138,12 @@ Result<lookup::PaymentReport> RemoteBook::report_payment(const PaymentId& id, Po
     return report;
   };
   // The payee's group has a payment across groups too, with its transit account as the payer.
+  // A group to which the payer has moved has only the ID.
   const auto is_arrival = [this](const lookup::PaymentReport& report) {
-    return std::ranges::any_of(postings_of(report.found.payment), [this](const Posting& posting) {
-      return posting.side == Side::debit && directory_.is_transit(posting.account);
-    });
+    return !report.found.payment.record_held ||
+           std::ranges::any_of(postings_of(report.found.payment), [this](const Posting& posting) {
+             return posting.side == Side::debit && directory_.is_transit(posting.account);
+           });
   };
   return ask_owning_group(request, Code::payment_missing, read, is_arrival);
 }

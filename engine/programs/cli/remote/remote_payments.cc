@@ -100,7 +100,8 @@ Result<RemoteBook::Anchor> RemoteBook::find_refund_anchor(const Request& request
   std::optional<Account> debited;
   const auto take = [&](const Result<lookup::FoundPayment>& found, Side side) {
     for (uint32_t i = 0; found && !debited && i < found->payment.posting_count; ++i)
-      if (found->payment.postings[i].side == side) debited = found->payment.postings[i].account;
+      if (found->payment.postings[i].side == side)
+        debited = directory_.party_of(found->payment, found->payment.postings[i].account);
   };
   if (is_sharded_ || (request.amount && ledgers_.size() > 1)) {
     const auto original = find_at(request.related, request.related_at);
@@ -111,7 +112,8 @@ Result<RemoteBook::Anchor> RemoteBook::find_refund_anchor(const Request& request
   }
   if (debited && is_sharded_ && directory_.is_transit(*debited))
     return base::bad_argument(
-        "a payment across groups cannot be refunded. Return the money with casbook pay");
+        "the record of this payment across groups does not name its payee, as under release 0.2. "
+        "Return the money with casbook pay");
   // The gateway refuses an amount that is not in the ledger of the original.
   const auto ledger = debited                          ? Result(directory_.ledger(debited->ledger))
                       : !request.amount_ledger.empty() ? find_ledger(request.amount_ledger)

@@ -299,6 +299,15 @@ constexpr GatewayMetric kGatewayMetrics[] = {
      "Requests that a gateway has delayed because of their user's rate"},
     {"casbook_confirmation_rounds", "gateway_confirmation_rounds_total",
      "Times that a gateway had a majority confirm the leader"},
+    {"casbook_crossings_open", "gateway_crossings_open",
+     "Payments to other groups that are unfinished, on the leader"},
+    {"casbook_oldest_crossing_seconds", "gateway_oldest_crossing_seconds",
+     "Age of the oldest unfinished payment to another group, on the leader"},
+    {"casbook_groups_unavailable", "gateway_groups_unavailable",
+     "Other groups to which a gateway refuses payments because it cannot reach them"},
+    {"casbook_slots_to_move", "gateway_slots_to_move",
+     "Slots that the group still has to give to other groups, on the leader"},
+    {"casbook_move_failing", "gateway_move_failing", "1 while the attempts to move slots fail, otherwise 0"},
 };
 
 void add_gateways(Figures& figures, const std::vector<GatewayStatus>& gateways) {

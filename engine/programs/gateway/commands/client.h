@@ -41,6 +41,7 @@ struct Transaction {
 
 struct ForwardedStep;
 class SplitScript;
+struct SoughtOriginal;
 
 struct ForwardedPayments {
   api::CallPtr call;
@@ -81,7 +82,8 @@ struct Client {
   bool skips_signals = false;  // see run_step()
   // What the request's searches of the journal have found, by their keys. A list may need several.
   std::map<std::string, Result<PaymentInfo>> found_payments;
-  uint32_t claimed_room = 0;  // see claim_room()
+  std::shared_ptr<const SoughtOriginal> sought_original{};  // of a refund, see across.cc
+  uint32_t claimed_room = 0;                                // see claim_room()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::optional<Position> followed_to{};

@@ -31,7 +31,7 @@ Reply& write_slots(Call& call, const Shards& shards) {
   size_t count = 0;
   for (const Shard& shard : shards) count += shard.runs.size();
   Reply& reply = call.reply.array(count);
-  for (const auto& [peers, runs] : shards)
+  for (const auto& [peers, runs, is_down] : shards)
     for (const sharding::SlotRun& run : runs) {
       reply.array(2 + peers.size()).integer(run.first).integer(run.last);
       for (const Peer& peer : peers)
@@ -46,7 +46,7 @@ Reply& write_slots(Call& call, const Shards& shards) {
 Reply& write_shards(Call& call, const Shards& shards) {
   const bool has_tls = !call.service.config.tls.key.empty();
   Reply& reply = call.reply.array(shards.size());
-  for (const auto& [peers, runs] : shards) {
+  for (const auto& [peers, runs, is_down] : shards) {
     reply.map(2).text("slots").array(2 * runs.size());
     for (const sharding::SlotRun& run : runs) reply.integer(run.first).integer(run.last);
     reply.text("nodes").array(peers.size());
@@ -55,7 +55,10 @@ Reply& write_shards(Call& call, const Shards& shards) {
       reply.text(has_tls ? "tls-port" : "port").integer(peer.gateway.port);
       reply.text("ip").text(peer.gateway.host).text("endpoint").text(peer.gateway.host);
       reply.text("role").text(&peer == &peers.front() ? "master" : "replica");
-      reply.text("replication-offset").integer(0).text("health").text("online");
+      reply.text("replication-offset")
+          .integer(0)
+          .text("health")
+          .text(is_down ? "failed" : "online");
     }
   }
   return reply;
@@ -63,7 +66,7 @@ Reply& write_shards(Call& call, const Shards& shards) {
 
 std::string describe_nodes(const Call& call, const Shards& shards) {
   std::string lines;
-  for (const auto& [peers, runs] : shards)
+  for (const auto& [peers, runs, is_down] : shards)
     for (const Peer& peer : peers) {
       const bool is_master = &peer == &peers.front();
       lines += redis_node_id(call, peer) + " " + peer.gateway.text() + "@0 ";

@@ -1,5 +1,6 @@
 // CASBOOK.GROUP: a message of another group, or of `casbook groups`. And ASKING.
 #include "gateway/commands/commands.h"
+#include "gateway/peers/stored_answers.h"
 #include "protocol/member.h"
 
 namespace casbook::gateway {
@@ -19,14 +20,23 @@ void keep_pause(SharedPeerState& peer_state, const sharding::Pause& pause) {
   peer_state.wake_all();
 }
 
+JobQueue& choose_queue(Service& service, const sharding::Request& request) {
+  if (std::holds_alternative<sharding::FindPayment>(request)) return service.journal_jobs;
+  if (std::holds_alternative<sharding::ListHalves>(request)) return service.search_jobs;
+  const bool is_backup = std::holds_alternative<sharding::TakeCheckpoint>(request) ||
+                         std::holds_alternative<sharding::CopyBackup>(request);
+  return is_backup ? service.backup_jobs : service.ring_jobs;
+}
+
 Result<sharding::Answer> answer_group(Call& call, const sharding::Envelope& envelope) {
   Service& service = call.service;
   if (auto own = sharding::check_addressee(call.file->core(), envelope); !own) return own.error();
   if (sharding::is_slow(envelope.request))
-    return call.offload(service.ring_jobs, std::to_string(service.file_number),
-                        [core = call.file->share_core(), request = envelope.request] {
-                          return sharding::answer_slow(*core, request);
-                        });
+    return call.offload(
+        choose_queue(service, envelope.request), std::to_string(service.file_number),
+        [&config = service.config, core = call.file->share_core(), request = envelope.request] {
+          return answer_slow_request(config, core, request);
+        });
   const auto pinned_session = call.file->pinned_session();
   if (!pinned_session) return pinned_session.error();
   auto answer = sharding::answer_quick(**pinned_session, envelope);

@@ -1,6 +1,7 @@
 #include "gateway/commands/instruction_terms.h"
 
 #include "book/pay/money_rules.h"
+#include "crossing/order.h"
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/holdings.h"
@@ -9,16 +10,6 @@
 namespace casbook::gateway {
 
 namespace {
-
-Result<void> parse_own_amount(const Instruction& sent, PaymentTerms& into) {
-  const auto ledger = find_ledger(sent.call, sent.ledger);
-  if (!ledger) return ledger.error();
-  if (!sent.amount) return {};
-  const auto amount = parse_amount(*sent.amount, (*ledger)->scale);
-  if (!amount) return amount.error();
-  into.amount = *amount;
-  return {};
-}
 
 // A refund without postings takes money from the accounts that the original credited, and its
 // AMOUNT has the decimals of the ledger that the request names.
@@ -35,10 +26,7 @@ Result<void> check_original(const Instruction& sent, const PaymentInfo& original
     const auto account = check_account(sent.call, posting.account, Right::pay);
     if (!account) return account.error();
     if (sent.amount && account->ledger != sent.ledger)
-      return base::error_of(Code::ledger_mismatch,
-                            "AMOUNT is in ledger " + base::quoted(sent.ledger) +
-                                ", but the payment credited an account in ledger " +
-                                base::quoted(account->ledger));
+      return refuse_ledger_of_amount(sent, account->ledger);
   }
   return {};
 }
@@ -46,10 +34,9 @@ Result<void> check_original(const Instruction& sent, const PaymentInfo& original
 // The payment that this book now has under the original's id may be that of another slot's payer.
 std::optional<Result<Receipt>> find_first_refund(const Instruction& sent,
                                                  const PaymentTerms& terms) {
-  const sharding::Order order{sent.payment, {}, book::relation_of(terms)};
-  const uint64_t hash = order.content() & book::kContentHashMask;
-  const uint64_t slot = uint64_t{*sent.call.slot} << book::kContentSlotShift;
-  return sharding::find_answer(sent.call.file->core(), sent.payment.id(), slot | hash);
+  const sharding::Order order{
+      .payment = sent.payment, .relation = book::relation_of(terms), .slot = *sent.call.slot};
+  return sharding::find_answer(sent.call.file->core(), sent.payment.id(), order.content());
 }
 
 Result<void> check_refund(const Instruction& sent, CheckedTerms& into) {
@@ -128,6 +115,23 @@ Result<void> check_balancing(Instruction& sent) {
 }
 
 }  // namespace
+
+Result<void> parse_own_amount(const Instruction& sent, PaymentTerms& into) {
+  const auto ledger = find_ledger(sent.call, sent.ledger);
+  if (!ledger) return ledger.error();
+  if (!sent.amount) return {};
+  const auto amount = parse_amount(*sent.amount, (*ledger)->scale);
+  if (!amount) return amount.error();
+  into.amount = *amount;
+  return {};
+}
+
+Error refuse_ledger_of_amount(const Instruction& sent, const std::string& credited_in) {
+  return base::error_of(Code::ledger_mismatch,
+                        "AMOUNT is in ledger " + base::quoted(sent.ledger) +
+                            ", but the payment credited an account in ledger " +
+                            base::quoted(credited_in));
+}
 
 Result<CheckedTerms> check_terms(Instruction& sent) {
   const PaymentKind kind = sent.kind;

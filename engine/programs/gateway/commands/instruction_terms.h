@@ -16,6 +16,10 @@ struct CheckedTerms {
 // postponed. Precondition: complete_payment() has succeeded.
 Result<CheckedTerms> check_terms(Instruction& sent);
 
+// Gives the terms the instruction's AMOUNT, if it has one.
+Result<void> parse_own_amount(const Instruction& sent, PaymentTerms& into);
+Error refuse_ledger_of_amount(const Instruction& sent, const std::string& credited_in);
+
 // Claims the room for the new holds among the instructions of one request.
 Result<void> check_hold_quota(Call& call, std::span<const Instruction> instructions);
 

@@ -2,6 +2,7 @@
 //
 // The right `pay` is needed over each account that money is taken from.
 #include "api/payment_uses.h"
+#include "gateway/commands/across.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/instruction_terms.h"
 #include "gateway/commands/lookups.h"
@@ -133,40 +134,29 @@ Result<Receipt> send(Instruction& sent) {
   });
 }
 
-bool has_leg_elsewhere(const Instruction& sent) {
-  const book::SlotTable table(sent.call.file->core().store);
-  return std::ranges::any_of(sent.legs, [&, own = table.head().group](const Instruction::Leg& leg) {
-    return table.state(slot_of(leg.account)).group != own;
-  });
-}
-
-sharding::Order order_of(const Instruction& sent) {
-  sharding::Order order{sent.payment, {}, book::relation_of(sent.terms())};
-  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
-  return order;
-}
-
 // The map may change between the look at it and the commit, which then does nothing.
 Result<void> send_in_cluster(Instruction& sent) {
   Call& call = sent.call;
-  if (!has_leg_elsewhere(sent)) {
+  if (sent.kind == PaymentKind::refund && !is_refund_within_group(sent) &&
+      !was_answered_before_joining(sent))
+    if (auto answered = try_refund_across(sent)) return *answered;
+  // An ID from before the book joined is known by this book's handles, also of moved accounts.
+  if (!has_leg_elsewhere(sent) || was_answered_before_joining(sent)) {
     const Result<Receipt> receipt = send(sent);
     const Code code = receipt ? Code{} : receipt.error().code;
-    if (code == Code::slot_moved && sent.kind == PaymentKind::refund && sent.legs.empty() &&
-        check_route(call))
-      return base::bad_argument(
-          "the accounts of the original payment are no longer in one group, so it cannot be "
-          "refunded. Return the money with CASBOOK.PAY");
     // Only the account's id can tell whether this is the retry of a payment to a missing account.
     if (code == Code::account_missing)
       if (const auto first =
               sharding::find_answer(call.file->core(), sent.payment.id(), order_of(sent).content()))
         return answer_payment(call, *first, sent.details);
+    // The slots have changed since the refund was found to stay within the group.
+    if (code == Code::slot_moved && sent.kind == PaymentKind::refund && check_route(call))
+      return Code::slot_moving;
     if (sent.legs.empty() || (code != Code::slot_moved && code != Code::outcome_unknown))
       return answer_payment(call, receipt, sent.details);
   }
   if (auto own = check_route(call); !own) return own;
-  if (sent.balanced != BalancedSide::none)
+  if (sent.kind != PaymentKind::refund)
     if (const auto checked = check_terms(sent); !checked) return checked.error();
   return answer_across(call, order_of(sent), sent.details);
 }
@@ -185,7 +175,8 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   if (auto allowed = check_hold_quota(call, {&sent, 1}); !allowed) return allowed;
   Result<void> outcome;
   if (call.slot) {
-    outcome = send_in_cluster(sent);
+    const Result<void> sent_in_cluster = send_in_cluster(sent);
+    if (!sent_in_cluster) outcome = await_crossing_capture(sent, sent_in_cluster.error());
   } else {
     const Result<Receipt> receipt = send(sent);
     outcome = answer_payment(call, receipt, sent.details);

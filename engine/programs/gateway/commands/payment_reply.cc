@@ -5,7 +5,7 @@
 namespace casbook::gateway {
 
 void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
-  reply.map(payment.record_held ? 10 + more : 4);
+  reply.map(payment.record_held ? 10 + more + (payment.counterparty.group != 0 ? 2 : 0) : 4);
   reply.text("id").text(payment.id.value.text());
   reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
   reply.text("position").position(payment.position);
@@ -22,6 +22,9 @@ void end_payment(Reply& reply, const PaymentInfo& payment) {
   reply.text("user_data").array(payment.user_data.size());
   for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
   reply.text("user").text(payment.user());
+  if (payment.counterparty.group == 0) return;
+  reply.text("counterparty").text(payment.counterparty.account.value.text());
+  reply.text("counterparty_group").integer(payment.counterparty.group);
 }
 
 Result<void> write_whole_payment(Call& call, const PaymentInfo& payment, bool wants_refunded) {

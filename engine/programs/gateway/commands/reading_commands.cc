@@ -119,7 +119,10 @@ Result<void> run_payment(Call& call) {
   const auto payment = query.position ? find_payment_at(call, id, *query.position)
                                       : find_payment(call, id, Reach::window);
   if (!payment) return payment.error();
-  if (!may_read_payment(call, *payment)) return call.user().lacks(Right::read);
+  // A payment that has moved here with its payer has no postings to go by, only its slot.
+  const bool is_own = !payment->record_held && call.slot && query.account &&
+                      find_account(call, *query.account, Right::read);
+  if (!is_own && !may_read_payment(call, *payment)) return call.user().lacks(Right::read);
   return write_whole_payment(call, *payment, query.wants_refunded);
 }
 

@@ -9,47 +9,6 @@
 
 namespace casbook::gateway {
 
-namespace {
-
-// A table of holds that crossings have filled has room again when they end.
-constexpr uint64_t kRoomPatienceMs = 5000;
-
-bool is_crossing(const Result<Receipt>& answer) {
-  return !answer && answer.error().code == Code::outcome_unknown;
-}
-
-struct AwaitedCrossing {
-  const api::Core& core;  // A3 of answer_queue.h
-  PaymentId id;
-  uint64_t content;
-  Protocol protocol;
-  Level level;
-  bool is_replay;
-  AccountId payee;
-  WantedDetails details;
-
-  std::optional<LateAnswer> operator()() const {
-    auto answer = sharding::find_answer(core, id, content);
-    if (!answer || is_crossing(*answer)) return std::nullopt;
-    Reply reply;
-    reply.set_protocol(protocol);
-    if (!*answer) {
-      Error refusal = answer->error();
-      refusal.replayed &= is_replay;
-      // Once the money is held, only the payee's group can refuse the payment.
-      if (refusal.recorded) refusal.detail = "credit account " + base::quoted(payee.value.text());
-      return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
-                        Position{refusal.position}.lsn()};
-    }
-    Receipt& receipt = **answer;
-    receipt.replayed = is_replay;
-    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group, details);
-    return LateAnswer{std::string(reply.bytes()), receipt.position.lsn()};
-  }
-};
-
-}  // namespace
-
 ReceiptDetails::ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances)
     : user_(call.client.user), id_(id), slot_(call.slot), wants_balances_(wants_balances) {
   CASBOOK_ASSERT(call.file);
@@ -122,31 +81,6 @@ void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outco
                           write_receipt(reply, *receipt, Level::durable, 0, details);
                           return {};
                         });
-}
-
-Result<void> answer_across(Call& call, const sharding::Order& order, const WantedDetails& details) {
-  const api::Core& core = call.file->core();
-  const uint64_t content = order.content();
-  const auto first = sharding::find_answer(core, order.payment.id(), content);
-  if (first && !is_crossing(*first)) return answer_payment(call, *first, details);
-  if (!first) {
-    const auto pinned_session = call.file->pinned_session();
-    const auto group =
-        pinned_session ? sharding::begin_crossing(**pinned_session, order) : pinned_session.error();
-    if (!group && api::is_shut(group.error())) return api::why_shut(core, group.error());
-    const Code code = group ? Code{} : group.error().code;
-    Service& service = call.service;
-    if (code == Code::book_full &&
-        service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs)
-      return call.postpone(group.error());
-    if (!group && code != Code::outcome_unknown) return group.error();
-    if (group) service.peer_state.wake(*group), service.crossing_begun_ms = service.loop.now_ms();
-  }
-  const bool is_debit_first = order.payment.postings()[0].side == Side::debit;
-  call.condition.promise = std::make_shared<Promise>(
-      AwaitedCrossing{core, order.payment.id(), content, call.client.protocol, call.condition.level,
-                      first.has_value(), order.accounts[is_debit_first ? 1 : 0], details});
-  return {};
 }
 
 }  // namespace casbook::gateway

@@ -141,6 +141,7 @@ std::vector<Shard> list_shards(Service& service, const Endpoint& here) {
                                              : list_gateways(service, *table, group)};
     std::ranges::copy_if(runs, std::back_inserter(shard.runs),
                          [&](const auto& run) { return run.group == group; });
+    shard.is_down = group != table->head().group && service.peer_state.is_down(group);
     if (!shard.peers.empty()) shards.push_back(std::move(shard));
   }
   return shards;

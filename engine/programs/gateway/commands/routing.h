@@ -31,6 +31,7 @@ Error reroute(Call& call, const Error& refusal);
 struct Shard {
   std::vector<Peer> peers;
   std::vector<sharding::SlotRun> runs;
+  bool is_down = false;
 };
 std::vector<Shard> list_shards(Service& service, const Endpoint& here);
 

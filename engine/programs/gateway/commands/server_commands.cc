@@ -49,6 +49,12 @@ std::string describe_server(Service& service) {
   field("casbook_confirmation_rounds", counters.confirmation_rounds);
   section("Cluster");
   field("cluster_enabled", 1);
+  const SharedPeerState::Figures groups = service.peer_state.read_figures();
+  field("casbook_crossings_open", groups.crossings);
+  field("casbook_oldest_crossing_seconds", groups.oldest_crossing_seconds);
+  field("casbook_groups_unavailable", groups.unavailable);
+  field("casbook_slots_to_move", groups.slots_to_move);
+  field("casbook_move_failing", groups.is_move_failing ? 1 : 0);
   return out.str();
 }
 

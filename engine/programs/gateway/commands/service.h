@@ -48,6 +48,8 @@ struct Service {
   JobQueue subscription_jobs{loop};  // those that read the disk
   JobQueue search_jobs{loop};        // they may read the whole history
   JobQueue holding_jobs{loop};
+  JobQueue peer_jobs{loop};  // they wait for other groups
+  JobQueue backup_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
@@ -59,9 +61,10 @@ struct Service {
   BookFile* file() const { return attached ? attached->get() : nullptr; }
   // main() gives libuv's pool a thread for each of these queues.
   bool has_jobs() const {
-    return !std::ranges::all_of(std::array{&password_jobs, &ring_jobs, &journal_jobs,
-                                           &subscription_jobs, &search_jobs, &holding_jobs},
-                                &JobQueue::is_idle);
+    return !std::ranges::all_of(
+        std::array{&password_jobs, &ring_jobs, &journal_jobs, &subscription_jobs, &search_jobs,
+                   &holding_jobs, &peer_jobs, &backup_jobs},
+        &JobQueue::is_idle);
   }
   Topology& observe_topology() {
     topology.observe(file(), loop.now_ms());

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/error.h"
+#include "base/visible_text.h"
 
 namespace casbook::gateway {
 
@@ -38,6 +39,25 @@ Error not_etcd(const std::exception& failure) {
                         std::string("malformed reply from etcd: ") + failure.what());
 }
 
+// etcd gives its reason as JSON, or as plain text before a request has reached its gateway.
+Error explain_status(long status, const std::string& body) {
+  constexpr size_t kShownBytesMax = 300;
+  const auto json = nlohmann::json::parse(body, nullptr, false);
+  const bool has_message =
+      json.is_object() && json.contains("message") && json["message"].is_string();
+  const std::string said =
+      has_message ? json["message"].get<std::string>() : body.substr(0, body.find('\n'));
+  const std::string text = base::visible(said.substr(0, kShownBytesMax)) + " (HTTP status " +
+                           std::to_string(status) + ")";
+  if (status == 404)
+    return base::error_of(Code::io_error,
+                          text + ". Set enable-grpc-gateway to true in etcd's configuration");
+  const auto mentions = [&](const char* words) { return said.find(words) != said.npos; };
+  if (status == 401 || status == 403 || mentions("auth") || mentions("user name"))
+    return base::error_of(Code::no_permission, text + ". Check etcd_user and etcd_password_file");
+  return base::error_of(Code::io_error, text);
+}
+
 }  // namespace
 
 struct Etcd::Transfer {
@@ -59,9 +79,12 @@ struct Etcd::Transfer {
   }
 };
 
-Etcd::Etcd(std::vector<std::string> urls, const std::string& key,
-           std::function<bool()> is_cancelled)
-    : urls_(std::move(urls)), key_(to_base64(key)), is_cancelled_(std::move(is_cancelled)) {}
+Etcd::Etcd(const GatewayConfig& config, std::function<bool()> is_cancelled)
+    : urls_(config.etcd),
+      key_(to_base64(config.etcd_key)),
+      user_(config.etcd_user),
+      password_file_(config.etcd_password_file),
+      is_cancelled_(std::move(is_cancelled)) {}
 
 Result<std::string> Etcd::post_to(const std::string& url, const std::string& body, bool is_watch) {
   const std::unique_ptr<CURL, void (*)(CURL*)> handle(curl_easy_init(), curl_easy_cleanup);
@@ -81,23 +104,53 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
                                          {CURLOPT_SSLCERT, "ETCDCTL_CERT"},
                                          {CURLOPT_SSLKEY, "ETCDCTL_KEY"}})
     if (const char* const path = getenv(variable)) set(option, path);
+  const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(
+      token_.empty() ? nullptr : curl_slist_append(nullptr, ("Authorization: " + token_).c_str()),
+      curl_slist_free_all);
+  set(CURLOPT_HTTPHEADER, headers.get());
   const CURLcode done = curl_easy_perform(handle.get());
   long status = 0;
   curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
   const bool has_watched = transfer.has_news() || (is_watch && done == CURLE_OPERATION_TIMEDOUT);
   if (status == 200 && (is_watch ? has_watched : done == CURLE_OK))
     return std::move(transfer.answer);
-  return base::error_of(
-      Code::io_error,
-      "etcd at " + url + ": " +
-          (done != CURLE_OK ? curl_easy_strerror(done) : "HTTP status " + std::to_string(status)));
+  Error failure = done != CURLE_OK ? base::error_of(Code::io_error, curl_easy_strerror(done))
+                                   : explain_status(status, transfer.answer);
+  failure.detail.insert(0, "etcd at " + url + ": ");
+  return failure;
 }
 
+Result<void> Etcd::log_in() try {
+  token_.clear();
+  const auto password = read_password("etcd_password_file", password_file_);
+  if (!password) return password.error();
+  const nlohmann::json request{{"name", user_}, {"password", *password}};
+  const auto answer = post_to_any("/v3/auth/authenticate", request.dump(), false);
+  if (!answer) return answer.error();
+  const auto token = nlohmann::json::parse(*answer).at("token").get<std::string>();
+  if (token.find_first_of("\r\n") != token.npos) throw std::invalid_argument("invalid token");
+  token_ = token;
+  return {};
+} catch (const std::exception& failure) {
+  return not_etcd(failure);
+}
+
+// etcd forgets a token after some minutes, and when its users change. It has then done nothing.
 Result<std::string> Etcd::post(const char* path, const std::string& body, bool is_watch) {
+  if (user_.empty() || !token_.empty()) {
+    auto answer = post_to_any(path, body, is_watch);
+    if (answer || user_.empty() || answer.error().code != Code::no_permission) return answer;
+  }
+  if (auto known = log_in(); !known) return known.error();
+  return post_to_any(path, body, is_watch);
+}
+
+Result<std::string> Etcd::post_to_any(const char* path, const std::string& body, bool is_watch) {
   Result<std::string> answer = base::bad_argument("etcd: expected the URL of a member");
   for (size_t tries = 0; tries < urls_.size(); ++tries, ++member_) {
     answer = post_to(urls_[member_ % urls_.size()] + path, body, is_watch);
-    if (answer || (is_cancelled_ && is_cancelled_())) break;
+    if (answer || answer.error().code == Code::no_permission || (is_cancelled_ && is_cancelled_()))
+      break;
   }
   return answer;
 }

@@ -1,7 +1,6 @@
 #include "gateway/peers/peer_link.h"
 
 #include <cstring>
-#include <fstream>
 #include <thread>
 
 #include <netdb.h>
@@ -97,12 +96,15 @@ Result<PeerAccess> load_peer_access(const GatewayConfig& config) {
   if (!tls) return tls.error();
   PeerAccess access{config.peer_user, {}, std::move(*tls)};
   if (config.peer_password_file.empty()) return access;
-  std::ifstream file(config.peer_password_file);
-  std::getline(file, access.password);
-  if (access.password.ends_with('\r')) access.password.pop_back();
-  if (!access.password.empty()) return access;
-  return bad_word("peer_password_file", "a readable file with a password on its first line",
-                  config.peer_password_file);
+  auto password = read_password("peer_password_file", config.peer_password_file);
+  if (!password) return password.error();
+  access.password = std::move(*password);
+  return access;
+}
+
+void PeerLink::renew(PeerAccess access) {
+  access_ = std::move(access);
+  for (auto& [group, peer] : peers_) peer.channel.reset();
 }
 
 Result<std::string> PeerLink::try_exchange(PeerConnection& peer, const std::string& request,

@@ -20,6 +20,9 @@ class PeerLink final : public sharding::Link {
   PeerLink(PeerAccess access, std::function<std::string(uint32_t)> hosts_of)
       : access_(std::move(access)), hosts_of_(std::move(hosts_of)) {}
 
+  // Closes the connections, so that the next ones use these certificates and this password.
+  void renew(PeerAccess access);
+
   // Returns the gateway that was asked last, or is to be asked next: the leader's, if it answered.
   std::optional<Endpoint> endpoint_of(uint32_t group) { return peers_[group].endpoint; }
 
@@ -39,7 +42,7 @@ class PeerLink final : public sharding::Link {
                                    Deadline deadline);
   void take_next_host(uint32_t group, PeerConnection& peer);
 
-  const PeerAccess access_;
+  PeerAccess access_;
   const std::function<std::string(uint32_t)> hosts_of_;
   std::map<uint32_t, PeerConnection> peers_;
 };

@@ -5,6 +5,7 @@
 
 #include "base/random_word.h"
 #include "gateway/peers/etcd.h"
+#include "gateway/peers/stored_answers.h"
 #include "protocol/admission.h"
 #include "protocol/credit_sender.h"
 #include "protocol/member.h"
@@ -34,6 +35,8 @@ constexpr auto kNever = PeerThreadClock::time_point::max();
 class FailureLogger {
  public:
   FailureLogger(const char* event, uint32_t group) : event_(event), group_(group) {}
+
+  bool has_lasted() const { return told_ != Code{}; }
 
   template <class Value>
   void note(const Result<Value>& result) {
@@ -65,15 +68,19 @@ class FailureLogger {
 template <class Role>
 class LeaderBinding {
  public:
-  LeaderBinding(SharedPeerState& peer_state, const PeerAccess& access)
-      : peer_state_(peer_state), link_(access, [this](uint32_t group) {
+  explicit LeaderBinding(SharedPeerState& peer_state)
+      : peer_state_(peer_state), link_({}, [this](uint32_t group) {
           return core_ ? book::SlotTable(core_->store).hosts(group).hosts : "";
         }) {}
 
   // `make` returns the role for a session, or nothing.
   template <class Make>
   Result<void> follow(Make make) {
-    auto core = peer_state_.with([](PeerState& state) { return state.core; });
+    auto core = peer_state_.with([this](PeerState& state) {
+      if (std::exchange(access_number_, state.access_number) != state.access_number)
+        link_.renew(state.access);
+      return state.core;
+    });
     const bool leads = core && !core->has_moved() && api::check_leading(*core) &&
                        book::check_admitted(core->store);
     if (core != core_ || !leads) role_.reset(), session_.reset();
@@ -96,6 +103,7 @@ class LeaderBinding {
   SharedPeerState& peer_state_;
   std::shared_ptr<api::Core> core_;
   PeerLink link_;
+  uint64_t access_number_ = 0;
   std::unique_ptr<sharding::PinnedSession> session_;
   std::unique_ptr<Role> role_;
 };
@@ -123,6 +131,68 @@ Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, 
   return {};
 }
 
+// The work of the thread that deals with one group.
+class Courier {
+ public:
+  Courier(SharedPeerState& peer_state, uint32_t group, const std::function<void()>& wake_loop)
+      : peer_state_(peer_state), group_(group), wake_loop_(wake_loop) {}
+
+  // Returns how long the thread may sleep.
+  std::chrono::milliseconds work() {
+    const auto followed =
+        binding_.follow([this](sharding::PinnedSession& session, sharding::Link& link) {
+          known_ = {};
+          return std::make_unique<sharding::CreditSender>(session, link, group_);
+        });
+    if (!followed) stuck_.note(followed);
+    if (binding_.core() && PeerThreadClock::now() >= poll_at_) poll();
+    const bool is_paused = publish_backlog();
+    if (!binding_.role() || is_paused || is_removed_) return kWorkPeriod;
+    const auto delivered = peer_state_.is_down(group_) ? group_unavailable(group_)
+                                                       : binding_.role()->deliver(wake_loop_);
+    if (has_backlog_ || delivered) stuck_.note(delivered);
+    if (delivered) return *delivered != 0 ? 0ms : kWorkPeriod;
+    return delivered.error().code == Code::slot_moving ? 1ms : kWorkPeriod;
+  }
+
+ private:
+  void poll() {
+    const commit::Store& store = binding_.core()->store;
+    const book::SlotTable table(store);
+    is_removed_ = table.hosts(group_).hosts.empty();
+    const bool may_ask = !is_removed_ && book::check_admitted(store);
+    unreachable_.note(may_ask ? poll_peer_topology(binding_, group_, known_) : Result<void>());
+    peer_state_.set_down(group_, unreachable_.has_lasted() && group_ != table.head().group);
+    peer_state_.with([this](PeerState& state) {
+      state.leaders[group_] = is_removed_ ? std::nullopt : binding_.link().endpoint_of(group_);
+    });
+    poll_at_ = PeerThreadClock::now() + kPollPeriod;
+  }
+
+  // Returns whether crossings are paused.
+  bool publish_backlog() {
+    const uint64_t begun = peer_state_.with(
+        [this](PeerState& state) { return state.destinations[group_].begun_cells; });
+    const auto backlog =
+        binding_.role() ? binding_.role()->collect() : sharding::CreditSender::Backlog{};
+    has_backlog_ = backlog.crossings != 0;
+    return peer_state_.with([&](PeerState& state) {
+      SharedPeerState::Destination& destination = state.destinations[group_];
+      destination = {backlog, destination.begun_cells - begun};
+      return PeerThreadClock::now() < state.crossings_paused_until;
+    });
+  }
+
+  SharedPeerState& peer_state_;
+  const uint32_t group_;
+  const std::function<void()>& wake_loop_;
+  LeaderBinding<sharding::CreditSender> binding_{peer_state_};
+  FailureLogger unreachable_{"group_unreachable", group_}, stuck_{"crossings_wait", group_};
+  sharding::Describe known_;
+  PeerThreadClock::time_point poll_at_;
+  bool is_removed_ = false, has_backlog_ = false;
+};
+
 struct SoleMover {
   arena::OsFile lock;
   sharding::Mover mover;
@@ -132,7 +202,8 @@ std::unique_ptr<SoleMover> try_become_mover(sharding::PinnedSession& session, sh
                                             std::chrono::milliseconds pause) {
   arena::OsFile lock(open(session.core().mapping->path().c_str(), O_RDONLY | O_CLOEXEC));
   if (flock(lock.fd(), LOCK_EX | LOCK_NB) != 0) return nullptr;
-  return std::make_unique<SoleMover>(SoleMover{std::move(lock), {session, link, pause}});
+  return std::make_unique<SoleMover>(
+      SoleMover{std::move(lock), {session, link, pause, records_in_history(session.share_core())}});
 }
 
 Result<bool> advance_moves(sharding::PinnedSession& session, sharding::Mover& mover,
@@ -144,6 +215,9 @@ Result<bool> advance_moves(sharding::PinnedSession& session, sharding::Mover& mo
   if (wanted)
     if (auto learnt = sharding::learn_hosts(session, wanted->groups); !learnt)
       return learnt.error();
+  peer_state.with([count = wanted ? mover.count_leaving(*wanted) : 0](PeerState& state) {
+    state.slots_to_move = count;
+  });
   auto advanced = mover.advance(is_paused ? nullptr : wanted.get());
   if (const auto& given = mover.completed_move())
     daemon::log_event(
@@ -169,7 +243,7 @@ PeerThreads::~PeerThreads() {
   if (watcher_.joinable()) watcher_.join();
 }
 
-void PeerThreads::start_missing(const api::Core& core, const PeerAccess& access) {
+void PeerThreads::start_missing(const api::Core& core) {
   const book::SlotTable table(core.store);
   if (!config_.etcd.empty() && !watcher_.joinable())
     watcher_ = std::thread([this] { run_watcher(); });
@@ -179,50 +253,30 @@ void PeerThreads::start_missing(const api::Core& core, const PeerAccess& access)
     daemon::log_event(daemon::Severity::warn, "not_admitted",
                       {{"advice", admitted.error().detail}});
   if (!threads_[SharedPeerState::kMover].joinable()) {
-    threads_[SharedPeerState::kMover] = std::thread([this, access] { run_mover(access); });
+    threads_[SharedPeerState::kMover] = std::thread([this] { run_mover(); });
     if (config_.etcd.empty())
       daemon::log_event(daemon::Severity::warn, "etcd_unknown",
                         {{"advice",
                           "set etcd in [gateway], or pass --etcd. Otherwise no slot can move out "
                           "of this group while this host is the leader"}});
   }
-  for (uint32_t group = 1; group <= kGroupsMax; ++group)
-    if (!threads_[group].joinable() && table.group_word(group, book::kHostsInfo) != 0)
-      threads_[group] = std::thread([this, group, access] { run_peer_thread(group, access); });
-}
-
-void PeerThreads::run_peer_thread(uint32_t group, const PeerAccess& access) {
-  LeaderBinding<sharding::CreditSender> binding(peer_state_, access);
-  FailureLogger unreachable("group_unreachable", group), stuck("crossings_wait", group);
-  sharding::Describe known;
-  PeerThreadClock::time_point poll_at;
-  for (auto delay = 0ms; peer_state_.wait_for_work(group, delay);) {
-    delay = kWorkPeriod;
-    const auto followed =
-        binding.follow([&](sharding::PinnedSession& session, sharding::Link& link) {
-          known = {};
-          return std::make_unique<sharding::CreditSender>(session, link, group);
-        });
-    if (!followed) stuck.note(followed);
-    if (binding.core() && PeerThreadClock::now() >= poll_at &&
-        book::check_admitted(binding.core()->store)) {
-      unreachable.note(poll_peer_topology(binding, group, known));
-      peer_state_.with(
-          [&](PeerState& state) { state.leaders[group] = binding.link().endpoint_of(group); });
-      poll_at = PeerThreadClock::now() + kPollPeriod;
-    }
-    const auto paused_until =
-        peer_state_.with([](PeerState& state) { return state.crossings_paused_until; });
-    if (!binding.role() || PeerThreadClock::now() < paused_until) continue;
-    const auto delivered = binding.role()->deliver(wake_loop_);
-    stuck.note(delivered);
-    if (delivered && *delivered != 0) delay = 0ms;
-    if (!delivered && delivered.error().code == Code::slot_moving) delay = 1ms;
+  uint32_t groups = 0;
+  for (uint32_t group = 1; group <= kGroupsMax; ++group) {
+    if (table.hosts(group).hosts.empty()) continue;
+    ++groups;
+    if (!threads_[group].joinable())
+      threads_[group] = std::thread([this, group] { run_peer_thread(group); });
   }
+  peer_state_.with([&](PeerState& state) { state.other_groups = std::max(groups, 1u) - 1; });
 }
 
-void PeerThreads::run_mover(const PeerAccess& access) {
-  LeaderBinding<SoleMover> binding(peer_state_, access);
+void PeerThreads::run_peer_thread(uint32_t group) {
+  Courier courier(peer_state_, group, wake_loop_);
+  for (auto delay = 0ms; peer_state_.wait_for_work(group, delay);) delay = courier.work();
+}
+
+void PeerThreads::run_mover() {
+  LeaderBinding<SoleMover> binding(peer_state_);
   FailureLogger stuck("move_failed", 0);
   auto backoff = kWorkPeriod;
   for (auto delay = 0ms; peer_state_.wait_for_work(SharedPeerState::kMover, delay);) {
@@ -241,6 +295,7 @@ void PeerThreads::run_mover(const PeerAccess& access) {
     }
     stuck.note(advanced);
     peer_state_.with([&](PeerState& state) {
+      if (!binding.role()) state.slots_to_move = 0;
       state.move_trouble = advanced ? "" : describe_trouble(advanced.error());
     });
     // At random: two groups may be giving slots to each other.
@@ -254,11 +309,13 @@ void PeerThreads::run_watcher() {
   const auto is_stopping = [this] {
     return peer_state_.with([](PeerState& state) { return state.is_stopping; });
   };
-  Etcd etcd(config_.etcd, config_.etcd_key, is_stopping);
+  Etcd etcd(config_, is_stopping);
   FailureLogger away("etcd_unreachable", 0);
   for (; !is_stopping(); std::this_thread::sleep_for(kPollPeriod)) {
     auto stored = etcd.read();
     away.note(stored);
+    // etcd takes a tenth of a second of its processor to check a password.
+    if (!stored && stored.error().code == Code::no_permission) std::this_thread::sleep_for(1s);
     if (!stored) continue;
     peer_state_.with([&](PeerState& state) { keep_layout(state, stored->layout); });
     peer_state_.wake(SharedPeerState::kMover);

@@ -26,11 +26,11 @@ class PeerThreads {
   PeerThreads& operator=(const PeerThreads&) = delete;
 
   // Starts the threads that the book asks for by now.
-  void start_missing(const api::Core& core, const PeerAccess& access);
+  void start_missing(const api::Core& core);
 
  private:
-  void run_peer_thread(uint32_t group, const PeerAccess& access);
-  void run_mover(const PeerAccess& access);
+  void run_peer_thread(uint32_t group);
+  void run_mover();
   void run_watcher();
 
   const GatewayConfig& config_;

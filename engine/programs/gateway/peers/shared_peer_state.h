@@ -6,7 +6,9 @@
 #include <mutex>
 
 #include "api/core.h"
+#include "gateway/peers/peer_link.h"
 #include "gateway/protocol/config.h"
+#include "protocol/credit_sender.h"
 #include "protocol/messages.h"
 
 namespace casbook::gateway {
@@ -17,7 +19,18 @@ class SharedPeerState {
   // A thread is called by the number of the group that it deals with; the mover by this one.
   static constexpr uint32_t kMover = 0;
 
+  // The payments to one other group that are under way.
+  struct Destination {
+    sharding::CreditSender::Backlog backlog;  // as its thread has found it last
+    uint64_t begun_cells = 0;                 // of those that the loop has begun since
+  };
+
   struct State {
+    PeerAccess access;
+    uint64_t access_number = 0;  // grows when the access is loaded again
+    std::array<Destination, kGroupsMax + 1> destinations;
+    uint32_t other_groups = 0;
+    uint64_t slots_to_move = 0;
     std::shared_ptr<api::Core> core;                 // null: the book is between two files
     std::shared_ptr<const sharding::Layout> wanted;  // as etcd had it last
     bool has_read_etcd = false;
@@ -34,6 +47,24 @@ class SharedPeerState {
     const std::lock_guard lock(mutex_);
     return use(state_);
   }
+
+  // A group is down once the attempts to reach it have failed for a second.
+  bool is_down(uint32_t group) const { return (down_groups_.load_relaxed() >> group & 1) != 0; }
+  bool is_any_down() const { return down_groups_.load_relaxed() != 0; }
+  void set_down(uint32_t group, bool is_down);
+  // Fails with group_unavailable if the group is down, and with book_full if the payments to it
+  // have taken their share of a table of holds with that capacity.
+  Result<void> admit_crossing(uint32_t group, uint64_t holds_max);
+  void note_crossing(uint32_t group, uint32_t cells);
+
+  struct Figures {
+    uint64_t crossings = 0;
+    int64_t oldest_crossing_seconds = 0;
+    int unavailable = 0;
+    uint64_t slots_to_move = 0;
+    bool is_move_failing = false;
+  };
+  Figures read_figures();
 
   void wake(uint32_t thread) {
     if (!with([&](State&) { return std::exchange(is_woken_[thread], true); }))
@@ -53,8 +84,11 @@ class SharedPeerState {
  private:
   std::mutex mutex_;
   State state_;
+  base::AtomicU64 down_groups_{};  // a bit for each; written under the mutex
   std::array<std::condition_variable, kGroupsMax + 1> wakeups_;
   std::array<bool, kGroupsMax + 1> is_woken_{};
 };
+
+Error group_unavailable(uint32_t group);
 
 }  // namespace casbook::gateway

@@ -1,5 +1,7 @@
 #include "gateway/protocol/config.h"
 
+#include <fstream>
+
 #include <toml++/toml.h>
 
 #include "base/byte_size.h"
@@ -57,7 +59,8 @@ Result<void> add_etcd(const std::string& text, GatewayConfig& config) {
   if (!(text.starts_with("http://") || text.starts_with("https://")) ||
       text.find_first_of("@, ") != text.npos)
     return base::bad_argument(
-        "etcd: expected one URL like http://10.0.0.9:2379, without a user name or password");
+        "etcd: expected one URL like http://10.0.0.9:2379, without a user name or password. Those "
+        "have the keys etcd_user and etcd_password_file");
   config.etcd.push_back(text.substr(0, text.find_last_not_of('/') + 1));
   return {};
 }
@@ -79,6 +82,9 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "max_memory") return set_size(key, text, 1 << 20, 1ull << 40, to.memory_bytes_max);
   if (key == "etcd") return add_etcd(text, to);
   if (key == "etcd_key") return set_path(key, text, to.etcd_key);
+  if (key == "etcd_user") return set_path(key, text, to.etcd_user);
+  if (key == "etcd_password_file") return set_path(key, text, to.etcd_password_file);
+  if (key == "backup_directory") return set_path(key, text, to.backup_directory);
   if (key == "peer_user") return to.peer_user = text, Result<void>();
   if (key == "peer_password_file") return set_path(key, text, to.peer_password_file);
   if (key == "peer_ca") return set_path(key, text, to.peer_ca);
@@ -141,6 +147,15 @@ std::optional<Endpoint> Endpoint::parse(std::string_view text) {
   return Endpoint{std::string(host), *port};
 }
 
+Result<std::string> read_password(const char* key, const std::string& path) {
+  std::ifstream file(path);
+  std::string password;
+  std::getline(file, password);
+  if (password.ends_with('\r')) password.pop_back();
+  if (!password.empty()) return password;
+  return bad_word(key, "a readable file with a password on its first line", path);
+}
+
 Result<GatewayConfig> read_gateway_config(const std::string& target, const std::string& directory,
                                           ConfigTexts options) {
   GatewayConfig config{.book = target, .directory = directory};
@@ -163,6 +178,8 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
     return base::bad_argument("TLS needs both tls_certificate and tls_key");
   if (tls.client_ca.empty() && !tls.client_crl.empty())
     return base::bad_argument("tls_client_crl needs tls_client_ca");
+  if (config.etcd_user.empty() != config.etcd_password_file.empty())
+    return base::bad_argument("a login to etcd needs both etcd_user and etcd_password_file");
   if (config.listen.empty() && config.socket.empty())
     return base::bad_argument(
         "listen and socket are both none, so no client could connect. Set at least one of them");

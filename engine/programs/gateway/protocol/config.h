@@ -39,11 +39,16 @@ struct GatewayConfig {
   // In a cluster.
   std::vector<std::string> etcd;
   std::string etcd_key = "/casbook/layout";
+  std::string etcd_user, etcd_password_file;
+  std::string backup_directory;
   std::string peer_user = "default", peer_password_file, peer_ca;
   std::chrono::milliseconds move_pause{60};
 
   bool has_users_in_book() const { return users_file == "book"; }
 };
+
+// Returns the first line of the file that `key` names. Errors: bad_argument.
+Result<std::string> read_password(const char* key, const std::string& path);
 
 using ConfigTexts = std::map<std::string, std::vector<std::string>>;
 

@@ -22,6 +22,9 @@ Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint3
 void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change);
 bool can_take(const commit::Store& store, const Tables& tables, Account transit, Amount change);
 
+// As note_payment(), for a caller that has not taken the payment's content.
+void note_plainly(commit::WriteSet& set, const Payment& payment, Code answer,
+                  const NoteContext& context);
 // Describes a commit as this payment, which gets no entry among the ids.
 void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
                       const NoteContext& context = {});

@@ -1,4 +1,4 @@
-#include "book/pay/transit.h"
+#include "crossing/transit.h"
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -15,6 +15,10 @@ Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint3
   if (!account)
     account = accounts.open(writer, *id, {.ledger = info->name}, base::wall_clock_ms(),
                             kNamed | kTransit);
+  if (!account && account.error().code == Code::book_full)
+    return base::error_of(Code::book_full,
+                          "the table of accounts has no room for the transit account of ledger " +
+                              info->name + ". Enlarge it with casbook resize --accounts");
   if (!account) return account;
   if (commit::peek_word(writer.store(), tables.account(account->index), kTraits).value & kTransit)
     return account;
@@ -32,12 +36,17 @@ bool can_take(const commit::Store& store, const Tables& tables, Account transit,
   return !__builtin_add_overflow(static_cast<Amount>(now), change, &after);
 }
 
-void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
-                      const NoteContext& context) {
+void note_plainly(commit::WriteSet& set, const Payment& payment, Code answer,
+                  const NoteContext& context) {
   PaymentContent content;
   content.take(payment);
+  note_payment(set, payment, content, static_cast<uint8_t>(answer), context);
+}
+
+void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
+                      const NoteContext& context) {
   set.describe(kind, base::wall_clock_ms());
-  note_payment(set, payment, content, 0, context);
+  note_plainly(set, payment, {}, context);
 }
 
 }  // namespace casbook::book

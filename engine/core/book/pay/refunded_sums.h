@@ -1,0 +1,33 @@
+// The cells with what has been refunded of a payment.
+//
+// The group that has the record of a payment keeps one cell for it. An account that has moved to
+// another group keeps its further refunds in a cell of its own, which moves with its slot. Only the
+// group that serves an account adds to its sum, so the parts never change at the same time.
+#pragma once
+
+#include "book/pay/holds.h"
+#include "book/pay/refunds.h"
+
+namespace casbook::book {
+
+struct SumsCell {
+  HoldKey key{};
+  HoldCell cell{};  // none if the sums are new, or on disk
+  HoldCell home{};
+  Refunded sums{};
+};
+
+// Errors of both: spill_unreadable().
+Result<SumsCell> read_sums(const HoldTable& table, const HoldKey& key);
+// Returns what the accounts that this book serves have refunded of one of its payments while they
+// were in other groups.
+Result<Refunded> read_moved_refunds(const commit::Store& store, const Tables& tables,
+                                    const PaymentInfo& original);
+
+// Adds `after.sums` to `set`, at the versions that read_sums() has seen. Errors: book_full.
+Result<void> write_sums(Holds& holds, commit::WriteSet& set, const SumsCell& after);
+
+// A sum that would overflow becomes the largest amount.
+Refunded add_sums(const Refunded& one, const Refunded& other);
+
+}  // namespace casbook::book

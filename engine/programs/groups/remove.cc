@@ -1,0 +1,68 @@
+// casbook groups remove. It may be run again at any step, as long as the group is still up.
+#include <thread>
+
+#include "groups/command_context.h"
+#include "shared/output.h"
+
+namespace casbook::groups {
+
+namespace {
+
+// Returns why another group could still send a payment to the group, or an empty text.
+std::string find_dependence(const sharding::ClusterAudit& audit, uint32_t group) {
+  for (const auto& [other, book] : audit.books)
+    if (std::ranges::count(book.runs, group, &sharding::SlotRun::group) != 0)
+      return "group " + std::to_string(other) + " has not learnt yet that the slots have moved";
+  for (const auto& [source, report] : audit.transits)
+    for (const sharding::CrossingLine& open : report.open)
+      if (source == group || open.peer == group || sharding::is_redirected(audit, source, open))
+        return "payment " + open.id + " is unfinished";
+  return {};
+}
+
+Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, uint32_t group) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
+  // The second audit sees each crossing that a group has begun before it knew the new owners.
+  for (uint32_t quiet_audits = 0;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+    auto audit = take_audit(context);
+    if (!audit) return audit;
+    if (std::ranges::count(sharding::find_owners(audit->books), group) != 0 ||
+        std::ranges::count(context.layout.owners, group) != 0)
+      return base::bad_argument("group " + std::to_string(group) +
+                                " has slots. Run casbook groups apply --drain " +
+                                std::to_string(group) + " first");
+    if (!audit->problems.empty())
+      return base::error_of(Code::damaged,
+                            "the audit has found a problem: " + audit->problems.front());
+    const std::string dependence = find_dependence(*audit, group);
+    quiet_audits = dependence.empty() ? quiet_audits + 1 : 0;
+    if (quiet_audits == 2) return audit;
+    if (!dependence.empty() && std::chrono::steady_clock::now() > deadline)
+      return base::error_of(Code::wait_timeout, dependence);
+  }
+}
+
+}  // namespace
+
+// A book without slots has no money, so its transit accounts are zero and leave the sum as it is.
+Result<cli::ExitCode> remove_group(CommandContext& context) {
+  sharding::Layout& layout = context.layout;
+  const auto group = gateway::parse_integer<uint32_t>(context.operands.at(0));
+  if (!group || context.operands.size() != 1 || !layout.groups.contains(*group))
+    return gateway::bad_word("group", "the number of one existing group", context.operands[0]);
+  const auto audit = audit_when_independent(context, *group);
+  if (!audit) return audit.error();
+  const book::GroupHosts hosts = layout.groups.at(*group);
+  catch_up(layout, audit->books);
+  layout.groups[*group] = hosts;
+  ++layout.revision;
+  const sharding::Admit news{{{*group, {"", layout.revision}}}, {{*group, layout.revision}}};
+  if (auto told = sharding::ask_all(context.link, layout, news, kAnswerTimeout); !told)
+    return told.error();
+  layout.groups.erase(*group);
+  if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
+  cli::print_object({{"removed", *group}, {"revision", layout.revision}}, context.as_json);
+  return cli::ExitCode::done;
+}
+
+}  // namespace casbook::groups

@@ -1,0 +1,68 @@
+// The order of a crossing: what its first commit stores for the last one. It takes cells of the
+// table of holds, with the key {hash of the hold's ID, (another hash << 2) + part} and 8 words
+// each:
+//
+//   0      payee's kind | bytes << 8 | reference bytes << 16 | user bytes << 24 | words of the
+//          extension << 32
+//   1      the payee, 5 words
+//   6      user data, 2 words
+//   8      the reference followed by the user, filled up to whole words
+//   ..     the extension, unless the payment has one debit and one credit, as in release 0.2:
+//            PaymentKind | keeps the hold << 8 | postings << 16 | remote posting << 24 | code << 32
+//            the content, the payment's ID and the related ID
+//            for each posting, account << 32 | ledger << 1 | side, and the amount
+//            of a refund, for each posting the three words of a SumsEntry
+#pragma once
+
+#include <vector>
+
+#include "book/pay/holds.h"
+
+namespace casbook::book {
+
+// Where a posting of a refund has been added to the refunded sums.
+struct SumsEntry {
+  HoldKey key{};
+  uint32_t index = 0;
+};
+
+struct CrossingOrder {
+  Payment payment;
+  PaymentKind kind = PaymentKind::payment;
+  PaymentId related{};
+  bool keeps_hold = false;
+  uint32_t remote = 1;  // the posting that credits the payee; only its ledger is known here
+  AccountId payee{};
+  uint64_t content = 0;
+  std::array<SumsEntry, kPaymentPostingsMax> sums{};
+
+  bool has_extension() const {
+    return kind != PaymentKind::payment || payment.posting_count() != 2;
+  }
+  // Returns the indexes of the first postings of the accounts that lose money.
+  std::vector<uint32_t> list_debited() const;
+  // Returns the posting of the account that the payee sees as its payer.
+  uint32_t find_payer() const;
+  Amount debit_of(uint32_t posting) const;
+  // Returns the ID of the hold on a debited account that does not have the order.
+  PaymentId id_of_leg(uint32_t posting) const;
+};
+
+struct StoredOrder {
+  CrossingOrder order;
+  std::vector<HoldCell> cells{};
+};
+
+// Adds the order to the commit that begins its crossing, and returns the number of its cells.
+// Errors: book_full; bad_argument if it does not fit into the commit.
+Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId& hold,
+                           const CrossingOrder& order);
+// Returns nothing if the crossing has ended, or has gone on, since its hold was read.
+std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& tables,
+                                      const HoldTable& table, const HoldCell& hold);
+
+// Takes a cell for a key that is no hold's, and writes `words` from its word 1 on.
+Result<void> add_keyed(Holds& holds, commit::WriteSet& set, const HoldKey& key,
+                       const HoldCell& home, std::span<const uint64_t> words);
+
+}  // namespace casbook::book

@@ -1,0 +1,35 @@
+// Makes a restored book agree with the other groups again, by their records of the payments that
+// they have exchanged with it. ../PROTOCOL.md says why it books nothing twice.
+#pragma once
+
+#include "protocol/audit.h"
+
+namespace casbook::sharding {
+
+// A clock may be wrong by so much without hiding a record from a search by time.
+constexpr int64_t kClockMarginMs = 3'600'000;
+
+struct Repair {
+  enum class Kind { debit, credit, capture, release };
+
+  Kind kind = Kind::debit;
+  uint32_t group = 0;  // in which it is booked
+  uint32_t peer = 0;
+  Half half{};          // the peer's, unless it is a release
+  CrossingLine open{};  // of a capture or a release
+};
+
+struct RepairPlan {
+  std::vector<Repair> repairs;
+  std::set<uint32_t> incomplete;  // the groups whose history has a gap in the time that matters
+};
+
+// Precondition of both: `audit` was taken with the restored books in place of their groups. Before
+// the repairs are made, the books that they replace must have been fenced.
+Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+                                const std::set<uint32_t>& restored,
+                                std::chrono::milliseconds timeout);
+Result<void> make_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+                          std::span<const Repair> repairs, std::chrono::milliseconds timeout);
+
+}  // namespace casbook::sharding

@@ -1,0 +1,108 @@
+#include "slots/slot_weights.h"
+
+#include <set>
+
+#include "book/accounts/slot_check.h"
+#include "book/ids/id_entry.h"
+#include "book/ids/window_fill.h"
+#include "book/pay/hold_reading.h"
+#include "book/spill/spill_state.h"
+#include "slots/cell_changes.h"
+
+namespace casbook::book {
+
+namespace {
+
+uint64_t read_traits(const api::Core& core, uint64_t account) {
+  return commit::peek_word(core.store, core.tables.account(account), kTraits).value;
+}
+
+std::vector<std::string> name_ledgers(const api::Core& core, const std::set<uint32_t>& indexes) {
+  std::vector<std::string> names;
+  for (const uint32_t index : indexes)
+    if (const auto ledger = core.accounts.ledger_at(index)) names.push_back(ledger->name);
+  return names;
+}
+
+void weigh_accounts(const api::Core& core, SlotWeights& weights) {
+  std::set<uint32_t> ledgers, transits;
+  const uint64_t count = core.accounts.accounts_opened();
+  for (uint64_t index = 0; index < count; ++index) {
+    const uint64_t traits = read_traits(core, index);
+    (traits & kTransit ? transits : ledgers).insert(traits & kLedgerMask);
+    weights.accounts[slot_in_traits(traits)] += (traits & (kNamed | kTransit)) == kNamed;
+  }
+  weights.room.free_accounts = core.tables.account_count() - count;
+  weights.room.ledgers = name_ledgers(core, ledgers);
+  weights.room.transits = name_ledgers(core, transits);
+}
+
+void weigh_holds(const api::Core& core, SlotWeights& weights) {
+  const HoldTable table(core.store, core.tables);
+  const uint64_t horizon = Age(core.store, core.tables).peek_horizon();
+  const bool spills = can_spill(core.store, core.tables);
+  uint64_t used = 0;
+  table.visit_all([&](const HoldCell& cell) {
+    if (table.is_free(cell, horizon) || (spills && cell.is_spillable())) return true;
+    ++used;
+    if (const auto slot = cell.slot_of_refunds()) ++weights.holds[*slot];
+    if (cell.is_hold() && cell.account() < core.tables.account_count())
+      ++weights.holds[slot_in_traits(read_traits(core, cell.account()))];
+    return true;
+  });
+  const uint64_t capacity = arena::holds_of(core.mapping->geometry());
+  weights.room.free_holds = capacity - std::min(used, capacity);
+}
+
+UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weights) {
+  const uint64_t horizon = Age(core.store, core.tables).peek_horizon();
+  const commit::IdBucket& shape = core.tables.id_bucket();
+  UnplacedIds unplaced;
+  CellChanges all(core.store);
+  all.look();
+  commit::CellImage bucket;
+  all.visit(arena::CellTable::payments, [&](uint64_t index) {
+    commit::peek_cell(core.store, core.tables.payments(index), shape.words, bucket);
+    visit_ids(bucket, shape, [&](uint32_t entry) {
+      const IdAnswer answer = answer_of(bucket, entry);
+      if (answer.position <= horizon) return;
+      if (answer.position <= placed) return unplaced.add(answer.position);
+      ++weights.payments[slot_in_content(answer.content)];
+    });
+  });
+  // IDs on disk are not listed here, so each record of the window has to be there.
+  if (horizon < placed && find_spilled_word(core.store, core.tables).load_relaxed() > horizon)
+    unplaced.add(horizon + 1);
+  const auto capacity = static_cast<double>(core.mapping->geometry().payments);
+  const double share = estimate_window_fill(core.store).share;
+  weights.room.used_ids = static_cast<uint64_t>(share * capacity);
+  weights.room.free_ids =
+      can_spill(core.store, core.tables)
+          ? UINT64_MAX
+          : static_cast<uint64_t>(std::max(kMovedIdsShareMax - share, 0.0) * capacity);
+  return unplaced;
+}
+
+}  // namespace
+
+SlotWeights weigh_slots(const api::Core& core, const RecordSource& records) {
+  const std::vector<uint64_t> zeros(kSlotCount);
+  SlotWeights weights{zeros, zeros, zeros, zeros, {.is_known = true}};
+  const SlotTable table(core.store);
+  const SlotHead head = table.head();
+  weigh_accounts(core, weights);
+  weigh_holds(core, weights);
+  const UnplacedIds unplaced = weigh_ids(core, head.placed, weights);
+  if (unplaced.count != 0 &&
+      !records({unplaced.oldest, {head.placed}}, [](auto&) { return false; }))
+    weights.room.wait = refuse_unplaced_ids(core.store).detail;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    if (table.state(slot).group == head.group) continue;
+    weights.former_accounts[slot] = std::exchange(weights.accounts[slot], 0);
+    weights.payments[slot] = 0;
+    weights.holds[slot] = 0;
+  }
+  return weights;
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,93 @@
+#include "slots/unplaced_ids.h"
+
+#include "base/error.h"
+#include "base/window.h"
+#include "book/accounts/slot_check.h"
+#include "book/spill/spill_state.h"
+#include "log/log_reader.h"
+
+namespace casbook::book {
+
+namespace {
+
+// A record has the postings that were made, which the request may have left to the book. So each
+// form that the request can have had is tried against the stored hash.
+std::optional<uint64_t> find_placed_content(const commit::Store& store, const Tables& tables,
+                                            const PaymentInfo& recorded, uint64_t stored) {
+  Payment bare(recorded.id);
+  bare.code(recorded.code).user_data(recorded.user_data[0], recorded.user_data[1]);
+  bare.reference(recorded.reference());
+  Payment whole = bare;
+  for (Posting posting : postings_of(recorded)) {
+    if (recorded.balanced != BalancedSide::none) posting.amount = recorded.asked;
+    whole.add(posting);
+  }
+  const Relation relation = relation_of(terms_of(recorded));
+  Relation by_amount = relation;
+  by_amount.term = recorded.postings[0].amount;
+  using Form = std::pair<const Payment*, const Relation*>;
+  for (const auto& [sent, related] :
+       {Form(&whole, &relation), Form(&bare, &relation), Form(&bare, &by_amount)}) {
+    PaymentContent content;
+    content.take(*sent);
+    content.relate(*related);
+    if (content.hash() == stored)
+      return (placed_content(store, tables, *sent, *related) & kContentHashMask) |
+             (placed_content(store, tables, whole) & ~kContentHashMask);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Error refuse_unplaced_ids(const commit::Store& store) {
+  const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
+  const std::string cause =
+      std::string(kUnplacedIds) +
+      " whose records this host lacks, or IDs from a time when its clock was wrong";
+  if (window == kWindowForever)
+    return base::error_of(Code::payment_window_full,
+                          cause +
+                              ". Its window is forever, so its slots can move only after all "
+                              "groups have been given a window that those IDs have left");
+  return base::error_of(Code::payment_window_full,
+                        cause + ". Its slots can move once those IDs have left the window of " +
+                            base::format_window(window) +
+                            ", normally about that long after it joined. The move then continues "
+                            "by itself");
+}
+
+RecordSource records_in_ring(const commit::Store& store) {
+  return [&store](RecordRange range, const RecordSink& sink) -> Result<void> {
+    log::Record record;
+    for (uint64_t lsn = range.first.lsn(); lsn <= range.last.lsn(); ++lsn) {
+      if (log::fetch(store, lsn, record) != log::Fetch::got) return Code::past_missing;
+      if (!sink(record)) break;
+    }
+    return {};
+  };
+}
+
+Result<void> place_ids(const commit::Store& store, const Tables& tables,
+                       const RecordSource& records, RecordRange range, const TakeId& take) {
+  const PaymentIds ids(store, tables);
+  bool is_readable = true;
+  auto read = records(range, [&](const log::Record& record) {
+    for (const PaymentInfo& payment : read_payments(tables, record)) {
+      PaymentIds::Key key;
+      ids.make_key(payment.id, key);
+      auto answer = has_own_id(payment) ? ids.find(key) : std::nullopt;
+      is_readable &= !is_unreadable(answer);
+      if (!answer || answer->position != record.position.value) continue;
+      const auto content = find_placed_content(store, tables, payment, answer->content);
+      if (!content) continue;
+      answer->content = *content;
+      take(key.form, *answer);
+    }
+    return is_readable;
+  });
+  if (!is_readable) return spill_unreadable();
+  return read;
+}
+
+}  // namespace casbook::book

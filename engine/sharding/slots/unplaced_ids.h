@@ -1,0 +1,43 @@
+// Payment IDs from before their book joined a sharded deployment. Their entries have a hash of this
+// book's handles, and no slot. A move finds both in the payments' records.
+#pragma once
+
+#include <functional>
+
+#include "book/ids/payment_ids.h"
+#include "log/record.h"
+
+namespace casbook::book {
+
+// Begins the detail of a payment_window_full that is not about a lack of space.
+constexpr std::string_view kUnplacedIds =
+    "the book has payment IDs from before it joined the sharded deployment";
+Error refuse_unplaced_ids(const commit::Store& store);
+
+struct UnplacedIds {
+  uint64_t count = 0;
+  Position oldest{UINT64_MAX};
+
+  void add(uint64_t position) {
+    ++count;
+    oldest = std::min(oldest, Position{position});
+  }
+};
+
+struct RecordRange {
+  Position first, last;
+};
+using RecordSink = std::function<bool(const log::Record&)>;
+// Passes on the records until the sink returns false. Errors: past_missing if any of them is
+// lacking, also behind the one at which the sink would stop.
+using RecordSource = std::function<Result<void>(RecordRange range, const RecordSink& sink)>;
+// Returns a source that has only the record ring. `store` must outlive it.
+RecordSource records_in_ring(const commit::Store& store);
+
+// Calls `take` for each ID that one of the records has answered and that the book still has, with
+// the content that a sharded book would have stored. Precondition: the accounts are named.
+using TakeId = std::function<void(const IdForm&, const IdAnswer&)>;
+Result<void> place_ids(const commit::Store& store, const Tables& tables,
+                       const RecordSource& records, RecordRange range, const TakeId& take);
+
+}  // namespace casbook::book

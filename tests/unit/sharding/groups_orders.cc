@@ -1,0 +1,160 @@
+// Captures, refunds and payments of several postings across groups.
+#include <gmock/gmock.h>
+
+#include "daemon/serving/resize.h"
+#include "support/group_books.h"
+
+namespace casbook::groups_orders_test {
+namespace {
+
+using namespace test_support;
+using namespace std::chrono_literals;
+using Legs = GroupBooks::Legs;
+
+const Legs kSale{{"alice", -50}, {"bob", 47}, {"fee", 3}};
+
+// alice has 100 in group 1, where the fee account is too. bob is in group 2.
+class Orders : public testing::Test {
+ public:
+  Orders() {
+    books->found();
+    books->move("bob", 2, 1);
+    books->open("bank", {});
+    for (const char* account : {"alice", "bob", "fee"}) books->open(account);
+    must(books->pay(payment_id("funds"), "bank", "alice", 100));
+  }
+  void TearDown() override { EXPECT_EQ(books->find_problems(), ""); }
+
+  std::string funds() {
+    return books->funds_of("alice") + " " + books->funds_of("bob") + " " + books->funds_of("fee");
+  }
+  void hold(Amount amount, std::chrono::milliseconds ttl) {
+    must((*books)[1].session.hold(Payment(payment_id("h")).debit(books->handle_of("alice"), amount),
+                                  ttl));
+  }
+  Code refund(const char* id, Amount amount) {
+    return books->settle(id, {{"bob", -amount}, {"alice", amount}}, refund_of("sale"));
+  }
+
+  GroupFiles files{3};
+  std::optional<GroupBooks> books{std::in_place, files};
+};
+
+TEST_F(Orders, KeepTheSlotOfTheFeeAccountUntilTheyHaveEnded) {
+  EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
+  books->fence_max = 20ms;
+  books->want("fee", 3, 2);
+  EXPECT_EQ(code_of(books->try_move()), Code::wait_timeout);
+  EXPECT_EQ(books->group_of("fee"), 1u);
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  books->fence_max = 60s;
+  books->move("fee", 3, 2);
+  EXPECT_EQ(funds(), "50/0 47/0 3/0");
+}
+
+TEST_F(Orders, KeepAHoldFromEndingWhileItsCaptureCrosses) {
+  hold(80, 1h);
+  EXPECT_EQ(code_of(books->order("sale", kSale, part_of("h"))), Code::outcome_unknown);
+  Session& session = (*books)[1].session;
+  EXPECT_EQ(code_of(session.void_hold(payment_id("h"))), Code::backpressure);
+  EXPECT_EQ(code_of(books->order("other", kSale, part_of("h"))), Code::backpressure);
+  const api::Core& core = (*books)[1].pinned_session->core();
+  EXPECT_FALSE(book::HoldTable(core.store, core.tables)
+                   .find(book::HoldKey::of_hold(payment_id("h")))
+                   .is_due(INT64_MAX - 1));
+  EXPECT_EQ(books->settle("sale", kSale, part_of("h")), kDone);
+  EXPECT_EQ(funds(), "20/30 47/0 3/0");
+  EXPECT_EQ(must(session.void_hold(payment_id("h"))).captured, 50);
+}
+
+TEST_F(Orders, ThatAreUnderWayOutlastAResize) {
+  hold(80, 1h);
+  must(books->pay(payment_id("fee funds"), "bank", "fee", 10));
+  const Legs legs{{"alice", -50}, {"fee", -4}, {"bob", 54}};
+  const std::string id(128, 'x');
+  EXPECT_EQ(code_of(books->order(id, legs, part_of("h"))), Code::outcome_unknown);
+  EXPECT_EQ(funds(), "20/80 0/0 6/4");
+  books.reset();
+  must(daemon::resize(files.directories[0].path(), "book", {.holds = 3000}));
+  books.emplace(files);
+  EXPECT_EQ(books->settle(id, legs, part_of("h")), kDone);
+  EXPECT_EQ(funds(), "20/30 54/0 6/0");
+}
+
+TEST_F(Orders, MayHaveSevenPayers) {
+  Legs legs;
+  for (int i = 0; i < 7; ++i) {
+    legs.emplace_back("{alice}" + std::to_string(i), -1);
+    books->open(legs.back().first, {});
+  }
+  legs.emplace_back("bob", 7);
+  EXPECT_EQ(books->settle(std::string(128, 'x'), legs), kDone);
+  EXPECT_EQ(books->funds_of("{alice}6") + " " + books->funds_of("bob"), "-1/0 7/0");
+}
+
+TEST_F(Orders, CountARefundFromItsBeginningUntilItIsRefused) {
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  must((*books)[1].session.change_account(books->handle_of("alice"), {.frozen = Frozen::credits}));
+  EXPECT_EQ(code_of(books->order("r1", {{"bob", -40}, {"alice", 40}}, refund_of("sale"))),
+            Code::outcome_unknown);
+  EXPECT_EQ(refund("r2", 8), Code::refund_exceeded);
+  EXPECT_EQ(refund("r1", 40), Code::account_frozen);
+  must((*books)[1].session.change_account(books->handle_of("alice"), {.frozen = Frozen::no}));
+  EXPECT_EQ(refund("r2", 47), kDone);
+  EXPECT_EQ(funds(), "97/0 0/0 3/0");
+}
+
+TEST_F(Orders, AddUpTheRefundsOfAllGroupsThatAnAccountHasBeenIn) {
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  must(books->pay(payment_id("more"), "bank", "bob", 100));
+  uint32_t revision = 1;
+  Amount left = 47;
+  for (const uint32_t group : {3, 1, 2, 3}) {
+    EXPECT_EQ(refund(("r" + std::to_string(revision)).c_str(), 10), kDone);
+    left -= 10;
+    books->move("bob", group, ++revision);
+    EXPECT_EQ(refund("beyond", left + 1), Code::refund_exceeded) << group;
+  }
+  EXPECT_EQ(refund("rest", left), kDone);
+}
+
+TEST_F(Orders, LetTheLibraryCountWhatAnAccountRefundedWhileItWasAway) {
+  must(books->pay(payment_id("sale"), "alice", "fee", 50));
+  const PaymentInfo sale = must((*books)[1].book.lookup(payment_id("sale")));
+  books->move("fee", 3, 2);
+  EXPECT_EQ(books->settle("away", {{"fee", -30}, {"alice", 30}}, refund_of("sale")), kDone);
+  books->move("fee", 1, 3);
+  Session& session = (*books)[1].session;
+  EXPECT_EQ(code_of(session.refund({sale.id, 21}, Payment(payment_id("home")))),
+            Code::refund_exceeded);
+  must(session.refund({sale.id, 15}, Payment(payment_id("home"))));
+  EXPECT_EQ(must((*books)[1].book.refunded(sale))[1], 45);
+  books->move("fee", 3, 4);
+  EXPECT_EQ(books->settle("x", {{"fee", -6}, {"alice", 6}}, refund_of("sale")),
+            Code::refund_exceeded);
+  EXPECT_EQ(books->settle("x", {{"fee", -5}, {"alice", 5}}, refund_of("sale")), kDone);
+}
+
+TEST_F(Orders, LeaveNoIdsInTheTargetOfAMoveThatWentBack) {
+  for (int i = 0; i < 20; ++i)
+    must(
+        books->pay(payment_id("a payment with a long ID " + std::to_string(i)), "alice", "fee", 1));
+  const uint64_t before = (*books)[3].book.status().payment_entries;
+  uint64_t most = 0;
+  books->fate = [&](const sharding::Envelope& sent) {
+    const auto* step = std::get_if<sharding::MoveStep>(&sent.request);
+    most = std::max(most, (*books)[3].book.status().payment_entries);
+    return step && step->page == 2 ? GroupBooks::Fate::request_lost : GroupBooks::Fate::arrives;
+  };
+  books->want("alice", 3, 2);
+  EXPECT_EQ(code_of(books->try_move()), Code::io_error);
+  EXPECT_EQ(most, before + 40);
+  EXPECT_EQ((*books)[3].book.status().payment_entries, before);
+  books->fate = [](const sharding::Envelope&) { return GroupBooks::Fate::arrives; };
+  books->move("alice", 3, 2);
+  EXPECT_TRUE(
+      must(books->pay(payment_id("a payment with a long ID 7"), "alice", "fee", 1)).replayed);
+}
+
+}  // namespace
+}  // namespace casbook::groups_orders_test

@@ -140,6 +140,33 @@ class SingleHost(AlertScene):
         recording.expect_alert("CasbookDiskFull", instance=host.address)
 
 
+class Groups(AlertScene):
+    def test_a_move_that_cannot_end_and_a_group_that_stalls(self):
+        need("etcd")
+        etcd = Etcd(self)
+        payer, payee = hosts = Host(self).start(), Host(self).start()
+        gateways = [host.start_gateway("--listen", host.gateway_endpoint, "--etcd", etcd.url) for host in hosts]
+        for number, gateway in enumerate(gateways, 1):
+            payer.run(f"groups add {number} {gateway.endpoint} --etcd {etcd.url}")
+        payer.run(f"groups apply --etcd {etcd.url}")
+        for host, account in (payer, "alice"), (payee, "bob"):
+            host.run("ledger open till EUR --scale 2")
+            host.run(f"account open till {account} --ledger EUR")
+            host.run(f"hold place till --id twice --debit {account} --amount 1 --ttl forever")
+        recording = self.record_sound(payer)
+        payer.run(f"groups apply --drain 1 --timeout 1s --etcd {etcd.url}", code=4)
+        recording.record(6, when=lambda: recording.read("casbook_gateway_move_failing"))
+        recording.expect_alert("CasbookMoveFailing")
+        payer.run(f"groups cancel --etcd {etcd.url}")
+        payee.daemon.pause()
+        payer.run(f"pay redis://{gateways[0].endpoint} --id stuck --debit alice --credit bob --amount 1 --ledger EUR "
+                  "--timeout 500ms", code=4)
+        recording.record(3, when=lambda: recording.read("casbook_gateway_groups_unavailable")
+                         and recording.read("casbook_gateway_oldest_crossing_seconds"))
+        recording.expect_alert("CasbookGroupUnavailable")
+        recording.expect_alert("CasbookPaymentStuck")
+
+
 class Cluster(AlertScene):
     def start_majority(self, name=""):
         """Returns a cluster of three in which two hosts run, and the third host."""

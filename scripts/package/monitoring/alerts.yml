@@ -159,6 +159,33 @@ groups:
           action: "Replace the files that gateway.tls_certificate and gateway.tls_key name, and send SIGHUP to the gateway."
           runbook: /usr/share/casbook/RUNBOOK.md#an-expiring-certificate
 
+      - alert: CasbookGroupUnavailable
+        expr: casbook_gateway_groups_unavailable > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateway of book {{ $labels.book }} on {{ $labels.instance }} cannot reach {{ $value }} of the other groups"
+          action: "Run casbook groups show, and bring back the groups that do not answer."
+          runbook: /usr/share/casbook/RUNBOOK.md#trouble-between-groups
+
+      - alert: CasbookPaymentStuck
+        expr: casbook_gateway_oldest_crossing_seconds > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A payment from book {{ $labels.book }} on {{ $labels.instance }} to another group has been unfinished for {{ $value | humanizeDuration }}"
+          action: "Run casbook groups show, which names the payment and the group that it waits for."
+          runbook: /usr/share/casbook/RUNBOOK.md#trouble-between-groups
+
+      - alert: CasbookMoveFailing
+        expr: casbook_gateway_move_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Book {{ $labels.book }} on {{ $labels.instance }} keeps failing to move slots to another group"
+          action: "Run casbook groups show for the cause. Remove it, or run casbook groups cancel."
+          runbook: /usr/share/casbook/RUNBOOK.md#trouble-between-groups
+
       - alert: CasbookSlowDisk
         expr: histogram_quantile(0.99, rate(casbook_journal_sync_seconds_bucket[5m])) > 0.25
         for: 10m

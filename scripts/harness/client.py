@@ -31,6 +31,10 @@ class Client:
             time.sleep(0.01)
         raise Failure(f"{request}: {answer}")
 
+    def close(self) -> None:
+        for wire in self.wires.values():
+            wire.close()
+
     def try_once(self, gateway: str, request: str, asking: bool) -> Any:
         try:
             if gateway not in self.wires:
@@ -40,6 +44,7 @@ class Client:
                 self.wires[gateway]("ASKING")
             answer = self.wires[gateway](request)
         except OSError as error:
-            self.wires.pop(gateway, None)
+            if gateway in self.wires:
+                self.wires.pop(gateway).close()
             return str(error)
         return fields(answer) if isinstance(answer, list) else answer

@@ -21,7 +21,9 @@ class GroupHost(Host):
         self._gateways: list[Gateway] = []
 
     def start_with_gateway(self) -> None:
-        self._gateways.append(self.start().start_gateway())
+        self.start()
+        until((self.shm / f"casbook.{self.book}").exists, self.daemon.said)  # a recovery creates it late
+        self._gateways.append(self.start_gateway())
 
     def read_gateway_log(self) -> str:
         return "".join(gateway.said() for gateway in self._gateways)
@@ -43,14 +45,15 @@ class ShardedDeployment:
     def start_etcd(self) -> None:
         self.etcd = Etcd(self.owner)
 
-    def start_group(self, number: int, has_etcd: bool = True) -> None:
+    def start_group(self, number: int, has_etcd: bool = True, has_archive: bool = False) -> None:
         group = Group(GroupHost(self.owner, self._program, number, node) for node in self._nodes)
         self._groups[number] = group
         self.hosts += group
         for host in group:
             host.configure_table("arena", sessions=16, **self._arena)
-            host.configure_table("journal", in_memory=True)
-            host.configure_table("gateway", listen=host.gateway_endpoint, socket="none")
+            host.configure_table("journal", in_memory=True, archive=has_archive)
+            host.configure_table("gateway", listen=host.gateway_endpoint, socket="none",
+                                 backup_directory=str(host.folder / "backups"))
             if has_etcd:
                 host.configure_table("gateway", etcd=self.etcd.url)
         if len(group) > 1:
@@ -61,6 +64,9 @@ class ShardedDeployment:
     def gateways(self, group: int | None = None) -> list[str]:
         """Returns the endpoints of one group, or of all."""
         return [host.gateway_endpoint for host in (self._groups[group] if group else self.hosts)]
+
+    def hosts_of(self, group: int) -> list[GroupHost]:
+        return list(self._groups[group])
 
     def leader(self, group: int) -> GroupHost:
         return self._groups[group].leader()

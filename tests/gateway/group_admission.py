@@ -81,8 +81,8 @@ class Admission(RestoreCase):
         run(CASBOOK, "restore", backup, "--dir", self.one.journal)
         self.one.start()
         endpoint = self.start_gateway(self.one).endpoint
-        self.assert_refused(self.two.gateway.connect()(payment("waits") + " TIMEOUT 300"), "outcome_unknown")
-        self.two.gateway.expect("event=crossings_wait.*not_admitted")
+        self.two.gateway.expect("event=group_unreachable.*not_admitted")
+        self.assert_refused(self.two.gateway.connect()(payment("waits")), "group_unavailable retry=now")
         self.assertEqual([row["admitted"] for row in self.rows("show")], [False, True])
         self.assertIn("not_admitted: the book of group 1", self.groups("audit", None))
         self.assertIn("not_admitted", self.groups("apply --drain 1", 1))
@@ -103,8 +103,7 @@ class Admission(RestoreCase):
     def test_the_replaced_book_is_refused_when_it_comes_back(self) -> None:
         # The original has a payment that no other group has heard of, and that the backup lacks.
         backup, original = self.back_up(self.one), self.one
-        self.two.gateway.stop()
-        self.assert_refused(original.gateway.connect()(payment("late", "7", ALICE, BOB) + " TIMEOUT 100"), "outcome_unknown")
+        self.hold_back(original, self.two, payment("late", "7", ALICE, BOB))
         self.stop(original)
         self.start_gateway(self.two)
         self.one = self.restore(backup)
@@ -148,8 +147,7 @@ class Misfits(RestoreCase):
         self.assert_mute(copy)
 
     def test_lost_payments_are_named_and_one_that_stays_held_stops_no_other(self) -> None:
-        self.two.gateway.stop()
-        self.assert_refused(self.one.gateway.connect()(payment("open", "7", ALICE, BOB) + " TIMEOUT 100"), "outcome_unknown")
+        self.hold_back(self.one, self.two, payment("open", "7", ALICE, BOB))
         backup = self.back_up(self.one)
         self.start_gateway(self.two)
         fields(self.ask(payment("open", "7", ALICE, BOB)))

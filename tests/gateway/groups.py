@@ -80,9 +80,23 @@ class ClusterCase(Case):
                 host.casbook(f"account open b {account} --ledger EUR")
 
     def ask(self, request: str) -> Any:
-        """Follows a redirect."""
-        answer = self.one.gateway.connect()(request)
-        return self.two.gateway.connect()(request) if str(answer).startswith(("MOVED", "ASK")) else answer
+        """Follows a redirect, and waits for a group that was down a moment ago."""
+        def attempt() -> list[Any]:
+            answer = self.one.gateway.connect()(request)
+            answer = self.two.gateway.connect()(request) if str(answer).startswith(("MOVED", "ASK")) else answer
+            return [] if str(answer).startswith("CASBOOK group_unavailable") else [answer]
+
+        return until(attempt)[0]
+
+    def hold_back(self, payer: Host, payee: Host, *requests: str) -> None:
+        """Leaves the payments held, and kills the gateway of the payee's group before it hears of them."""
+        wire = payer.gateway.connect()
+        until(lambda: "casbook_groups_unavailable:0" in wire("INFO"))
+        payer.daemon.pause()
+        for request in requests:
+            self.assert_refused(wire(request + " TIMEOUT 1"), "outcome_unknown")
+        payee.gateway.end(signal.SIGKILL)
+        payer.daemon.send_signal(signal.SIGCONT)
 
     def funds(self, account: str) -> str:
         return "{available}/{held}".format(**fields(self.ask(f"CASBOOK.BALANCE {account}")))
@@ -133,7 +147,9 @@ class Routing(ClusterCase):
         self.two.casbook(f"account freeze b {BOB} --debits")
         self.assert_refused(self.ask(payment("p", payer=BOB, payee=BANK)), "account_frozen")
         self.groups("apply --drain 2")
-        self.assert_refused(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"), "ACCOUNT: expected an account")
+        self.one.casbook(f"account unfreeze b {BOB}")
+        fields(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"))
+        self.assertEqual((self.funds(BOB), self.funds(ALICE)), ("0.00/0.00", "71.00/0.00"))
         self.assert_refused(self.ask(f"CASBOOK.VOID h ACCOUNT {BANK}"), "hold_missing")
         self.assertEqual([fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {payer}"))["outcome"] for payer in (BOB, SHOP)],
                          ["account_frozen", "executed"])
@@ -171,7 +187,7 @@ class Across(ClusterCase):
         self.assertEqual(fields(wire(payment(1)))["replayed"], 1)
         self.assert_refused(wire(payment(1, "2")), "payment_conflict")
         self.assert_refused(wire(payment("x", payee="{alice}?")), 'payee_missing retry=never.*credit account "{alice}')
-        self.assert_refused(wire(f"{payment('y')} DEBIT {BANK} 1 CREDIT {BOB} 1"), "one debit and one credit")
+        self.assert_refused(wire(f"{payment('y')} DEBIT {BANK} 1 CREDIT {SHOP} 1"), "more than one credit")
         self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("300.00/0.00", "-300.00/0.00"))
         self.assertEqual([line["transit"] for line in self.rows("audit")[0]["ledgers"]], ["-300.00", "300.00", "0.00"])
         for host, account, closing in ((self.one, ALICE, "300.00"), (self.two, BANK, "-300.00")):
@@ -189,7 +205,7 @@ class Across(ClusterCase):
 
     def test_it_waits_for_the_payees_group_and_is_ended_by_the_payers_next_gateway(self) -> None:
         self.found()
-        self.one.gateway.end(signal.SIGKILL)
+        self.hold_back(self.two, self.one, payment("p", "5"))
         wire = self.two.gateway.connect()
         self.assert_refused(wire(payment("p", "5") + " TIMEOUT 200"), "outcome_unknown retry=now")
         self.assertEqual(fields(wire(f"CASBOOK.PAYMENT p ACCOUNT {BANK}"))["outcome"], "outcome_unknown")

@@ -280,3 +280,14 @@ class OldCrossings(ClusterCase):
         pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
         self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
         self.assertEqual(ask("balance B alice", url)["available"], "5.00")
+
+    def test_a_sale_with_a_fee_is_recognised_by_url_and_on_the_host(self) -> None:
+        self.found()
+        url, path = url_of(self.one.gateway), self.folder / "rows"
+        path.write_text(HEADER + ",postings\nold,bank,,5,EUR,3\nold,,alice,4,EUR,3\nold,,bob,1,EUR,3\n")
+        casbook(f"apply B {path}", url, 0)
+        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
+        self.groups("apply --drain 1")
+        for book in url, self.two:
+            self.assertIn("--paid-before pay", casbook(f"apply B {path}", book, 2).stderr)
+        self.assertEqual(ask("balance B alice", url)["available"], "4.00")

@@ -353,10 +353,35 @@ class Shards(ClusterCase):
                      "payment show B within", "payment show B across", f"statement B {BOB}"):
             casbook(line, url, 0)
         self.assertEqual(ask("payment show B across", url), ask("payment show B across", self.two))
-        self.assertIn("casbook pay", casbook("refund B across --id back-2", url, 2).stderr)
+        self.assertEqual(ask("refund B across --id back-2", url)["related"], "across")
         rows = "".join(f"a{n},{BANK},{SHOP},2,EUR\nb{n},{SHOP},{BOB},1,EUR\n" for n in range(20))
         (self.folder / "rows").write_text(HEADER + "\n" + rows)
         self.assertEqual(ask(f"apply B {self.folder / 'rows'}", url)["executed"], 40)
-        self.assertEqual([ask(f"balance B {name}", url)["available"] for name in (ALICE, BOB)], ["9.00", "24.00"])
+        self.assertEqual([ask(f"balance B {name}", url)["available"] for name in (ALICE, BOB)], ["0.00", "24.00"])
         for line in "account list B", "hold list B", f"apply B {self.folder / 'rows'} --check":
             self.assertIn("sharded deployment", casbook(line, url, 2).stderr)
+
+    def test_a_drained_group_still_answers_for_its_payments(self) -> None:
+        self.found()
+        url = url_of(self.one.gateway)
+        lines = (f"hold place B --id h --debit {BANK} --amount 9 --ttl 1h", f"hold capture B h --id c --credit {BOB}",
+                 "refund B c --id r --amount 2")
+        for line in lines:
+            casbook(line, url, 0)
+        self.groups("apply --drain 2")
+        self.assertEqual([ask(line, url)["replayed"] for line in lines], [True] * 3)
+        casbook("refund B c --id r2 --amount 3", url, 0)
+        self.assertEqual(ask(f"balance B {BOB}", url)["available"], "4.00")
+
+    def test_a_dead_group_stops_only_a_payment_file(self) -> None:
+        self.found()
+        url = url_of(self.two.gateway)
+        self.one.gateway.end()
+        for line in (f"hold place B --id h --debit {BANK} --amount 9 --ttl 1h", f"hold capture B h --id c --credit {BOB}",
+                     "refund B c --id r --amount 2", "payment show B c", "hold show B h"):
+            casbook(line, url, 0)
+        casbook(f"hold capture B unknown --id x --credit {BOB} --timeout 300ms", url, 4)
+        (self.folder / "rows").write_text(f"{HEADER}\na,{BANK},{BOB},2,EUR\n")
+        casbook(f"apply B {self.folder / 'rows'} --timeout 300ms", url, 4)
+        self.assertEqual(ask(f"balance B {BOB}", url)["available"], "7.00")
+        self.assertEqual(self.rows(f"where {BOB}")[0]["group"], 2)

@@ -4,7 +4,7 @@ A cell is an operation, a kind of state and an interface. After each operation, 
 cell was not checked and is not listed here.
 
 Some cells are checked in a narrower form, because casbook documents these limits:
-  * After a move, a payment cannot be refunded in its new group. Its retries are still checked.
+  * After a move, only a gateway can refund a payment. tests/gateway/group_sales.py does, and retries are checked here.
   * History and settings stay in their group, and are checked there.
   * apply and the Python package cannot name a token, so they retry a guarded payment without it.
   * No scenario restores one group of a sharded deployment: tests/gateway/group_admission.py does.

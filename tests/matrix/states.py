@@ -266,7 +266,7 @@ class Refunds(State):
                 self.trial.send(request)
 
     def _refundable(self) -> list:
-        """A payment whose slot has moved cannot be refunded."""
+        """Only a gateway can refund a payment whose slot has moved."""
         return [sale for sale in self.entries("payment") if not sale.has_moved]
 
     def check(self) -> None:

@@ -81,7 +81,8 @@ class ToPostgres(Scene):
         book.pay_linked([Payment(id).debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
         self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
         book.freeze("bob", credits=False)
-        self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation; ALTER TABLE payments DROP made_by;
+        self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation;
+                    ALTER TABLE payments DROP made_by, DROP counterparty;
                     ALTER TABLE holds DROP made_by, DROP ended_by; UPDATE feed SET version = 1""")
         host.run(self.feed + " --once")
         self.assertEqual(self.sql("SELECT id, kind, amount FROM statements WHERE account = 'bob' ORDER BY position, item"),

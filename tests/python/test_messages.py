@@ -124,10 +124,11 @@ class Daemons(Scene):
     def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()
         used.run(payment(1))
+        used.run("resize till --accounts 5000 --drop-history")
         for group, host in enumerate((used, empty), 1):
             gateway = host.start_gateway("--etcd", etcd.url, "--listen", host.gateway_endpoint)
-            errors = host.run(f"groups add {group} {gateway.endpoint} --etcd {etcd.url}").stderr
-            self.assertEqual("in use before it joined" in errors, host is used)
+            host.run(f"groups add {group} {gateway.endpoint} --etcd {etcd.url}")
+        self.assertIn("group 1 has to wait", used.run(f"groups plan --etcd {etcd.url}").stderr)
         used.run(f"groups apply --etcd {etcd.url} --timeout 1s", None)
         until(lambda: "payment_window_full: the book has payment IDs from before it joined"
               in used.run(f"groups show --etcd {etcd.url}", None).stdout)

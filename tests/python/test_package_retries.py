@@ -37,7 +37,7 @@ class Classes(Scene):
         self.assertEqual(list_codes(Transient), {
             "book_closed", "not_leader", "slot_moving", "payment_window_full", "backpressure", "lease_held",
             "wait_timeout", "wait_cancelled", "undone", "outcome_unknown", "level_unavailable", "book_missing",
-            "not_served", "book_moved"})
+            "not_served", "book_moved", "group_unavailable"})
 
 
 class Helpers(Scene):

@@ -228,7 +228,7 @@ def find_events(source):
                               (r'kRingRefused = "(\w+)"', "warn"),
                               (r'\btell\("(keys\w*)"', "info")]:
         yield from ((name, severity) for name in re.findall(pattern, source))
-    for declaration in re.findall(r"\bFailureLogger \w+\([^;]*", source):
+    for declaration in re.findall(r"\bFailureLogger \w+[({][^;]*", source):
         yield from ((name, "warn") for name in re.findall(r'"(\w+)"', declaration))
 
 

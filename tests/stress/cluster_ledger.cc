@@ -15,9 +15,11 @@ TEST_F(ClusterLedger, GivesItsFirstAnswersUnderTheNextLeader) {
   if (IsSkipped()) return;
   ASSERT_NO_FATAL_FAILURE(start());
   run_->stop_payers();
-  Shared<std::array<Position, 8>> answers;
+  Shared<std::array<Position, 12>> answers;
   const auto send = [&](Book& book, Session&) {
-    std::ranges::copy(LedgerDay(book, Level::durable).send(), answers->begin());
+    const std::vector<Position> first = LedgerDay(book, Level::durable).send();
+    require(first.size() == answers->size(), "the day has another number of answers");
+    std::ranges::copy(first, answers->begin());
   };
   ASSERT_TRUE(on_leader(send, 3)) << run_->all_events();
   run_->daemons().kill(leader_);

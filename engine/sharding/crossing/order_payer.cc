@@ -286,7 +286,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now) {
 // Returns false if an account has changed since it was judged. The hold with the payment's own ID
 // is noted last.
 Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder& order) {
-  static const PaymentTerms kHoldTerms{.kind = PaymentKind::hold, .ttl = kHoldForever};
+  static const PaymentTerms hold_terms{.kind = PaymentKind::hold, .ttl = kHoldForever};
   const bool is_capture = order.kind == PaymentKind::capture;
   const std::vector<uint32_t> debited = order.list_debited();
   std::vector<Payment> holds;
@@ -304,7 +304,7 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder
   std::vector<book::PlannedPayment> planned;
   for (const Payment& hold : holds) {
     const Posting& debit = hold.postings()[0];
-    planned.emplace_back(hold, kHoldTerms).hold = {debit.account, debit.amount, debit.amount};
+    planned.emplace_back(hold, hold_terms).hold = {debit.account, debit.amount, debit.amount};
   }
   const Code code = held_balances_.judge(planned).code;
   if (code == Code::amount_overflow) return code;
@@ -317,7 +317,7 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder
                 now.date_ms);
   if (is_list) set_.note(holds.size());
   for (const book::PlannedPayment& hold : planned)
-    book::note_plainly(set_, *hold.sent, {}, {kHoldTerms, hold.hold, 0, is_list});
+    book::note_plainly(set_, *hold.sent, {}, {hold_terms, hold.hold, 0, is_list});
   return true;
 }
 

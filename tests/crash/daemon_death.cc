@@ -133,13 +133,13 @@ TEST_P(DaemonDeath, LosesNothingThatWasDurable) {
       if (strike_until_death(passage.point, nth, is_lost)) {
         ++deaths;
       } else {
-        misses += !is_passed_by_helping(passage.point);
+        misses += GetParam() != Course::adopt || !is_passed_by_helping(passage.point);
         missed += std::string(" ") + base::fault_point_name(passage.point);
       }
       if (HasFatalFailure()) return;
     }
   // Others may have helped or waited once by chance: some points are not met again.
-  EXPECT_LE(misses, 2 + strikes / 10) << "not met again:" << missed;
+  EXPECT_LE(misses, strikes - strikes * 9 / 10) << "not met again:" << missed;
   EXPECT_GE(deaths, strikes / 2) << "not met again:" << missed;
   std::printf("%llu deaths, not met again:%s\n", static_cast<unsigned long long>(deaths),
               missed.c_str());

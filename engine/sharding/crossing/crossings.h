@@ -34,7 +34,7 @@ struct Credit {
   std::array<uint64_t, 2> user_data{};
   std::string reference;
   std::string user{};
-  // Release 0.2 sends none of these four. The numbers are those of CrossingNote.
+  // Release 0.2 sends none of these four. CrossingNote explains the numbers.
   std::optional<ExternalId> payer{};
   uint64_t content = 0;
   Amount payer_debit = 0;
@@ -84,7 +84,7 @@ class Crossings {
   // Ends the attempt, or begins the next. Does nothing where it is over.
   Result<void> finish(const PeerIdentity& target, const Credit& credit, const Decision& decision);
   // Books the payer's half of a payment that `target` has credited and this book has lost. Does
-  // nothing if the ID has been executed. Errors: account_missing, and those of the window.
+  // nothing if the ID has been executed. Errors: account_missing, and the window's errors.
   Result<void> restore_debit(const PeerIdentity& target, const Credit& credit);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:

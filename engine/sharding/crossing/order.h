@@ -46,7 +46,7 @@ struct Order {
   const RecordedPayment* original = nullptr;
   Position asked_at{};
 
-  // Returns what stands under its id, if it is this payment: book/accounts/slot_check.h.
+  // Returns what is stored for its ID, if it is this payment: book/accounts/slot_check.h.
   uint64_t content() const;
 };
 

@@ -5,7 +5,7 @@
 // that is the captured hold, which nothing else can change until the crossing has ended.
 //
 // LINEARIZATION POINT of a refusal and of a refund within the group: the claim of their commit.
-// Crash windows: those of a payment.
+// The crash windows are the same as a payment's.
 #pragma once
 
 #include "book/accounts/slot_check.h"
@@ -37,7 +37,7 @@ class OrderPayer {
         held_balances_(writer, core.tables),
         slots_(core.store, core.tables) {}
 
-  // `guards` stand for those of the payment. Errors: those of Session::submit() and of `admit`;
+  // `guards` replace the payment's guards. Errors: any from Session::submit() or `admit`;
   // bad_argument for a payment that cannot cross groups; slot_moving if the order should be made
   // again, because its accounts have moved.
   Result<OrderOutcome> pay(const Order& order, std::span<const book::Guard> guards,

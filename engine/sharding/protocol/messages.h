@@ -184,7 +184,7 @@ struct ListHalves {
   uint32_t peer = 0;
   int64_t since_ms = 0;
   uint64_t first_lsn = 0;          // in place of the time
-  std::optional<ExternalId> id{};  // only those of this payment
+  std::optional<ExternalId> id{};  // only this payment's halves
 };
 
 struct BackupState {

@@ -15,7 +15,7 @@ constexpr uint32_t kSlotsPerMoveMax = 256;
 class Mover {
  public:
   // A move goes back if it is not decided `fence_max` after its slots stopped taking payments.
-  // Without `records` it has only those of the ring.
+  // Without `records` it has only the ring's records.
   Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max,
         const book::RecordSource& records = {})
       : session_(session),

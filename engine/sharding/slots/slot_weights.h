@@ -8,7 +8,7 @@
 
 namespace casbook::book {
 
-// A book that does not move IDs to disk takes those of other groups only up to this share of its
+// A book that does not move IDs to disk takes other groups' IDs only up to this share of its
 // window, so that its own payments go on.
 constexpr double kMovedIdsShareMax = 0.9;
 

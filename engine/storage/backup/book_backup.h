@@ -10,7 +10,7 @@ namespace casbook::backup {
 enum class Archive { included, omitted };
 
 // Copies the book as of its checkpoint at `position` to the directory `target`, which must be new
-// or empty. Errors: book_missing if the daemon has removed that checkpoint; those of the disks.
+// or empty. Errors: book_missing if the daemon has removed that checkpoint; any disk error.
 Result<journal::CheckpointInfo> copy_book(const Book& book, Position position,
                                           const std::string& target, Archive archive);
 

@@ -45,7 +45,7 @@ enum HoldWord : uint32_t {
   kSpilled = 7,
   kFirstSpill = 8,
 };
-// Beside those of HoldState. The keys of the first three have two words. sharding/crossing/
+// These extend HoldState. The keys of the first three have two words. sharding/crossing/
 // describes orders and decisions.
 constexpr uint64_t kRefundsState = 5;
 constexpr uint64_t kOrderState = 6;

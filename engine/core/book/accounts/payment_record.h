@@ -73,7 +73,7 @@ class PaymentContent {
 struct CrossingNote {
   Counterparty counterparty;
   uint64_t attempt = 0;    // the same in both halves; 0 in a refusal by the payer's group
-  uint64_t content = 0;    // that stands under the ID in the payer's group
+  uint64_t content = 0;    // as stored with the ID in the payer's group
   Amount payer_debit = 0;  // what the whole payment takes from the payer that the payee sees
 };
 

@@ -122,7 +122,7 @@ class SlotTable {
   std::vector<SlotState> states() const;
   // Returns a position at or after the last change of the slot's state.
   Position changed_at(uint32_t slot) const;
-  // Returns the state as of a position that the ring has. Errors: those of take_snapshot_at().
+  // Returns the state as of a position that the ring has. Errors: as take_snapshot_at().
   Result<SlotState> state_at(uint32_t slot, Position at) const;
   // Returns the state that the slot had before a record, if that record has written it.
   std::optional<SlotState> state_before(uint32_t slot, const log::Record& record) const;

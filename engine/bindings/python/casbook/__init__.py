@@ -15,7 +15,7 @@ from .request import UNLIMITED, Request
 from .retries import retrying, retrying_async
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
 
-__version__ = "0.2.0"
+__version__ = "0.4.0"
 
 __all__ = [
     "Account", "BadArgument", "Balance", "Book", "Declined", "Error", "Failure", "Hold", "Lease", "LeaseLost",

@@ -116,7 +116,9 @@ namespace casbook {
                "no daemon is serving this book. Start one with casbook serve")                     \
   CASBOOK_CODE(book_moved, 219, false,                                                             \
                "the book's file was removed or replaced. Attach the book again")                   \
-  CASBOOK_CODE(file_exists, 220, false, "the file already exists")
+  CASBOOK_CODE(file_exists, 220, false, "the file already exists")                                 \
+  CASBOOK_CODE(session_busy, 221, false,                                                           \
+               "another thread is using the session. Give each thread its own session")
 
 enum class Code : uint16_t {
 #define CASBOOK_CODE(name, number, final, text) name = number,

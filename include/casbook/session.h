@@ -29,7 +29,8 @@ struct Until {
 
 // Used by one thread at a time; may move between threads. Many sessions per process are fine. The
 // destructor gives the slot back; a session that is lost with its thread is given back when its
-// process ends.
+// process ends. While one thread is in a call, a call of another thread fails with session_busy
+// and does nothing.
 //
 // Commits are lock-free: a killed or stopped process delays no other process. These calls block:
 // wait_acquire(), wait_acquire_all(), revoke(), any call with a level above `memory`, and in a

@@ -106,6 +106,8 @@ Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
 // A recovery that lacks the grant would make a second holder. One that lacks a renewal gives the
 // lease its whole TTL.
 Result<Grant> LeaseHandle::Impl::acquire_safely(const AcquireOptions& options) {
+  const api::SessionEntry entry(session_->impl_->user);
+  if (!entry) return Code::session_busy;
   // Progress: each further round follows a failover.
   for (;;) {
     auto grant = session_->wait_acquire(name_, options);
@@ -176,8 +178,9 @@ void LeaseHandle::Impl::advance_forwarded_renewal() {
 // It waits for no other host, so that the holder learns in time that the lease has ended.
 void LeaseHandle::Impl::renew(int64_t now_ns) {
   Session::Impl& session = *session_->impl_;
-  const Session::Impl::ResizeWait no_wait(session, {});
-  if (is_renewal_due(now_ns)) {
+  // If another thread is in the session, the renewal stays due.
+  if (const api::SessionEntry entry(session.user); entry && is_renewal_due(now_ns)) {
+    const Session::Impl::ResizeWait no_wait(session, {});
     is_grace_unknown_ = false;
     if (session.forwards() && !session.leads()) {
       const int64_t deadline_ns = api::deadline_after(std::min(ttl_, api::kForwardTimeout));

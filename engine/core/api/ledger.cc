@@ -60,6 +60,8 @@ std::shared_ptr<api::Core> Session::Impl::core_for_history(Until until) const {
 
 Result<void> Session::Impl::submit(book::Compound request, Until until,
                                    std::span<Receipt> receipts) {
+  const api::SessionEntry entry(user);
+  if (!entry) return Code::session_busy;
   std::vector<PaymentTerms> completed;
   // Progress: each further round has the original of one more refund.
   for (;;) {

@@ -73,8 +73,9 @@ bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& an
 
 Result<Receipt> Session::pay(const Payment& payment) {
   Result<Receipt> answer{Receipt{}};
-  if (impl_->is_forked()) {
-    answer = Code::forked;
+  const api::SessionEntry entry(impl_->user);
+  if (!entry || impl_->is_forked()) {
+    answer = entry ? Code::forked : Code::session_busy;
     return answer;
   }
   const int64_t sample = impl_->begin_sample();
@@ -90,8 +91,9 @@ Result<Receipt> Session::pay(const Payment& payment) {
 void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers) {
   constexpr size_t kAhead = 8;  // more does not help: as many misses as a core keeps in flight
   CASBOOK_ASSERT(answers.size() >= payments.size());
-  if (impl_->is_forked()) {
-    std::fill_n(answers.begin(), payments.size(), Code::forked);
+  const api::SessionEntry entry(impl_->user);
+  if (!entry || impl_->is_forked()) {
+    std::fill_n(answers.begin(), payments.size(), entry ? Code::forked : Code::session_busy);
     return;
   }
   std::array<book::Payer::Key, kAhead> keys;
@@ -114,7 +116,8 @@ void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Rece
 
 void Session::prefetch(const Payment& payment) const {
   book::Payer::Key key;
-  if (!impl_->is_forked()) impl_->place->payer.prefetch(payment, key);
+  const api::SessionEntry entry(impl_->user);
+  if (entry && !impl_->is_forked()) impl_->place->payer.prefetch(payment, key);
 }
 
 }  // namespace casbook

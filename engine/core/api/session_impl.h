@@ -9,6 +9,7 @@
 #include <casbook/session.h>
 
 #include "api/book_impl.h"
+#include "api/session_entry.h"
 #include "base/clock.h"
 #include "book/pay/compound_payer.h"
 
@@ -148,6 +149,7 @@ struct Session::Impl {
   }
   void end_sample(int64_t begun_ns, const Result<Receipt>& answer) const;
 
+  api::SessionUser user{};
   std::shared_ptr<Book::Impl> book;
   std::optional<Place> place;
   uint32_t until_sample = kSampledOneIn;

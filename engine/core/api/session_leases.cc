@@ -168,6 +168,8 @@ Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions&
       return at.leases.try_acquire(at.writer, lease, options, date_ms);
     });
   };
+  const api::SessionEntry entry(impl_->user);
+  if (!entry) return Code::session_busy;
   if (!impl_->forwards()) [[likely]]
     return acquire_here();
   return acquire_one_anywhere(*impl_, lease, options, {}, acquire_here);
@@ -183,6 +185,8 @@ Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions
       return at.leases.acquire(at.writer, lease, now, date_ms);
     });
   };
+  const api::SessionEntry entry(impl_->user);
+  if (!entry) return Code::session_busy;
   if (!impl_->forwards()) [[likely]]
     return acquire_here();
   return acquire_one_anywhere(*impl_, lease, options, options.wait, acquire_here);
@@ -233,6 +237,8 @@ Result<Grant> Session::downgrade(const Lease& lease, uint32_t permits) {
   const auto work = [&](Impl::Place& at) {
     return at.leases.downgrade(at.writer, at.locate(lease), permits);
   };
+  const api::SessionEntry entry(impl_->user);
+  if (!entry) return Code::session_busy;
   const auto holder = impl_->forwards() ? impl_->name_holder() : arena::HolderName{};
   return change_grant(
       *impl_, [&] { return impl_->commit(work); }, api::DowngradeCall{lease, permits, holder});
@@ -274,6 +280,8 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
     return grants;
   };
   const auto acquire_here = [&] { return impl_->commit(work); };
+  const api::SessionEntry entry(impl_->user);
+  if (!entry) return Code::session_busy;
   if (!impl_->forwards()) return acquire_here();
   return acquire_anywhere(*impl_, {{leases.begin(), leases.end()}, true, options}, acquire_here);
 }

@@ -118,6 +118,11 @@ void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Rece
                         Until until) {
   CASBOOK_ASSERT(answers.size() >= payments.size());
   answers = answers.first(payments.size());
+  const api::SessionEntry entry(impl_->user);
+  if (!entry) {
+    std::ranges::fill(answers, Code::session_busy);
+    return;
+  }
   if (!impl_->forwards() || until.timeout.count() <= 0)
     return pay_batch_here(*this, payments, answers, until);
   const api::CallOptions options{.deadline_ns = api::deadline_after(until.timeout)};

@@ -59,6 +59,24 @@ class AtomicU64 {
   uint64_t value_;
 };
 
+// An integer or pointer that only the threads of one process share. It is no part of the commit
+// protocol, so the scheduler and the memory model of the tests do not see it.
+template <class T>
+class PrivateAtomic {
+ public:
+  T load_relaxed() const { return __atomic_load_n(&value_, __ATOMIC_RELAXED); }
+  T load_acquire() const { return __atomic_load_n(&value_, __ATOMIC_ACQUIRE); }
+  void store_relaxed(T value) { __atomic_store_n(&value_, value, __ATOMIC_RELAXED); }
+  void store_release(T value) { __atomic_store_n(&value_, value, __ATOMIC_RELEASE); }
+  bool cas_acq_rel(T expected, T desired) {
+    return __atomic_compare_exchange_n(&value_, &expected, desired, false, __ATOMIC_ACQ_REL,
+                                       __ATOMIC_ACQUIRE);
+  }
+
+ private:
+  T value_;
+};
+
 struct Pair {
   uint64_t lo, hi;
   bool operator==(const Pair&) const = default;

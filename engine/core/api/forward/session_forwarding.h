@@ -19,6 +19,8 @@ inline bool passes_with_failover(Code code) {
 template <class Local, class Remote>
 auto Session::Impl::anywhere(std::chrono::milliseconds timeout, Local local, Remote remote)
     -> decltype(local()) {
+  const api::SessionEntry entry(user);
+  if (!entry) return Code::session_busy;
   if (!forwards() || timeout.count() <= 0) [[likely]]
     return local();
   api::CallOptions options{.deadline_ns = api::deadline_after(timeout)};

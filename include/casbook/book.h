@@ -164,8 +164,8 @@ class CASBOOK_EXPORT Book {
   Result<Session> open_session();
 
   // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster, find_ledger() and
-  // find_account() block for up to 5 s until a majority has the commit that opened it, and then
-  // fail with outcome_unknown. If that commit were undone, its handle could go to another account.
+  // find_account() block for up to 5 s until the commit that opened it is durable, and then
+  // fail with outcome_unknown.
   // On a follower that forwards, they call confirm_read() before they report something as missing,
   // unless the book is only observed.
   Result<LedgerInfo> find_ledger(std::string_view name) const;

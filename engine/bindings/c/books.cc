@@ -12,10 +12,12 @@ std::string directory_of(const char* directory) {
 }
 
 template <class Open>
-int open_book(casbook_book** book, Open open) {
+int open_book(const char* name, const char* directory, casbook_book** book, Open open) {
   return answer([&] {
     *given(book, "book") = nullptr;
-    *book = new casbook_book{std::make_shared<Book>(*open())};
+    auto opened = std::make_shared<Book>(*open());
+    *book =
+        new casbook_book{std::move(opened), HandleTable::of_book(directory_of(directory), name)};
   });
 }
 
@@ -83,19 +85,19 @@ extern "C" {
 
 CASBOOK_EXPORT int casbook_create(const char* name, const char* directory,
                                   const casbook_limits* limits, casbook_book** book) {
-  return open_book(book, [&] {
+  return open_book(name, directory, book, [&] {
     return Book::create(given(name, "name"),
                         options_of(limits ? take(limits, "limits") : casbook_limits{}, directory));
   });
 }
 
 CASBOOK_EXPORT int casbook_attach(const char* name, const char* directory, casbook_book** book) {
-  return open_book(book,
+  return open_book(name, directory, book,
                    [&] { return Book::attach(given(name, "name"), directory_of(directory)); });
 }
 
 CASBOOK_EXPORT int casbook_observe(const char* name, const char* directory, casbook_book** book) {
-  return open_book(book,
+  return open_book(name, directory, book,
                    [&] { return Book::observe(given(name, "name"), directory_of(directory)); });
 }
 
@@ -109,7 +111,7 @@ CASBOOK_EXPORT int casbook_session_open(casbook_book* book, casbook_session** se
   return answer([&] {
     *given(session, "session") = nullptr;
     Session opened = *book_of(book).open_session();
-    *session = new casbook_session{book->book, std::move(opened)};
+    *session = new casbook_session{book->book, book->handles, std::move(opened)};
   });
 }
 
@@ -125,13 +127,16 @@ CASBOOK_EXPORT int casbook_find_account(casbook_book* book, const char* id,
   return answer([&]() -> Result<void> {
     const auto found = book_of(book).find_account(account_id_of(id));
     if (!found) return found.error();
-    if (account) *account = for_c(*found);
+    if (account) *account = handles_of(book).for_c(*found);
     return {};
   });
 }
 
 CASBOOK_EXPORT int casbook_remote_account(const char* id, casbook_account* account) {
-  return answer([&] { *given(account, "account") = for_c(remote_account(account_id_of(id))); });
+  return answer([&] {
+    const Account remote = remote_account(account_id_of(id));
+    *given(account, "account") = {remote.index, remote.ledger};
+  });
 }
 
 CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* slot,
@@ -147,7 +152,8 @@ CASBOOK_EXPORT int casbook_route(casbook_book* book, const char* id, uint32_t* s
 CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account account,
                                             casbook_account_info* info) {
   return answer([&] {
-    Out(info, "info").put(account_for_c(*book_of(book).account_info(account_of(account))));
+    Out(info, "info")
+        .put(account_for_c(*book_of(book).account_info(handles_of(book).from_c(account))));
   });
 }
 
@@ -171,9 +177,9 @@ CASBOOK_EXPORT int casbook_balances(casbook_book* book, const casbook_account* a
       out.put({.available = one.available, .held = one.held, .position = one.position.value},
               index);
     };
-    if (count == 1) return put(*book_of(book).balance(account_of(*accounts)), 0);
+    if (count == 1) return put(*book_of(book).balance(handles_of(book).from_c(*accounts)), 0);
     std::vector<Account> handles(count);
-    std::transform(accounts, accounts + count, handles.begin(), account_of);
+    for (size_t i = 0; i < count; ++i) handles[i] = handles_of(book).from_c(accounts[i]);
     const std::vector<Balance> balances = *book_of(book).balances(handles);
     for (size_t i = 0; i < count; ++i) put(balances[i], i);
   });
@@ -249,7 +255,7 @@ CASBOOK_EXPORT int casbook_open_account(casbook_session* session, const char* id
            "0. Use casbook_change_account() to freeze an account");
     const Account opened = *session_of(session).open_account(
         account_id_of(id), {given(ledger, "ledger"), limits_in(asked), asked.code});
-    if (account) *account = for_c(opened);
+    if (account) *account = handles_of(session).for_c(opened);
   });
 }
 
@@ -264,16 +270,18 @@ CASBOOK_EXPORT int casbook_change_account(casbook_session* session, casbook_acco
     if (asked.flags & CASBOOK_SET_FROZEN) change.frozen = static_cast<Frozen>(asked.frozen);
     expect(change.limits || change.frozen, "terms.flags",
            "CASBOOK_SET_LIMITS or CASBOOK_SET_FROZEN");
-    return session_of(session).change_account(account_of(account), change);
+    return session_of(session).change_account(handles_of(session).from_c(account), change);
   });
 }
 
 CASBOOK_EXPORT int casbook_close_account(casbook_session* session, casbook_account account) {
-  return answer([&] { return session_of(session).close_account(account_of(account)); });
+  return answer(
+      [&] { return session_of(session).close_account(handles_of(session).from_c(account)); });
 }
 
 CASBOOK_EXPORT int casbook_reopen_account(casbook_session* session, casbook_account account) {
-  return answer([&] { return session_of(session).reopen_account(account_of(account)); });
+  return answer(
+      [&] { return session_of(session).reopen_account(handles_of(session).from_c(account)); });
 }
 
 }  // extern "C"

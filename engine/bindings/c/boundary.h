@@ -11,12 +11,16 @@
 #include <casbook/c.h>
 #include <casbook/casbook.h>
 
+#include "c/handle_table.h"
+
 // NOLINTBEGIN(readability-identifier-naming): the names of C
 struct casbook_book {
   std::shared_ptr<casbook::Book> book;
+  casbook::bindings::HandleTable& handles;
 };
 struct casbook_session {
   std::shared_ptr<casbook::Book> book;
+  casbook::bindings::HandleTable& handles;
   casbook::Session session;
 };
 // NOLINTEND(readability-identifier-naming)
@@ -134,8 +138,10 @@ void put_text(char (&field)[kBytes], std::string_view text) {
 
 inline Book& book_of(casbook_book* book) { return *given(book, "book")->book; }
 inline Session& session_of(casbook_session* session) { return given(session, "session")->session; }
-inline Account account_of(casbook_account account) { return {account.index, account.ledger}; }
-inline casbook_account for_c(Account account) { return {account.index, account.ledger}; }
+inline HandleTable& handles_of(casbook_book* book) { return given(book, "book")->handles; }
+inline HandleTable& handles_of(casbook_session* session) {
+  return given(session, "session")->handles;
+}
 inline ExternalId id_of(const char* text, const char* argument) {
   return *ExternalId::parse(given(text, argument));
 }

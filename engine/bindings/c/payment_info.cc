@@ -37,14 +37,14 @@ void set_flags(Terms& terms, uint32_t flags, const char* argument) {
 
 }  // namespace
 
-Posting posting_of(const casbook_posting& posting) {
+Posting posting_of(const HandleTable& handles, const casbook_posting& posting) {
   const auto& [account, side, amount] = posting;
   expect(side == CASBOOK_DEBIT || side == CASBOOK_CREDIT, "side",
          "CASBOOK_DEBIT or CASBOOK_CREDIT");
-  return {account_of(account), side == CASBOOK_DEBIT ? Side::debit : Side::credit, amount};
+  return {handles.from_c(account), side == CASBOOK_DEBIT ? Side::debit : Side::credit, amount};
 }
 
-PaymentTerms terms_in(const casbook_request& request) {
+PaymentTerms terms_in(const HandleTable& handles, const casbook_request& request) {
   expect(request.kind <= CASBOOK_KIND_HOLD_CHANGE, "request.kind", "one of CASBOOK_KIND_*");
   expect(request.unused == 0, "request.unused", "0");
   PaymentTerms terms{.kind = static_cast<PaymentKind>(request.kind),
@@ -52,11 +52,12 @@ PaymentTerms terms_in(const casbook_request& request) {
   set_flags(terms, request.flags, "request.flags");
   if (request.related) terms.related = {id_of(request.related, "request.related")};
   if (request.amount) terms.amount = *request.amount;
-  if (request.original) terms.original = original_of(take(request.original, "request.original"));
+  if (request.original)
+    terms.original = original_of(handles, take(request.original, "request.original"));
   return terms;
 }
 
-casbook_payment_info info_for_c(const PaymentInfo& info) {
+casbook_payment_info info_for_c(HandleTable& handles, const PaymentInfo& info) {
   casbook_payment_info ours{
       .size = sizeof ours,
       .refusal = info.executed ? 0 : static_cast<uint32_t>(info.refusal),
@@ -72,7 +73,8 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
       .asked = info.asked};
   for (uint32_t i = 0; i < info.posting_count; ++i) {
     const auto& [account, side, amount] = info.postings[i];
-    ours.postings[i] = {for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side), amount};
+    ours.postings[i] = {handles.for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side),
+                        amount};
   }
   put_id(ours.id, ours.whole_id, info.id.value);
   put_id(ours.related, ours.whole_related, info.related.value);
@@ -81,7 +83,7 @@ casbook_payment_info info_for_c(const PaymentInfo& info) {
   return ours;
 }
 
-PaymentInfo original_of(const casbook_payment_info& theirs) {
+PaymentInfo original_of(const HandleTable& handles, const casbook_payment_info& theirs) {
   expect(theirs.posting_count <= kPaymentPostingsMax && theirs.kind <= UINT8_MAX, "original",
          "an unchanged result of casbook_lookup()");
   const auto text_in = [](const auto& field) {
@@ -104,7 +106,7 @@ PaymentInfo original_of(const casbook_payment_info& theirs) {
                    .asked = theirs.asked};
   set_flags(info, theirs.flags, "original.flags");
   for (uint32_t i = 0; i < info.posting_count; ++i)
-    info.postings[i] = posting_of(theirs.postings[i]);
+    info.postings[i] = posting_of(handles, theirs.postings[i]);
   if (theirs.related[0] != 0 || theirs.whole_related[0] != 0)
     info.related = id_in(theirs.related, theirs.whole_related);
   text_in(theirs.reference).copy(info.reference_bytes.data(), kReferenceBytesMax);

@@ -5,14 +5,14 @@ namespace casbook::bindings {
 
 namespace {
 
-Payment payment_of(const casbook_payment& asked) {
+Payment payment_of(const HandleTable& handles, const casbook_payment& asked) {
   expect(asked.posting_count <= kPaymentPostingsMax, "postings", "at most 8");
   expect(asked.guard_count <= kPaymentGuardsMax, "guards", "at most 4");
   Payment payment(PaymentId{id_of(asked.id, "payment.id")});
   payment.code(asked.code).user_data(asked.user_data[0], asked.user_data[1]);
   if (asked.reference) payment.reference(asked.reference);
   for (uint32_t i = 0; i < asked.posting_count; ++i)
-    payment.add(posting_of(given(asked.postings, "postings")[i]));
+    payment.add(posting_of(handles, given(asked.postings, "postings")[i]));
   for (uint32_t i = 0; i < asked.guard_count; ++i) {
     const auto& [place, token] = given(asked.guards, "guards")[i];
     payment.guard({place, {token}});
@@ -83,7 +83,7 @@ PaymentList list_of(casbook_session* session, const casbook_payment* payments, u
   for (uint32_t i = 0; i < count; ++i) {
     const casbook_payment asked = take(payments, "payments", i);
     list.include(session, asked);
-    list.payments.push_back(payment_of(asked));
+    list.payments.push_back(payment_of(handles_of(session), asked));
   }
   return list;
 }
@@ -95,7 +95,8 @@ RequestList list_of(casbook_session* session, const casbook_request* requests, u
     const casbook_request request = take(requests, "requests", i);
     const casbook_payment asked = take(request.payment, "request.payment");
     list.include(session, asked);
-    list.requests.emplace_back(payment_of(asked), terms_in(request));
+    list.requests.emplace_back(payment_of(handles_of(session), asked),
+                               terms_in(handles_of(session), request));
   }
   return list;
 }
@@ -119,8 +120,8 @@ int send_payment(casbook_session* session, const casbook_payment* payment, casbo
   return answer([&] {
     const casbook_payment asked = take(payment, "payment");
     const Out out(receipt, "receipt");
-    Result<Receipt> paid =
-        send(payment_of(asked), until_of(session, asked.level, asked.timeout_ms));
+    Result<Receipt> paid = send(payment_of(handles_of(session), asked),
+                                until_of(session, asked.level, asked.timeout_ms));
     if (paid) out.put(receipt_for_c(*paid));
     return paid;
   });
@@ -215,7 +216,7 @@ CASBOOK_EXPORT int casbook_refund(casbook_session* session, const char* of, cons
   return send_payment(session, payment, receipt, [&](const Payment& ours, Until until) {
     Refund refund{.of = {id_of(of, "of")}};
     if (amount) refund.amount = *amount;
-    if (original) refund.original = original_of(take(original, "original"));
+    if (original) refund.original = original_of(handles_of(session), take(original, "original"));
     return session->session.refund(refund, ours, until);
   });
 }

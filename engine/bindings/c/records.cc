@@ -10,9 +10,9 @@ int64_t remaining_ms_of(const HoldInfo& hold) {
   return hold.remaining ? std::max<int64_t>(hold.remaining->count(), 0) : int64_t{CASBOOK_FOREVER};
 }
 
-casbook_hold_info hold_for_c(const HoldInfo& hold) {
+casbook_hold_info hold_for_c(HandleTable& handles, const HoldInfo& hold) {
   casbook_hold_info ours{.state = static_cast<uint32_t>(hold.state),
-                         .account = for_c(hold.account),
+                         .account = handles.for_c(hold.account),
                          .amount = hold.amount,
                          .captured = hold.captured,
                          .placed = hold.placed.value,
@@ -28,13 +28,16 @@ casbook_hold_info hold_for_c(const HoldInfo& hold) {
 extern "C" {
 
 CASBOOK_EXPORT int casbook_lookup(casbook_book* book, const char* id, casbook_payment_info* info) {
-  return answer(
-      [&] { Out(info, "info").put(info_for_c(*book_of(book).lookup({id_of(id, "id")}))); });
+  return answer([&] {
+    Out(info, "info").put(info_for_c(handles_of(book), *book_of(book).lookup({id_of(id, "id")})));
+  });
 }
 
 CASBOOK_EXPORT int casbook_lookup_hold(casbook_book* book, const char* id,
                                        casbook_hold_info* info) {
-  return answer([&] { Out(info, "info").put(hold_for_c(*book_of(book).hold({id_of(id, "id")}))); });
+  return answer([&] {
+    Out(info, "info").put(hold_for_c(handles_of(book), *book_of(book).hold({id_of(id, "id")})));
+  });
 }
 
 CASBOOK_EXPORT int casbook_list_holds(casbook_book* book, const casbook_account* account,
@@ -42,8 +45,9 @@ CASBOOK_EXPORT int casbook_list_holds(casbook_book* book, const casbook_account*
                                       uint64_t* total) {
   return answer([&] {
     const OutList out(holds, capacity, total, "holds");
-    const auto only = account ? std::optional(account_of(*account)) : std::nullopt;
-    out.put(*book_of(book).holds(only), hold_for_c);
+    const auto only = account ? std::optional(handles_of(book).from_c(*account)) : std::nullopt;
+    out.put(*book_of(book).holds(only),
+            [&](const HoldInfo& hold) { return hold_for_c(handles_of(book), hold); });
   });
 }
 
@@ -52,9 +56,9 @@ CASBOOK_EXPORT int casbook_history(casbook_book* book, casbook_account account, 
                                    void* context) {
   return answer([&] {
     given(each, "each");
-    const auto lines = book_of(book).history(account_of(account), {from}, limit);
+    const auto lines = book_of(book).history(handles_of(book).from_c(account), {from}, limit);
     for (const HistoryLine& line : *lines) {
-      const casbook_payment_info info = info_for_c(line.payment);
+      const casbook_payment_info info = info_for_c(handles_of(book), line.payment);
       each(&info, context);
     }
   });
@@ -66,8 +70,8 @@ CASBOOK_EXPORT int casbook_history_array(casbook_book* book, casbook_account acc
                                          uint32_t capacity, uint64_t* total) {
   return answer([&] {
     const OutList out(payments, capacity, total, "payments");
-    out.put(*book_of(book).history(account_of(account), {from}, limit),
-            [](const HistoryLine& line) { return info_for_c(line.payment); });
+    out.put(*book_of(book).history(handles_of(book).from_c(account), {from}, limit),
+            [&](const HistoryLine& line) { return info_for_c(handles_of(book), line.payment); });
   });
 }
 
@@ -76,7 +80,8 @@ CASBOOK_EXPORT int casbook_find_payment(casbook_book* book, const char* id, uint
   return answer([&] {
     const Out out(info, "info");
     const auto timeout = timeout_ms ? std::chrono::milliseconds(timeout_ms) : Until{}.timeout;
-    out.put(info_for_c(*book_of(book).find_payment({id_of(id, "id")}, {position}, timeout)));
+    out.put(info_for_c(handles_of(book),
+                       *book_of(book).find_payment({id_of(id, "id")}, {position}, timeout)));
   });
 }
 
@@ -98,9 +103,10 @@ CASBOOK_EXPORT int casbook_statement(casbook_book* book, casbook_account account
     given(count, "count");
     given(next, "next");
     const Out out(given(payments, "payments"), "payments");
-    const StatementPage page = *book_of(book).statement(account_of(account), options);
+    const StatementPage page = *book_of(book).statement(handles_of(book).from_c(account), options);
     *count = static_cast<uint32_t>(std::min<size_t>(page.lines.size(), capacity));
-    for (uint32_t i = 0; i < *count; ++i) out.put(info_for_c(page.lines[i].payment), i);
+    for (uint32_t i = 0; i < *count; ++i)
+      out.put(info_for_c(handles_of(book), page.lines[i].payment), i);
     *next = page.next.value;
   });
 }

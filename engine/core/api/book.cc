@@ -137,7 +137,7 @@ bool is_covered(const api::Core& core, const LedgerInfo& ledger) {
   const uint64_t role = core.store.replication().role.load_relaxed();
   return !core.store.is_replicated() ||
          role == static_cast<uint64_t>(arena::ReplicaRole::following) ||
-         api::wait_held(core, api::opening_of(core, ledger), Level::quorum, {});
+         api::wait_held(core, api::opening_of(core, ledger), Level::durable, {});
 }
 
 }  // namespace
@@ -163,6 +163,7 @@ Result<Account> Book::find_account(const AccountId& id) const {
 Result<AccountInfo> Book::account_info(Account account) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
+  if (core->handles.is_stale(account)) return api::refuse_stale(*core, account);
   return read_in(*core, core->accounts.info(account));
 }
 
@@ -185,6 +186,7 @@ Result<Balance> Book::balance(Account account) const {
   if (core.is_forked()) return Code::forked;
   // An open gate proves nothing: no process can shut the gate of a file that has lost its name.
   if (core.is_lost()) return Code::book_moved;
+  if (core.handles.is_stale(account)) return api::refuse_stale(core, account);
   return api::judged(core, book::read_balance(core.store, core.tables, account));
 }
 
@@ -192,6 +194,8 @@ Result<std::vector<Balance>> Book::balances(std::span<const Account> accounts, P
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
+  for (const Account account : accounts)
+    if (core.handles.is_stale(account)) return api::refuse_stale(core, account);
   return read_in(core, book::read_balances(core.store, core.tables, accounts, at));
 }
 

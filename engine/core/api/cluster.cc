@@ -156,9 +156,9 @@ Result<void> check_leading(const Core& core) {
 // A follower applies what a majority has on disk, and nothing else.
 Result<void> wait_for_opening(const Core& core, Position opened) {
   if (!core.store.is_replicated() || role_of(core) == ReplicaRole::following) return {};
-  if (auto reached = wait_held(core, opened, Level::quorum, kOpeningWait); !reached)
+  if (auto reached = wait_held(core, opened, Level::durable, kOpeningWait); !reached)
     return Error{Code::outcome_unknown, false, 0, 0,
-                 "the opening of the account or ledger has not reached a majority yet"};
+                 "the opening of the account or ledger is not durable yet"};
   return {};
 }
 

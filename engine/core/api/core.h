@@ -5,6 +5,7 @@
 
 #include <casbook/book.h>
 
+#include "api/handle_stamps.h"
 #include "arena/arena.h"
 #include "arena/attachment.h"
 #include "base/clock.h"
@@ -51,6 +52,7 @@ struct Core {
   arena::LifeWatch lives{*mapping};
   book::Tables tables;
   book::Accounts accounts;
+  HandleStamps handles{accounts, tables.account_count()};
   book::PaymentIds ids;                           // for look-ups; sessions have their own
   mutable base::AtomicU64 daemon_seen_ns{};       // monotonic; when its daemon was seen alive
   // Not 0: the file that has the name now is another book, or is not attached by this one.
@@ -92,7 +94,7 @@ bool is_shut(const Error& refusal);
 Error why_shut(const Core& core, const Error& refusal);
 // Shuts the gate under a quarantine, whatever the term.
 void quarantine(const commit::Store& store);
-// In a cluster: until a majority has what was opened at `opened`, so that no handle of an opening
+// In a cluster: until what was opened at `opened` is durable, so that no handle of an opening
 // that is undone is given out. outcome_unknown.
 Result<void> wait_for_opening(const Core& core, Position opened);
 Position opening_of(const Core& core, Account account);

@@ -185,6 +185,7 @@ Result<std::vector<HistoryLine>> Book::history(Account account, Position from,
                                                uint32_t count_max) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
+  if (core->handles.is_stale(account)) return api::refuse_stale(*core, account);
   return api::read_in(*core, api::read_whole_history(*core, account, from, count_max));
 }
 
@@ -192,10 +193,12 @@ Result<StatementPage> Book::statement(Account account, const StatementOptions& o
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   if (auto sound = api::check_statement(options); !sound) return sound.error();
+  if (core->handles.is_stale(account)) return api::refuse_stale(*core, account);
   if (auto known = api::read_in(*core, core->accounts.info(account)); !known) return known.error();
   auto asked = api::read_in(*core, api::ask_page(*core, account, options));
   if (!asked) return asked.error();
   api::complete_lines(*core, asked->page.lines);
+  core->handles.stamp(asked->page.lines);
   return std::move(asked->page);
 }
 

@@ -23,11 +23,23 @@ Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, E
   return refusal;
 }
 
+Result<void> check_handles(const api::Core& core, const book::Compound& request) {
+  for (uint32_t i = 0; i < request.payments.size(); ++i) {
+    const auto valid = core.handles.check(request.payments[i]);
+    if (valid) continue;
+    Error refusal = valid.error();
+    if (request.is_list) refusal.payment = i;
+    return refusal;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until until,
                                             std::span<Receipt> receipts) {
   const auto work = [&](Place& at) -> Result<Receipt> {
+    if (auto valid = check_handles(*at.core, request); !valid) return valid.error();
     book::Guard guards[book::kLinkedPaymentsMax * kGuardsMax];
     size_t count = 0;
     for (const Payment& payment : request.payments)
@@ -45,7 +57,10 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     if (until.level == Level::memory) return commit(work);
     return at_level(until, &Receipt::position, [&] { return commit(work); });
   };
-  return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) {
+  return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) -> Result<Receipt> {
+    const auto core = api::settle_handles(*book, request.payments, options);
+    if (!core) return core.error();
+    if (auto valid = check_handles(**core, request); !valid) return valid.error();
     auto paid = forward(api::call_of(request), options);
     if (paid) std::copy_n(paid->begin(), std::min(paid->size(), receipts.size()), receipts.begin());
     return api::first_answer(std::move(paid));
@@ -170,6 +185,7 @@ Result<HoldInfo> Book::hold(const PaymentId& id) const {
 Result<std::vector<HoldInfo>> Book::holds(std::optional<Account> account) const {
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
+  if (account && core->handles.is_stale(*account)) return api::refuse_stale(*core, *account);
   return api::read_in(*core, book::read_holds(core->store, core->tables, account));
 }
 

@@ -15,7 +15,9 @@ namespace api {
 LogRecord translate(const commit::Store& store, const book::Tables& tables,
                     const log::Record& record);
 inline LogRecord translate(const Core& core, const log::Record& record) {
-  return translate(core.store, core.tables, record);
+  LogRecord translated = translate(core.store, core.tables, record);
+  core.handles.stamp(translated);
+  return translated;
 }
 
 }  // namespace api

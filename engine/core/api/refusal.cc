@@ -38,4 +38,10 @@ Error at_its_position(const Core& core, Error refusal) {
   return refusal;
 }
 
+Error refuse_stale(const Core& core, Account account) {
+  Error refusal = stale_handle_error();
+  refusal.account = account;
+  return read_in<void>(core, std::move(refusal)).error();
+}
+
 }  // namespace casbook::api

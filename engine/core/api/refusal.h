@@ -21,8 +21,9 @@ Error diverged(const Core& core);
 template <class T>
 Result<T> judged(const Core& core, Result<T> answer) {
   if (core.has_diverged()) return diverged(core);
-  if (answer) return answer;
-  return at_its_position(core, answer.error());
+  if (!answer) return at_its_position(core, answer.error());
+  if constexpr (!std::is_void_v<T>) core.handles.stamp(*answer);
+  return answer;
 }
 
 // An answer that was read. book_moved: of a book that nobody finds any more.
@@ -31,5 +32,8 @@ Result<T> read_in(const Core& core, Result<T> answer) {
   if (core.is_lost()) return Code::book_moved;
   return judged(core, std::move(answer));
 }
+
+// Returns the answer to a read with a stale handle.
+Error refuse_stale(const Core& core, Account account);
 
 }  // namespace casbook::api

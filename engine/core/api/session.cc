@@ -10,6 +10,18 @@
 
 namespace casbook {
 
+namespace {
+
+// The handle may come from a later file than the session's, or from the leader.
+[[gnu::noinline]] void refuse_stale_payment(const api::Core& core, const Payment& payment,
+                                            Result<Receipt>& answer) {
+  Result<void> valid = core.has_moved_by_now() ? Code::book_moved : api::check_leading(core);
+  if (valid) valid = core.handles.check(payment);
+  answer = valid ? api::stale_handle_error() : valid.error();
+}
+
+}  // namespace
+
 Session::Session(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Session::Session(Session&&) noexcept = default;
 Session& Session::operator=(Session&&) noexcept = default;
@@ -18,7 +30,9 @@ Session::~Session() = default;
 [[gnu::always_inline]] inline void Session::Impl::pay(const Payment& payment,
                                                       const book::Payer::Key& key,
                                                       Result<Receipt>& answer) {
-  if (payment.guard_count() == 0)
+  if (place->core->handles.has_stale(payment)) [[unlikely]]
+    refuse_stale_payment(*place->core, payment, answer);
+  else if (payment.guard_count() == 0)
     place->payer.pay(payment, {}, key, answer);
   else
     pay_guarded(payment, key, answer);

@@ -70,16 +70,28 @@ void pay_batch_here(Session& session, std::span<const Payment> payments, Answers
 
 void forward_batch(SessionAccess::Impl& impl, std::span<const Payment> payments, Answers answers,
                    const api::CallOptions& options) {
-  const auto part_at = [&](size_t first) {
-    return payments.subspan(first, std::min(api::kPayCallPaymentsMax, payments.size() - first));
+  const auto core = api::settle_handles(*impl.book, payments, options);
+  if (!core) {
+    std::ranges::fill(answers, core.error());
+    return;
+  }
+  std::vector<std::pair<api::CallPtr, Answers>> calls;
+  size_t first = 0;
+  const auto submit_up_to = [&](size_t end) {
+    if (end == first) return;
+    const api::PayCall call{{payments.subspan(first, end - first)}};
+    calls.emplace_back(impl.caller().submit(call, options), answers.subspan(first, end - first));
+    first = end;
   };
-  std::vector<api::CallPtr> calls;
-  for (size_t first = 0; first < payments.size(); first += api::kPayCallPaymentsMax)
-    calls.push_back(impl.caller().submit(api::PayCall{{part_at(first)}}, options));
-  for (size_t i = 0; i < calls.size(); ++i) {
-    impl.await(*calls[i]);
-    const size_t first = i * api::kPayCallPaymentsMax;
-    api::read_payment_answers(*calls[i], answers.subspan(first, part_at(first).size()));
+  for (size_t i = 0; i < payments.size(); ++i) {
+    const auto valid = (*core)->handles.check(payments[i]);
+    if (!valid || i - first == api::kPayCallPaymentsMax) submit_up_to(i);
+    if (!valid) answers[first++] = valid.error();
+  }
+  submit_up_to(payments.size());
+  for (const auto& [call, its_answers] : calls) {
+    impl.await(*call);
+    api::read_payment_answers(*call, its_answers);
   }
 }
 

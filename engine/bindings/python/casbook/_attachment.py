@@ -14,14 +14,14 @@ _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
 
 
 class Attachment:
-    """Thread-safe. A call must use one Attachment throughout, because in another file of the book the same
-    handle can identify a different account."""
+    """Thread-safe. A call must use one Attachment throughout."""
 
     def __init__(self, handle: _c.Handle) -> None:
         self._open: _c.Handle | None = handle
         self._sessions: list[_c.Handle] = []  # idle ones; pop() and append() are atomic
         self._accounts: dict[bytes, _c.Account] = {}
-        self._scales: dict[int, int] = {}  # by the index of the ledger
+        self._accounts_missed = _c.accounts_missed
+        self._scales: dict[bytes, int] = {}  # by the account's handle
         self._pid = os.getpid()
         self.is_replaced = False  # its Book has attached another file
 
@@ -61,6 +61,9 @@ class Attachment:
 
     def find(self, account: AccountId) -> _c.Account:
         id = account_text(account)
+        if self._accounts_missed != _c.accounts_missed:
+            self._accounts_missed = _c.accounts_missed
+            self._accounts = {}
         found = self._accounts.get(id)
         if found is None:
             try:
@@ -86,9 +89,10 @@ class Attachment:
         return info
 
     def scale_of(self, account: _c.Account) -> int:
-        if account.ledger not in self._scales:
-            self._scales[account.ledger] = self.describe(account).scale
-        return self._scales[account.ledger]
+        handle = bytes(account)
+        if handle not in self._scales:
+            self._scales[handle] = self.describe(account).scale
+        return self._scales[handle]
 
     def route(self, account: AccountId) -> Route:
         slot, group, is_here = (ctypes.c_uint32() for _ in range(3))

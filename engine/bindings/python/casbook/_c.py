@@ -109,7 +109,7 @@ class Grant(Sized):
 
 
 def _load() -> ctypes.CDLL:
-    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.2"
+    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.3"
     try:
         library = ctypes.CDLL(name)
     except OSError as error:
@@ -136,8 +136,13 @@ _message = _declare("message", c_char_p)
 _last_error = _declare("last_error", c_int, POINTER(LastError))
 
 
+accounts_missed = 0  # how often a call has failed with account_missing, which a stale handle also causes
+
+
 def make_error(number: int, message: bytes, details: LastError | Result) -> Error:
+    global accounts_missed
     code = code_name(number).decode()
+    accounts_missed += code == "account_missing"
     retry = Retry(_code_retry(number))
     error = class_of(code, number, retry)(message.decode(errors="replace"))
     error.code, error.number, error.retry = code, number, retry

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/forward/caller.h"
+#include "api/forward/settled_handles.h"
 #include "api/session_commit.h"
 
 namespace casbook {
@@ -38,7 +39,10 @@ template <class Call>
 Result<typename Call::Answer> Session::Impl::forward(Call call, const api::CallOptions& options) {
   const api::CallPtr sent = caller().submit(std::move(call), options);
   await(*sent);
-  return sent->answer<typename Call::Answer>();
+  auto answer = sent->answer<typename Call::Answer>();
+  if constexpr (!std::is_void_v<typename Call::Answer>)
+    if (answer) book->view()->handles.stamp(*answer);
+  return answer;
 }
 
 template <class Local, class MakeCall>

@@ -198,6 +198,19 @@ ExternalId Accounts::id_at(uint64_t index) const {
   return id_of(profile);
 }
 
+uint32_t Accounts::hash_identity(uint64_t index) const {
+  if (index >= tables_.account_count()) return 0;
+  const uint64_t traits = commit::peek_word(store_, tables_.account(index), kTraits).value;
+  if (!(traits & kOpened) || (traits & kLedgerMask) >= tables_.ledger_count()) return 0;
+  CellImage ledger;
+  commit::peek_cell(store_, tables_.ledger(traits & kLedgerMask), 3, ledger);
+  const ExternalId id = id_at(index).canonical();
+  const uint64_t seed =
+      base::hash_bytes(ledger.value, 3 * sizeof(uint64_t), static_cast<uint64_t>(id.kind()));
+  const uint64_t hash = base::hash_bytes(id.words().data(), sizeof(id.words()), seed);
+  return std::max(static_cast<uint32_t>(hash), 1U);
+}
+
 uint64_t Accounts::hash_of(const ExternalId& text) const {
   const uint64_t seed = store_.mapping().geometry().hash_seed;
   return base::hash_bytes(text.words().data(), sizeof(text.words()),

@@ -27,6 +27,9 @@ class Accounts {
   Result<Account> find(const AccountId& id) const;
   Result<AccountInfo> info(Account account) const;
   ExternalId id_at(uint64_t index) const;  // kind none: damaged, or not opened
+  // Returns a hash of the account's ID and of its ledger's name and scale, which is the same in
+  // every book. It is 0 only if the account is not opened.
+  uint32_t hash_identity(uint64_t index) const;
 
   // Opening twice with the same properties answers the same; with others ledger_exists,
   // account_exists. Also: bad_argument, book_full, ledger_missing, book_closed, backpressure.

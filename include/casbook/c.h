@@ -24,7 +24,7 @@ enum {
   CASBOOK_WAIT_CANCELLED=123, CASBOOK_LEASE_DEADLOCK=124, CASBOOK_ACCOUNT_EXISTS=130,
   CASBOOK_LEDGER_EXISTS=131, CASBOOK_LEDGER_MISSING=132, CASBOOK_ACCOUNT_NOT_EMPTY=133,
   CASBOOK_SETTING_MISSING=137, CASBOOK_SETTINGS_CHANGED=138, CASBOOK_QUOTA_EXCEEDED=139,
-  CASBOOK_PAYMENT_MISSING=140, CASBOOK_GROUP_UNAVAILABLE=26,
+  CASBOOK_PAYMENT_MISSING=140, CASBOOK_ACCOUNT_CHANGED=141, CASBOOK_GROUP_UNAVAILABLE=26,
   CASBOOK_OVERRUN=150, CASBOOK_UNDONE=151, CASBOOK_OUTCOME_UNKNOWN=152,
   CASBOOK_LEVEL_UNAVAILABLE=153, CASBOOK_PAST_MISSING=154, CASBOOK_BOOK_MISSING=200,
   CASBOOK_BOOK_EXISTS=201, CASBOOK_FOREIGN_FILE=202, CASBOOK_FORMAT_OLDER=203,
@@ -64,6 +64,10 @@ typedef struct {
   uint32_t size, flags, code, frozen;  // frozen: 1 debits, 2 credits, 3 both
   int64_t min_available, max_available;
 } casbook_terms;
+typedef struct {  // 0: the best level, 5000 ms, no condition. See ChangeOptions in <casbook/session.h>
+  uint32_t size, level, timeout_ms, unused;
+  uint64_t unchanged_since;
+} casbook_change_options;
 typedef struct {
   uint32_t size, flags, code, frozen, scale, closed;
   int64_t min_available, max_available;
@@ -173,10 +177,15 @@ int casbook_position(casbook_book*, uint64_t* position);
 int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: poll
 int casbook_confirm_read(casbook_book*, uint32_t timeout_ms, uint64_t* position);  // 0: 5000
 int casbook_staleness(casbook_book*, int64_t* stale_ms);  // 0: this host is current
-// These five return at level MEMORY (opening in a cluster: QUORUM). CASBOOK_SET_* select a change.
+// Sets the options of the session's later calls of the next six functions. NULL restores the
+// default, which is to wait for the best level. CASBOOK_SET_* select what a change changes.
+int casbook_set_change_options(casbook_session*, const casbook_change_options*);
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,
                          casbook_account*);
+// Opens each account that it can, waits once for all of them, and returns the first error.
+int casbook_open_accounts(casbook_session*, const char* const* ids, uint32_t count,
+                          const char* ledger, const casbook_terms*);
 int casbook_change_account(casbook_session*, casbook_account, const casbook_terms*);
 int casbook_close_account(casbook_session*, casbook_account);
 int casbook_reopen_account(casbook_session*, casbook_account);

@@ -77,6 +77,8 @@ namespace casbook {
   CASBOOK_CODE(settings_changed, 138, false, "the settings have changed since they were read")     \
   CASBOOK_CODE(quota_exceeded, 139, false, "the gateway's user has reached one of its quotas")     \
   CASBOOK_CODE(payment_missing, 140, false, "the book has no payment with this ID in its window")  \
+  CASBOOK_CODE(account_changed, 141, false,                                                        \
+               "another change of the account came in between, and this one is not in force")      \
   CASBOOK_CODE(overrun, 150, false, "a required record is no longer in the record ring")           \
   CASBOOK_CODE(undone, 151, true,                                                                  \
                "the commit was rolled back and is not part of this book's history")                \

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -27,14 +28,25 @@ struct Until {
   std::chrono::milliseconds timeout{5000};
 };
 
+// Options for opening a ledger or an account, and for changing an account.
+struct ChangeOptions {
+  std::optional<Level> level{};  // absent: Book::best_level()
+  std::chrono::milliseconds timeout{5000};
+  // Makes a change safe to repeat: pass Book::position() from before the first attempt. If the
+  // account's limits, code, freezing or closure were set after it, the call changes nothing. It
+  // succeeds if the account is as requested, and fails with account_changed otherwise. Openings
+  // are always safe to repeat, and ignore it.
+  std::optional<Position> unchanged_since{};
+};
+
 // Used by one thread at a time; may move between threads. Many sessions per process are fine. The
 // destructor gives the slot back; a session that is lost with its thread is given back when its
 // process ends. While one thread is in a call, a call of another thread fails with session_busy
 // and does nothing.
 //
 // Commits are lock-free: a killed or stopped process delays no other process. These calls block:
-// wait_acquire(), wait_acquire_all(), revoke(), any call with a level above `memory`, and in a
-// cluster open_ledger() and open_account(). All calls can answer book_closed, book_moved,
+// wait_acquire(), wait_acquire_all(), revoke(), and any call with a level above `memory`, which is
+// the default for ledgers and accounts. All calls can answer book_closed, book_moved,
 // backpressure and forked beside what is listed; in a cluster also not_leader with the leader's
 // address, in place of book_closed, and where a daemon had to move the book, what Book::attach()
 // answers. Where several groups share the accounts (<casbook/slots.h>), slot_moved or slot_moving
@@ -60,22 +72,32 @@ class CASBOOK_EXPORT Session {
   Session& operator=(Session&&) noexcept;
   ~Session();
 
+  // The next seven wait for their level as pay() does, and can fail with level_unavailable (nothing
+  // was done) or outcome_unknown. A change that is resent to the leader takes effect at most once,
+  // and fails with account_changed if another change came in between.
+
   // Opening what is open with the same properties answers the same. Errors: bad_argument,
-  // ledger_exists, book_full. In a cluster both wait until a majority has the opening, up to 5 s, and
-  // else answer outcome_unknown (open it again): a handle is an index, and that of an opening which
-  // was undone might be another account's later.
-  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale);
+  // ledger_exists, book_full.
+  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale,
+                                 const ChangeOptions& how = {});
   // Errors: bad_argument, ledger_missing, account_exists, book_full.
-  Result<Account> open_account(const AccountId& id, const AccountOptions& options);
+  Result<Account> open_account(const AccountId& id, const AccountOptions& options,
+                               const ChangeOptions& how = {});
+  // Opens the accounts in order, and waits once for all of them. Each succeeds or fails separately.
+  std::vector<Result<Account>> open_accounts(std::span<const AccountId> ids,
+                                             const AccountOptions& options,
+                                             const ChangeOptions& how = {});
   // Errors: bad_argument, account_missing, account_closed.
-  Result<void> set_limits(Account account, const AccountLimits& limits);
+  Result<void> set_limits(Account account, const AccountLimits& limits,
+                          const ChangeOptions& how = {});
   // Limits, code and freezing in one commit; id and ledger never change. Errors: as set_limits().
-  Result<void> change_account(Account account, const AccountChange& change);
+  Result<void> change_account(Account account, const AccountChange& change,
+                              const ChangeOptions& how = {});
   // Errors: account_missing, account_not_empty. Closing twice is no error.
-  Result<void> close_account(Account account);
+  Result<void> close_account(Account account, const ChangeOptions& how = {});
   // Opens a closed account again, with the limits, code and freezing that it had. Reopening an open
   // account is no error. Errors: account_missing.
-  Result<void> reopen_account(Account account);
+  Result<void> reopen_account(Account account, const ChangeOptions& how = {});
 
   // Executes a payment, all or nothing, once per id. A receipt means that the money moved (now, or
   // under an earlier call with this id: `replayed`); every refusal is an Error.

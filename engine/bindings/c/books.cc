@@ -50,6 +50,12 @@ AccountLimits limits_in(const casbook_terms& terms) {
   return limits;
 }
 
+AccountOptions account_options_of(const char* ledger, const casbook_terms* terms) {
+  const casbook_terms asked = terms ? take(terms, "terms") : casbook_terms{};
+  expect(asked.frozen == 0, "terms.frozen", "0. Use casbook_change_account() to freeze an account");
+  return {given(ledger, "ledger"), limits_in(asked), asked.code};
+}
+
 casbook_account_info account_for_c(const AccountInfo& found) {
   const auto& [min, max] = found.limits;
   casbook_account_info ours{
@@ -242,20 +248,47 @@ CASBOOK_EXPORT int casbook_staleness(casbook_book* book, int64_t* stale_ms) {
   });
 }
 
+CASBOOK_EXPORT int casbook_set_change_options(casbook_session* session,
+                                              const casbook_change_options* options) {
+  return answer([&] {
+    const Book& book = *given(session, "session")->book;
+    const auto asked = options ? take(options, "options") : casbook_change_options{};
+    expect(asked.unused == 0, "options.unused", "0");
+    ChangeOptions how;
+    if (asked.level != CASBOOK_BEST) how.level = level_of(book, asked.level);
+    if (asked.timeout_ms != 0) how.timeout = std::chrono::milliseconds(asked.timeout_ms);
+    if (asked.unchanged_since != 0) how.unchanged_since = Position{asked.unchanged_since};
+    session->change_options = how;
+  });
+}
+
 CASBOOK_EXPORT int casbook_open_ledger(casbook_session* session, const char* name, uint32_t scale) {
-  return answer([&] { return session_of(session).open_ledger(given(name, "name"), scale); });
+  return answer([&] {
+    return session_of(session).open_ledger(given(name, "name"), scale, session->change_options);
+  });
 }
 
 CASBOOK_EXPORT int casbook_open_account(casbook_session* session, const char* id,
                                         const char* ledger, const casbook_terms* terms,
                                         casbook_account* account) {
   return answer([&] {
-    const casbook_terms asked = terms ? take(terms, "terms") : casbook_terms{};
-    expect(asked.frozen == 0, "terms.frozen",
-           "0. Use casbook_change_account() to freeze an account");
     const Account opened = *session_of(session).open_account(
-        account_id_of(id), {given(ledger, "ledger"), limits_in(asked), asked.code});
+        account_id_of(id), account_options_of(ledger, terms), session->change_options);
     if (account) *account = handles_of(session).for_c(opened);
+  });
+}
+
+CASBOOK_EXPORT int casbook_open_accounts(casbook_session* session, const char* const* ids,
+                                         uint32_t count, const char* ledger,
+                                         const casbook_terms* terms) {
+  return answer([&]() -> Result<void> {
+    std::vector<AccountId> parsed;
+    for (uint32_t i = 0; i < count; ++i) parsed.push_back(account_id_of(given(ids, "ids")[i]));
+    const auto answers = session_of(session).open_accounts(
+        parsed, account_options_of(ledger, terms), session->change_options);
+    for (const Result<Account>& opened : answers)
+      if (!opened) return opened.error();
+    return {};
   });
 }
 
@@ -270,18 +303,23 @@ CASBOOK_EXPORT int casbook_change_account(casbook_session* session, casbook_acco
     if (asked.flags & CASBOOK_SET_FROZEN) change.frozen = static_cast<Frozen>(asked.frozen);
     expect(change.limits || change.frozen, "terms.flags",
            "CASBOOK_SET_LIMITS or CASBOOK_SET_FROZEN");
-    return session_of(session).change_account(handles_of(session).from_c(account), change);
+    return session_of(session).change_account(handles_of(session).from_c(account), change,
+                                              session->change_options);
   });
 }
 
 CASBOOK_EXPORT int casbook_close_account(casbook_session* session, casbook_account account) {
-  return answer(
-      [&] { return session_of(session).close_account(handles_of(session).from_c(account)); });
+  return answer([&] {
+    return session_of(session).close_account(handles_of(session).from_c(account),
+                                             session->change_options);
+  });
 }
 
 CASBOOK_EXPORT int casbook_reopen_account(casbook_session* session, casbook_account account) {
-  return answer(
-      [&] { return session_of(session).reopen_account(handles_of(session).from_c(account)); });
+  return answer([&] {
+    return session_of(session).reopen_account(handles_of(session).from_c(account),
+                                              session->change_options);
+  });
 }
 
 }  // extern "C"

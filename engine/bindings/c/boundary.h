@@ -22,6 +22,7 @@ struct casbook_session {
   std::shared_ptr<casbook::Book> book;
   casbook::bindings::HandleTable& handles;
   casbook::Session session;
+  casbook::ChangeOptions change_options{};
 };
 // NOLINTEND(readability-identifier-naming)
 

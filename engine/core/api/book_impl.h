@@ -43,6 +43,10 @@ struct Book::Impl {
   bool forwards(const api::Core& core) const {
     return !core.is_forked() && core.forwards() && use_ == Use::program;
   }
+  // Returns the level of a change that names none.
+  Level default_level(const api::Core& core) const {
+    return use_ == Use::program && !core.is_forked() ? api::best_level(core) : Level::memory;
+  }
   bool is_pinned() const { return use_ == Use::forwarded_calls; }
   // Returns whether handles of leases may come from an earlier file than `core`.
   bool is_later_file(const api::Core& core) const {

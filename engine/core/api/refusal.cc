@@ -9,7 +9,7 @@ namespace casbook::api {
 namespace {
 
 bool is_of_content(Code code) {
-  return code >= Code::payment_conflict && code <= Code::payment_missing &&
+  return code >= Code::payment_conflict && code <= Code::account_changed &&
          code != Code::backpressure && code != Code::wait_cancelled;
 }
 

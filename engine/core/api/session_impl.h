@@ -132,6 +132,8 @@ struct Session::Impl {
   Result<typename Call::Answer> forward(Call call, const api::CallOptions& options);
   api::Caller& caller();
   void await(api::ForwardedCall& call, const std::stop_token& stop = {});
+  template <class Answer>
+  Result<Answer> await_answer(api::ForwardedCall& call);
   // Returns the name under which the session acquires leases on a host that forwards.
   arena::HolderName name_holder();
 

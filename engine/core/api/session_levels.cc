@@ -2,52 +2,13 @@
 #include <algorithm>
 
 #include "api/forward/session_forwarding.h"
+#include "api/level_waiter.h"
 
 namespace casbook {
 
 namespace {
 
 using Answers = std::span<Result<Receipt>>;
-
-// Waits for many positions within one timeout.
-class LevelWaiter {
- public:
-  // Create it before the payments are sent.
-  LevelWaiter(BookAccess::Impl& book, Until until)
-      : book_(book),
-        level_(until.level),
-        deadline_ns_(api::deadline_after(until.timeout)),
-        durable_before_(log::durable_position(book.view()->store)) {}
-
-  // Errors: undone, outcome_unknown.
-  Result<void> wait(Position position) {
-    // A position vouches for the earlier ones of its own term only. A failover can drop the end of
-    // one term and keep the next.
-    if (position.term() == reached_.term() && position <= reached_) return {};
-    const std::chrono::nanoseconds left(std::max<int64_t>(deadline_ns_ - base::monotonic_ns(), 0));
-    const auto reached =
-        book_.wait(position, level_, std::chrono::ceil<std::chrono::milliseconds>(left));
-    if (reached) {
-      reached_ = position;
-      return {};
-    }
-    const Error& failure = reached.error();
-    // A replayed answer can be from a term that is too old for wait() to judge.
-    if (failure.code == Code::outcome_unknown && position <= durable_before_) return {};
-    if (failure.code == Code::undone || failure.code == Code::outcome_unknown)
-      return Error{.code = failure.code, .position = position.value, .detail = failure.detail};
-    // Other codes, such as book_moved, would tell the caller that nothing was paid.
-    return Error{
-        .code = Code::outcome_unknown, .position = position.value, .detail = failure.message()};
-  }
-
- private:
-  BookAccess::Impl& book_;
-  const Level level_;
-  const int64_t deadline_ns_;
-  const Position durable_before_;
-  Position reached_{};
-};
 
 void pay_batch_here(Session& session, std::span<const Payment> payments, Answers answers,
                     Until until) {
@@ -58,7 +19,7 @@ void pay_batch_here(Session& session, std::span<const Payment> payments, Answers
     std::ranges::fill(answers, given.error());
     return;
   }
-  LevelWaiter waiter(*impl.book, until);
+  api::LevelWaiter waiter(*impl.book, until);
   session.pay_batch(payments, answers);
   // The last one first, because it usually vouches for all the others.
   for (auto answer = answers.rbegin(); answer != answers.rend(); ++answer) {
@@ -137,8 +98,10 @@ void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Rece
   }
   if (!impl_->forwards() || until.timeout.count() <= 0)
     return pay_batch_here(*this, payments, answers, until);
-  const api::CallOptions options{.deadline_ns = api::deadline_after(until.timeout)};
-  if (!impl_->leads()) return forward_batch(*impl_, payments, answers, options);
+  api::CallOptions options{.deadline_ns = api::deadline_after(until.timeout)};
+  const bool is_leader = impl_->leads();
+  options.begun_after = log::durable_position(impl_->place->core->store);
+  if (!is_leader) return forward_batch(*impl_, payments, answers, options);
   pay_batch_here(*this, payments, answers, until);
   forward_interrupted(*impl_, payments, answers, options);
 }

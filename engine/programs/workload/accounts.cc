@@ -48,9 +48,8 @@ Result<std::vector<Account>> resolve_all(std::span<const AccountId> ids, Resolve
 
 Result<std::vector<Account>> open_accounts(Session& session, std::span<const AccountId> ids,
                                            const AccountOptions& options) {
-  return resolve_all(ids, [&](const AccountId& id) {
-    return patiently([&] { return session.open_account(id, options); });
-  });
+  const auto opened = session.open_accounts(ids, options);
+  return resolve_all(ids, [next = opened.begin()](const AccountId&) mutable { return *next++; });
 }
 
 Result<std::vector<Account>> find_accounts(const Book& book, std::span<const AccountId> ids) {

@@ -59,6 +59,10 @@ class Attachment:
                 idle.append(session)
             del session, idle  # a traceback would keep them open
 
+    def change(self, options: _c.ChangeOptions, call: Callable[..., None], *arguments: Any) -> None:
+        """Works like commit(), for the calls on ledgers and accounts."""
+        self.commit(_call_with_options, options, call, *arguments)
+
     def find(self, account: AccountId) -> _c.Account:
         id = account_text(account)
         if self._accounts_missed != _c.accounts_missed:
@@ -98,6 +102,15 @@ class Attachment:
         slot, group, is_here = (ctypes.c_uint32() for _ in range(3))
         _c.route(self.handle, account_text(account, "id"), slot, group, is_here)
         return Route(slot.value, group.value, bool(is_here.value))
+
+
+def _call_with_options(session: _c.Handle, options: _c.ChangeOptions, call: Callable[..., None],
+                       *arguments: Any) -> None:
+    try:
+        _c.set_change_options(session, options)
+        call(session, *arguments)
+    finally:
+        del session  # a traceback would keep it open
 
 
 def account_text(account: AccountId, argument: str = "account") -> bytes:

@@ -49,6 +49,10 @@ class Terms(Sized):
     _fields_ = _fields((c_uint32, "size flags code frozen"), (c_int64, "min_available max_available"))
 
 
+class ChangeOptions(Sized):
+    _fields_ = _fields((c_uint32, "size level timeout_ms unused"), (c_uint64, "unchanged_since"))
+
+
 class AccountInfo(Sized):
     _fields_ = _fields((c_uint32, "size flags code frozen scale closed"),
                        (c_int64, "min_available max_available"),
@@ -116,7 +120,7 @@ def _load() -> ctypes.CDLL:
         raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
     if not hasattr(library, "casbook_pay"):
         raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
-    if not hasattr(library, "casbook_submit"):
+    if not hasattr(library, "casbook_open_accounts"):
         raise ImportError(f"{name} is older than this package: install the same release of both")
     return library
 
@@ -207,6 +211,8 @@ staleness = _call("staleness", c_void_p, POINTER(c_int64))
 wait = _call("wait", c_void_p, c_uint64, c_uint32, c_uint32)
 open_ledger = _call("open_ledger", c_void_p, c_char_p, c_uint32)
 open_account = _call("open_account", c_void_p, c_char_p, c_char_p, POINTER(Terms), POINTER(Account))
+open_accounts = _call("open_accounts", c_void_p, POINTER(c_char_p), c_uint32, c_char_p, POINTER(Terms))
+set_change_options = _call("set_change_options", c_void_p, POINTER(ChangeOptions))
 change_account = _call("change_account", c_void_p, Account, POINTER(Terms))
 close_account = _call("close_account", c_void_p, Account)
 reopen_account = _call("reopen_account", c_void_p, Account)

@@ -5,7 +5,7 @@ import asyncio
 import ctypes
 import os
 from functools import partial
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterable, Sequence
 
 from . import _c
 from ._arguments import INT64, POSITIVE, UINT32, UINT64, Amount, Duration, Id, identifier, milliseconds, text, whole
@@ -16,7 +16,7 @@ from .errors import BadArgument, Error, Refused
 from .lease import Lease, WaitingRoom
 from .payment import Payment
 from .request import Request
-from .retries import follows_moved_books
+from .retries import at_most_once, follows_moved_books
 from .values import Account, AccountId, Balance, Hold, Level, PaymentInfo, Receipt, Route, StatementPage
 
 Directory = str | os.PathLike[str] | None
@@ -35,7 +35,7 @@ def _timeout_ms(timeout: Duration) -> int:
 class Book:
     """An open book, from attach(), observe() or create(). Thread-safe. Attach again after a fork.
 
-    A call that moves money returns when its result has reached `level`. It raises OutcomeUnknown
+    A payment or a change of an account returns when its result has reached `level`. It raises OutcomeUnknown
     if that takes longer than `timeout`. Reads can show payments that are not durable yet,
     so call wait() with the position of a result before you report it to another system.
 
@@ -90,44 +90,55 @@ class Book:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    # Ledgers and accounts. They answer at Level.MEMORY, and are as safe as any later payment.
+    # Ledgers and accounts.
 
-    def open_ledger(self, name: str, scale: int) -> None:
+    def open_ledger(self, name: str, scale: int, *, level: Level = Level.BEST, timeout: Duration = 5) -> None:
         """Opens a ledger, which is a currency or unit with `scale` decimals. Idempotent."""
-        self._attached().commit(_c.open_ledger, text(name, "ledger"), whole(scale, "scale", range(19)))
+        self._attached().change(_change_options(level, timeout), _c.open_ledger, text(name, "ledger"),
+                                whole(scale, "scale", range(19)))
 
     def open_account(self, id: AccountId, ledger: str, *, min_available: Amount | None = None,
-                     max_available: Amount | None = None, code: int = 0) -> Account:
+                     max_available: Amount | None = None, code: int = 0,
+                     level: Level = Level.BEST, timeout: Duration = 5) -> Account:
         """Opens an account. Idempotent. It can go below zero unless you set `min_available`."""
         book = self._attached()
+        terms = _opening_terms(book, ledger, min_available, max_available, code)
+        book.change(_change_options(level, timeout), _c.open_account, account_text(id), text(ledger, "ledger"), terms,
+                    opened := _c.Account())
+        return decode_account(book.describe(opened))
 
-        def find_scale() -> int:
-            _c.ledger_scale(book.handle, text(ledger, "ledger"), scale := ctypes.c_uint32())
-            return scale.value
+    def open_accounts(self, ids: Iterable[AccountId], ledger: str, *, min_available: Amount | None = None,
+                      max_available: Amount | None = None, code: int = 0,
+                      level: Level = Level.BEST, timeout: Duration = 5) -> None:
+        """Opens each of the accounts that it can, waits once for all of them, and raises the first error."""
+        if isinstance(ids, (str, bytes)) or not isinstance(ids, Iterable):
+            raise BadArgument(f"ids: expected a list of account IDs, not {ids!r:.80}")
+        book = self._attached()
+        texts = [account_text(id) for id in ids]
+        terms = _opening_terms(book, ledger, min_available, max_available, code)
+        book.change(_change_options(level, timeout), _c.open_accounts, (ctypes.c_char_p * len(texts))(*texts),
+                    len(texts), text(ledger, "ledger"), terms)
 
-        terms = encode_limits(min_available, max_available, find_scale)
-        terms.code = whole(code, "code", UINT32)
-        book.commit(_c.open_account, account_text(id), text(ledger, "ledger"), terms, None)
-        return self.account(id)
-
-    def set_limits(self, account: AccountId, *, min_available: Amount | None, max_available: Amount | None) -> None:
+    def set_limits(self, account: AccountId, *, min_available: Amount | None, max_available: Amount | None,
+                   level: Level = Level.BEST, timeout: Duration = 5) -> None:
         """Replaces both limits of an account. None means no limit."""
         book = self._attached()
-        found = book.find(account)
-        book.commit(_c.change_account, found, encode_limits(min_available, max_available, lambda: book.scale_of(found)))
+        terms = encode_limits(min_available, max_available, lambda: book.scale_of(book.find(account)))
+        self._change(_change_options(level, timeout), _c.change_account, account, terms)
 
-    def freeze(self, account: AccountId, *, debits: bool = True, credits: bool = True) -> None:
+    def freeze(self, account: AccountId, *, debits: bool = True, credits: bool = True,
+               level: Level = Level.BEST, timeout: Duration = 5) -> None:
         """Makes the account refuse debits, credits or both. Pass False for both to unfreeze it."""
         terms = _c.Terms(flags=_c.SET_FROZEN, frozen=bool(debits) + 2 * bool(credits))
-        self._change(_c.change_account, account, terms)
+        self._change(_change_options(level, timeout), _c.change_account, account, terms)
 
-    def close_account(self, account: AccountId) -> None:
+    def close_account(self, account: AccountId, *, level: Level = Level.BEST, timeout: Duration = 5) -> None:
         """Closes an empty account. Request.sweep_and_close() empties and closes one in a single commit."""
-        self._change(_c.close_account, account)
+        self._change(_change_options(level, timeout), _c.close_account, account)
 
-    def reopen_account(self, account: AccountId) -> None:
+    def reopen_account(self, account: AccountId, *, level: Level = Level.BEST, timeout: Duration = 5) -> None:
         """Opens a closed account again, with the limits, code and freezing that it had. Idempotent."""
-        self._change(_c.reopen_account, account)
+        self._change(_change_options(level, timeout), _c.reopen_account, account)
 
     # Money.
 
@@ -367,9 +378,29 @@ class Book:
             book.close()
         return book
 
-    def _change(self, call: Callable[..., None], account: AccountId, *arguments: Any) -> None:
+    def _change(self, options: _c.ChangeOptions, call: Callable[..., None], account: AccountId,
+                *terms: _c.Terms) -> None:
         book = self._attached()
-        book.commit(call, book.find(account), *arguments)
+        found = book.find(account)
+        _c.position(book.handle, position := ctypes.c_uint64())
+        with at_most_once((self, bytes(found)), (call, *map(bytes, terms)), position.value) as unchanged_since:
+            options.unchanged_since = unchanged_since
+            book.change(options, call, found, *terms)
+
+
+def _change_options(level: Level, timeout: Duration) -> _c.ChangeOptions:
+    return _c.ChangeOptions(*encode_until(level, timeout))
+
+
+def _opening_terms(book: Attachment, ledger: str, min_available: Amount | None, max_available: Amount | None,
+                   code: int) -> _c.Terms:
+    def find_scale() -> int:
+        _c.ledger_scale(book.handle, text(ledger, "ledger"), scale := ctypes.c_uint32())
+        return scale.value
+
+    terms = encode_limits(min_available, max_available, find_scale)
+    terms.code = whole(code, "code", UINT32)
+    return terms
 
 
 def _place(name: str, directory: Directory) -> _Place:

@@ -5,8 +5,9 @@ import asyncio
 import inspect
 import random
 import time
+from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Awaitable, Callable, TypeVar, cast
+from typing import Awaitable, Callable, Hashable, Iterator, TypeVar, cast
 
 from ._arguments import Duration, milliseconds
 from .errors import BadArgument, Error, OutcomeUnknown, Refused, Retry, Transient
@@ -15,13 +16,15 @@ T = TypeVar("T")
 
 # True inside a retried call that has raised book_moved. A Book whose file has moved then attaches the new one.
 follows_moved_books = ContextVar("casbook.follows_moved_books", default=False)
+# Inside a retried call: for each account, the last change that may have run, and the book's position before it.
+_sent_changes: ContextVar[dict[Hashable, tuple[object, int]] | None] = ContextVar("casbook.sent_changes", default=None)
 
 
 def retrying(call: Callable[[], T], timeout: Duration = 30) -> T:
     """Returns the result of `call`, and retries it with backoff while it raises a Transient error.
 
     `call` must use the same payment IDs each time. After `book_moved`, a Book that it uses attaches the file that
-    has the book's name now.
+    has the book's name now. If `call` makes one change to an account, a retry does not overwrite a later change.
 
     It stops retrying after `timeout`. If an attempt had an unknown outcome and no final result follows, that
     OutcomeUnknown is raised, because a later error such as account_missing does not mean that nothing was paid.
@@ -51,6 +54,24 @@ async def retrying_async(call: Callable[[], Awaitable[T]], timeout: Duration = 3
             await asyncio.sleep(pause)
 
 
+@contextmanager
+def at_most_once(account: Hashable, change: object, position: int) -> Iterator[int]:
+    """Surrounds a change of an account. Yields the position before its first attempt if this is a retry, or else 0."""
+    sent = _sent_changes.get()
+    if sent is None:
+        yield 0
+    elif account in sent and sent[account][0] == change:
+        yield sent[account][1]
+    else:
+        sent[account] = change, position
+        try:
+            yield 0
+        except Error as error:
+            if not isinstance(error, OutcomeUnknown):
+                sent.pop(account, None)
+            raise
+
+
 class _Attempts:
     """Decides after each failed attempt whether another one follows."""
 
@@ -64,9 +85,14 @@ class _Attempts:
 
     def __enter__(self) -> _Attempts:
         self._followed_before = follows_moved_books.get()
+        self._is_outermost = _sent_changes.get() is None
+        if self._is_outermost:
+            _sent_changes.set({})
         return self
 
     def __exit__(self, *_: object) -> None:
+        if self._is_outermost:
+            _sent_changes.set(None)
         if follows_moved_books.get() != self._followed_before:
             follows_moved_books.set(self._followed_before)
 

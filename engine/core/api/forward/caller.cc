@@ -6,6 +6,7 @@
 
 #include "api/refusal.h"
 #include "base/probe.h"
+#include "log/incarnations.h"
 #include "log/terms.h"
 
 namespace casbook::api {
@@ -24,6 +25,11 @@ std::optional<Error> find_dead_end(const Core& core) {
   if (core.has_diverged()) return diverged(core);
   if (role_of(core) == arena::ReplicaRole::quarantined) return Error{Code::quarantined};
   return std::nullopt;
+}
+
+// After a restore or a forced recovery, the indexes in a call may be those of other accounts.
+bool has_lost_durable(const Core& core, Position durable) {
+  return durable != Position{} && log::Ancestry(core.store).has_dropped(durable);
 }
 
 Result<void> expect_known_leader(const Core& core) {
@@ -99,6 +105,9 @@ void Caller::advance(const Core* core) {
     if (call->state_ == State::answered && core && !dead_end) judge(*core, *call);
     if (!call->is_done() && (dead_end || now_ns >= call->options_.deadline_ns))
       give_up(*call, dead_end.value_or(obstacle_));
+    if (call->state_ == State::unsent && core &&
+        has_lost_durable(*core, call->options_.begun_after))
+      give_up(*call, base::error_of(Code::undone, "the cluster was restored during the call"));
   }
   std::erase_if(calls_, [](const CallPtr& call) { return call->is_done(); });
   if (core) send_unsent(*core, now_ns);
@@ -212,6 +221,8 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   is_restarting_ = false;
   obstacle_ = base::error_of(Code::backpressure, "earlier calls are still waiting for the leader");
   for (; next != calls_.end() && cost_ < base::kCallerCostMax; ++next) {
+    Position& begun_after = (*next)->options_.begun_after;
+    if (begun_after == Position{}) begun_after = log::durable_position(core.store);
     send(**next, now_ns);
     sent_.push_back(*next);
   }
@@ -228,6 +239,8 @@ void Caller::send(ForwardedCall& call, int64_t now_ns) {
   CallHead head{.number = call.number_, .elapsed_ms = static_cast<uint32_t>(elapsed_ms)};
   if (call.options_.needs_confirmation) head.flags |= base::kCallNeedsConfirmation;
   if (call.options_.may_have_run) head.flags |= base::kCallMayHaveRun;
+  if (call.options_.unchanged_since) head.flags |= base::kCallIsConditional;
+  head.position = call.options_.unchanged_since.value_or(call.options_.begun_after).value;
   base::append_call_frame(out_, head, call.body_);
 }
 

@@ -26,6 +26,9 @@ struct CallOptions {
   int64_t deadline_ns = 0;
   bool needs_confirmation = false;  // it reads, so the answer of a deposed leader would be stale
   bool may_have_run = false;        // an attempt on this host has an unknown outcome
+  // A position that was durable before the first attempt. By default, Caller takes the latest.
+  Position begun_after{};
+  std::optional<Position> unchanged_since{};  // as in ChangeOptions
 };
 
 class ForwardedCall {

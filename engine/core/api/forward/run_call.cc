@@ -84,9 +84,12 @@ class CallExecution {
   auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
   auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
   auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
-  auto operator()(const CloseAccountCall& call) { return session_.close_account(call.account); }
-  auto operator()(const ReopenAccountCall& call) { return session_.reopen_account(call.account); }
-  auto operator()(const PermitsCall& call) { return session_.set_permits(call.name, call.permits); }
+  auto operator()(const CloseAccountCall& call) {
+    return session_.close_account(call.account, change_options());
+  }
+  auto operator()(const ReopenAccountCall& call) {
+    return session_.reopen_account(call.account, change_options());
+  }
   auto operator()(const OpenLedgerCall& call) {
     return session_.open_ledger(call.name, call.scale);
   }
@@ -94,7 +97,7 @@ class CallExecution {
     return session_.open_account(call.id, call.options);
   }
   auto operator()(const ChangeAccountCall& call) {
-    return session_.change_account(call.account, call.change);
+    return session_.change_account(call.account, call.change, change_options());
   }
   auto operator()(const ReleaseCall& call) {
     return session_.release(call.lease, call.operation_id);
@@ -107,9 +110,20 @@ class CallExecution {
     return SessionAccess::book_of(session_).lease_status(call.name, call.token);
   }
 
+  // A lease does not record when its permits were set, so a repetition could undo a later change.
+  Result<Position> operator()(const PermitsCall& call) {
+    if (may_have_run()) return unknown_after_failover();
+    return session_.set_permits(call.name, call.permits);
+  }
+
   Result<Position> operator()(const ConfigureCall& call) {
     impl_.acting_uid = call.uid;
-    auto position = session_.configure(call.changes, {}, call.expected);
+    std::optional<Position> expected = call.expected;
+    // A repetition commits only if no setting has changed since before the first attempt.
+    if (!expected && may_have_run())
+      expected = std::min(book::read_settings_position(impl_.place->core->store),
+                          Position{context_.head.position});
+    auto position = session_.configure(call.changes, {}, expected);
     if (position || position.error().code != Code::settings_changed || !may_have_run())
       return position;
     const auto settings = book::read_settings(impl_.place->core->store);
@@ -188,6 +202,11 @@ class CallExecution {
 
  private:
   bool may_have_run() const { return (context_.head.flags & base::kCallMayHaveRun) != 0; }
+
+  ChangeOptions change_options() const {
+    if (!may_have_run() && (context_.head.flags & base::kCallIsConditional) == 0) return {};
+    return {.unchanged_since = Position{context_.head.position}};
+  }
 
   void pay_in_order(std::span<const Payment> payments, PayCall::Answer& answers) {
     bool is_held_up = false;

@@ -25,7 +25,9 @@ auto Session::Impl::anywhere(std::chrono::milliseconds timeout, Local local, Rem
   if (!forwards() || timeout.count() <= 0) [[likely]]
     return local();
   api::CallOptions options{.deadline_ns = api::deadline_after(timeout)};
-  if (leads()) {
+  const bool is_leader = leads();
+  options.begun_after = log::durable_position(place->core->store);
+  if (is_leader) {
     auto answer = local();
     if (answer || !api::passes_with_failover(answer.error().code) ||
         base::monotonic_ns() >= options.deadline_ns)
@@ -35,14 +37,18 @@ auto Session::Impl::anywhere(std::chrono::milliseconds timeout, Local local, Rem
   return remote(options);
 }
 
-template <class Call>
-Result<typename Call::Answer> Session::Impl::forward(Call call, const api::CallOptions& options) {
-  const api::CallPtr sent = caller().submit(std::move(call), options);
-  await(*sent);
-  auto answer = sent->answer<typename Call::Answer>();
-  if constexpr (!std::is_void_v<typename Call::Answer>)
+template <class Answer>
+Result<Answer> Session::Impl::await_answer(api::ForwardedCall& call) {
+  await(call);
+  auto answer = call.answer<Answer>();
+  if constexpr (!std::is_void_v<Answer>)
     if (answer) book->view()->handles.stamp(*answer);
   return answer;
+}
+
+template <class Call>
+Result<typename Call::Answer> Session::Impl::forward(Call call, const api::CallOptions& options) {
+  return await_answer<typename Call::Answer>(*caller().submit(std::move(call), options));
 }
 
 template <class Local, class MakeCall>

@@ -71,6 +71,22 @@ Result<void> check_limits(const AccountLimits& limits) {
   return {};
 }
 
+// Every change of an account writes its traits, and a payment does so only if it closes the
+// account.
+bool was_changed_after(const CellImage& hot, std::optional<Position> position) {
+  return position && hot.word_version[kTraits] > position->value;
+}
+
+Result<void> expect_in_force(const AccountChange& change, uint64_t traits,
+                             const CellImage& profile) {
+  const auto frozen = static_cast<Frozen>((traits & kFrozenMask) / kDebitsFrozen);
+  if ((change.limits && *change.limits != limits_of(traits, profile)) ||
+      (change.code && *change.code != profile.value[kIdInfo] >> 32) ||
+      (change.frozen && *change.frozen != frozen))
+    return Code::account_changed;
+  return {};
+}
+
 // Returns the traits that name an account of a cluster.
 Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
   if (id.value.text().starts_with(kTransitPrefix))
@@ -363,7 +379,7 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
 }
 
 Result<void> Accounts::change(log::LogWriter& writer, Account account, const AccountChange& change,
-                              int64_t now_ms) const {
+                              int64_t now_ms, std::optional<Position> unchanged_since) const {
   if (auto ok = check_limits(change.limits.value_or(AccountLimits{})); !ok) return ok.error();
   const Frozen frozen = change.frozen.value_or(Frozen::no);
   if (frozen > Frozen::both) return bad_argument("frozen: expected no, debits, credits or both");
@@ -376,11 +392,16 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
     commit::read_cell(store_, writer.executor(), tables_.account(account.index), 3, hot);
     commit::read_cell(store_, writer.executor(), tables_.profile(account.index), kOpenedMs + 1,
                       profile);
+    const uint64_t traits_version =
+        commit::read_word(store_, writer.executor(), tables_.account(account.index), kTraits)
+            .version;
+    if (traits_version != hot.word_version[kTraits]) continue;  // The cells are of two moments.
     const uint64_t traits = hot.value[kTraits];
     if (!(traits & kOpened)) return Code::account_missing;
     SlotCheck slots(store_, tables_);
     slots.begin();
     if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
+    if (was_changed_after(hot, unchanged_since)) return expect_in_force(change, traits, profile);
     if (traits & kClosed) return Code::account_closed;
     WriteSet set;
     slots.add_to(set);
@@ -399,6 +420,8 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
       put(kIdInfo, (profile.value[kIdInfo] & UINT32_MAX) | uint64_t{*change.code} << 32);
     if (change.frozen)
       changed = (changed & ~kFrozenMask) | static_cast<uint64_t>(frozen) * kDebitsFrozen;
+    // Two attempts of one change must conflict, even if both accept any version of the traits.
+    if (unchanged_since) put(kUserData, profile.value[kUserData]);
     // Written even where they stay: payments planned with the old limits must conflict. An account
     // that is being emptied has to freeze too, so after some tries at any version of the cell, as
     // long as the traits have the value that was read.
@@ -414,16 +437,8 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
   }
 }
 
-Result<void> Accounts::close(log::LogWriter& writer, Account account, int64_t now_ms) const {
-  return set_closed(writer, account, true, now_ms);
-}
-
-Result<void> Accounts::reopen(log::LogWriter& writer, Account account, int64_t now_ms) const {
-  return set_closed(writer, account, false, now_ms);
-}
-
 Result<void> Accounts::set_closed(log::LogWriter& writer, Account account, bool is_closed,
-                                  int64_t now_ms) const {
+                                  int64_t now_ms, std::optional<Position> unchanged_since) const {
   if (account.index >= tables_.account_count()) return Code::account_missing;
   // Progress: a conflict means that a payment on this account committed.
   for (;;) {
@@ -435,6 +450,7 @@ Result<void> Accounts::set_closed(log::LogWriter& writer, Account account, bool 
     slots.begin();
     if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
     if (((traits & kClosed) != 0) == is_closed) return {};
+    if (was_changed_after(hot, unchanged_since)) return Code::account_changed;
     if (is_closed && (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0))
       return Code::account_not_empty;
     WriteSet set;

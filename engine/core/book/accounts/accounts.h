@@ -40,16 +40,15 @@ class Accounts {
   Result<Account> open(log::LogWriter& writer, const AccountId& id, const AccountOptions& options,
                        int64_t now_ms, uint64_t cluster_traits = 0) const;
   // Judged by payments that commit later. What is available may lie outside the new limits.
+  // `unchanged_since` is as in ChangeOptions.
   Result<void> change(log::LogWriter& writer, Account account, const AccountChange& change,
-                      int64_t now_ms) const;
-  // account_not_empty unless available and held are zero. Closing twice is no error.
-  Result<void> close(log::LogWriter& writer, Account account, int64_t now_ms) const;
-  // Reopening an open account is no error.
-  Result<void> reopen(log::LogWriter& writer, Account account, int64_t now_ms) const;
+                      int64_t now_ms, std::optional<Position> unchanged_since) const;
+  // Closing fails with account_not_empty unless available and held are zero. Asking for the present
+  // state is no error.
+  Result<void> set_closed(log::LogWriter& writer, Account account, bool is_closed, int64_t now_ms,
+                          std::optional<Position> unchanged_since) const;
 
  private:
-  Result<void> set_closed(log::LogWriter& writer, Account account, bool is_closed,
-                          int64_t now_ms) const;
   struct Place;
   // Finds the account that has the id in any of its forms; of several that release 0.1 opened, the
   // one whose text was sent. UINT64_MAX: none.

@@ -1,7 +1,5 @@
 // CASBOOK.OPENLEDGER, .OPENACCOUNT, .CHANGEACCOUNT, .CLOSEACCOUNT and .REOPENACCOUNT, which need
 // the right `manage`, and CASBOOK.ACCOUNT, which shows their result.
-#include "api/session_commit.h"
-#include "base/clock.h"
 #include "base/limits.h"
 #include "gateway/commands/account_reply.h"
 #include "gateway/commands/forwarding.h"
@@ -19,6 +17,7 @@ struct AccountRequest {
   AccountId id{};
   std::optional<std::string_view> min{}, max{};
   AccountChange change{};
+  ChangeOptions how{Level::memory};  // The dispatcher holds the reply back for its level.
 };
 using AccountOption = Option<AccountRequest>;
 
@@ -43,11 +42,20 @@ Result<void> take_frozen(AccountRequest& into, Words values) {
   return bad_word("FROZEN", "no, debits, credits or both", values[0]);
 }
 
-constexpr AccountOption kChangeOptions[] = {
-    kLevelOption<AccountRequest>, kTimeoutOption<AccountRequest>, {"min", 1, take_min},
-    {"max", 1, take_max},         {"code", 1, take_account_code}, {"frozen", 1, take_frozen}};
-constexpr std::span<const AccountOption> kOpenOptions{kChangeOptions, 5};
-constexpr std::span<const AccountOption> kLevelAndTimeout{kChangeOptions, 2};
+Result<void> take_unchanged(AccountRequest& into, Words values) {
+  return parse_position("UNCHANGED", values[0], into.how.unchanged_since);
+}
+
+constexpr AccountOption kChangeOptions[] = {{"unchanged", 1, take_unchanged},
+                                            kLevelOption<AccountRequest>,
+                                            kTimeoutOption<AccountRequest>,
+                                            {"min", 1, take_min},
+                                            {"max", 1, take_max},
+                                            {"code", 1, take_account_code},
+                                            {"frozen", 1, take_frozen}};
+constexpr std::span<const AccountOption> kCloseOptions{kChangeOptions, 3};
+constexpr std::span<const AccountOption> kOpenOptions{kChangeOptions + 1, 5};
+constexpr std::span<const AccountOption> kLevelAndTimeout{kChangeOptions + 1, 2};
 
 Result<void> parse_limit(std::string_view field, std::string_view word, uint32_t scale,
                          std::optional<Amount>& into) {
@@ -93,21 +101,17 @@ Result<AccountInfo> find_managed_account(const AccountRequest& request) {
   return account;
 }
 
-// Forwards `request`, or else commits work(accounts, writer, now_ms), which does the same here.
-// The session's public calls would block the loop until an opening has reached a majority.
-template <class Request, class Work>
-Result<void> commit_or_forward(Call& call, const Request& request, Work work) {
+// Forwards `remote`, or else runs work(session), which does the same here.
+template <class Remote, class Work>
+Result<void> commit_or_forward(const AccountRequest& request, const Remote& remote, Work work) {
+  Call& call = request.call;
   const auto write = [](Reply& reply, const auto& outcome) {
     return outcome ? answered(reply.ok()) : Result<void>(outcome.error());
   };
-  if (!call.is_forwarded) {
-    const auto commit = [&](SessionAccess::Impl::Place& at) {
-      return work(at.core->accounts, at.writer, base::wall_clock_ms());
-    };
-    return write(call.reply, SessionAccess::impl_of(call.file->session()).commit(commit));
-  }
-  answer_when_forwarded(call, [write, sent = forward_payments(call, request, 1)](Reply& reply) {
-    return write(reply, sent->template answer<typename Request::Answer>());
+  if (!call.is_forwarded) return write(call.reply, work(call.file->session()));
+  const api::CallPtr sent = forward_payments(call, remote, 1, request.how.unchanged_since);
+  answer_when_forwarded(call, [write, sent](Reply& reply) {
+    return write(reply, sent->answer<typename Remote::Answer>());
   });
   return {};
 }
@@ -127,10 +131,9 @@ Result<void> run_open_ledger(Call& call) {
   // One group decides, because two groups must never open a ledger with different scales.
   if (slots_of(call.service)) call.slot = slot_of(name);
   if (auto entered = enter_to_manage(call); !entered) return entered;
-  return commit_or_forward(call, api::OpenLedgerCall{std::string(name), scale},
-                           [&](const book::Accounts& accounts, auto& writer, int64_t now_ms) {
-                             return accounts.open_ledger(writer, name, scale, now_ms);
-                           });
+  return commit_or_forward(
+      request, api::OpenLedgerCall{std::string(name), scale},
+      [&](Session& session) { return session.open_ledger(name, scale, request.how); });
 }
 
 Result<void> run_open_account(Call& call) {
@@ -148,10 +151,9 @@ Result<void> run_open_account(Call& call) {
   const auto limits = parse_limits(request, (*ledger)->scale);
   if (!limits) return limits.error();
   const AccountOptions options{(*ledger)->name, *limits, request.change.code.value_or(0)};
-  return commit_or_forward(call, api::OpenAccountCall{request.id, options},
-                           [&](const book::Accounts& accounts, auto& writer, int64_t now_ms) {
-                             return accounts.open(writer, request.id, options, now_ms);
-                           });
+  return commit_or_forward(
+      request, api::OpenAccountCall{request.id, options},
+      [&](Session& session) { return session.open_account(request.id, options, request.how); });
 }
 
 Result<void> run_change_account(Call& call) {
@@ -170,26 +172,25 @@ Result<void> run_change_account(Call& call) {
     if (!limits) return limits.error();
     change.limits = *limits;
   }
-  return commit_or_forward(call, api::ChangeAccountCall{account->account, change},
-                           [&](const book::Accounts& accounts, auto& writer, int64_t now_ms) {
-                             return accounts.change(writer, account->account, change, now_ms);
+  return commit_or_forward(request, api::ChangeAccountCall{account->account, change},
+                           [&](Session& session) {
+                             return session.change_account(account->account, change, request.how);
                            });
 }
 
 template <class Request, auto Change>
 Result<void> run_close_or_reopen(Call& call) {
   AccountRequest request{call};
-  if (auto parsed = parse_account_request(request, 2, kLevelAndTimeout); !parsed) return parsed;
+  if (auto parsed = parse_account_request(request, 2, kCloseOptions); !parsed) return parsed;
   const auto account = find_managed_account(request);
   if (!account) return account.error();
-  return commit_or_forward(call, Request{account->account},
-                           [&](const book::Accounts& accounts, auto& writer, int64_t now_ms) {
-                             return (accounts.*Change)(writer, account->account, now_ms);
-                           });
+  return commit_or_forward(request, Request{account->account}, [&](Session& session) {
+    return (session.*Change)(account->account, request.how);
+  });
 }
 
-constexpr auto kRunClose = run_close_or_reopen<api::CloseAccountCall, &book::Accounts::close>;
-constexpr auto kRunReopen = run_close_or_reopen<api::ReopenAccountCall, &book::Accounts::reopen>;
+constexpr auto kRunClose = run_close_or_reopen<api::CloseAccountCall, &Session::close_account>;
+constexpr auto kRunReopen = run_close_or_reopen<api::ReopenAccountCall, &Session::reopen_account>;
 
 Result<void> run_account(Call& call) {
   Query query{call};

@@ -74,11 +74,13 @@ int64_t deadline_ns_of(const Call& call) {
       std::chrono::milliseconds(std::max(call.deadline_ms(), now_ms + 1) - now_ms));
 }
 
-api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments) {
+api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments,
+                              std::optional<Position> unchanged_since) {
   CASBOOK_ASSERT(call.is_forwarded);
   // A refusal or a repeated answer is a read, as it is on the leader.
-  auto sent = call.service.forwarder.caller().submit(
-      request, {.deadline_ns = deadline_ns_of(call), .needs_confirmation = true});
+  auto sent = call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),
+                                                               .needs_confirmation = true,
+                                                               .unchanged_since = unchanged_since});
   call.client.forwarded.push_back({sent, payments});
   call.client.forwarded_payments += payments;
   return sent;

@@ -39,7 +39,8 @@ Error await_own_call(Call& call, const api::CallPtr& sent);
 // Returns the deadline of the request on the monotonic clock.
 int64_t deadline_ns_of(const Call& call);
 // Sends payments, which count as `payments` against the connection's limit.
-api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments);
+api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments,
+                              std::optional<Position> unchanged_since = {});
 // Has `write` make the answer when the payments that this request has forwarded are done.
 void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write);
 // A client that knows no cluster can only try again.

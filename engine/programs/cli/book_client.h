@@ -111,10 +111,14 @@ class BookClient {
   // Works like LevelWait::finish(), for the position of the last answer.
   virtual Result<std::string> finish_level(Position position) = 0;
   virtual Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) = 0;
-  virtual Result<void> open_account(const AccountId& id, const AccountOptions& options) = 0;
-  virtual Result<void> change_account(const AccountInfo& account, const AccountChange& change) = 0;
+  virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                                  const AccountOptions& options) = 0;
+  virtual Result<void> change_account(const AccountReading& account,
+                                      const AccountChange& change) = 0;
   virtual Result<void> close_account(const AccountId& id) = 0;
   virtual Result<void> reopen_account(const AccountId& id) = 0;
+  // Works like finish_level(), for the five calls above.
+  virtual Result<std::string> finish_changes() = 0;
 };
 
 }  // namespace casbook::cli

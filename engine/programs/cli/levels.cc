@@ -4,6 +4,7 @@
 #include "api/live_resize.h"
 #include "base/duration.h"
 #include "base/error.h"
+#include "cli/arguments.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -16,6 +17,11 @@ std::string name_of_level(Level level) {
 Until LevelOptions::to_send_in(const Book& book) const {
   if (is_given() || !BookAccess::core_of(book)->forwards()) return required();
   return {Level::durable, timeout};
+}
+
+ChangeOptions LevelOptions::to_change_in(const Book& book) const {
+  const bool is_clustered = BookAccess::core_of(book)->store.is_replicated();
+  return {is_clustered && !is_given() ? Level::durable : required().level, timeout};
 }
 
 void add_level_flags(CLI::App& command, LevelOptions& options) {
@@ -31,6 +37,13 @@ void add_level_flags(CLI::App& command, LevelOptions& options) {
                 "Do not wait for the disk, so a crash can lose the result")
       ->excludes(durable)
       ->excludes(quorum);
+}
+
+void add_level_options(CLI::App& command, LevelOptions& options) {
+  add_level_flags(command, options);
+  add_duration(command, "--timeout", options.timeout,
+               "How long to wait for the result to reach its level")
+      ->default_str("5s");
 }
 
 Result<void> check_level(const std::string& book, const std::string& directory, Level level) {

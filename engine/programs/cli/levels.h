@@ -1,4 +1,4 @@
-// The level that a paying command waits for, and the level that it reports.
+// The level that a command waits for, and the level that it reports.
 //
 // --durable and --quorum require a level: the command fails unless it is reached. Without them the
 // command waits for the book's best level while that level is available, and a lower level is only
@@ -26,12 +26,17 @@ struct LevelOptions {
   // Returns the level at which to send. On a host that forwards, the library itself waits for the
   // best level, because only then does it send again what a failover has undone.
   Until to_send_in(const Book& book) const;
+  // The same for ledgers and accounts. In a cluster the library always waits, because a failover
+  // can drop some openings of a list and keep later ones.
+  ChangeOptions to_change_in(const Book& book) const;
 };
 
 std::string name_of_level(Level level);
 
 // Adds --durable, --quorum and --memory.
 void add_level_flags(CLI::App& command, LevelOptions& options);
+// Adds those and --timeout.
+void add_level_options(CLI::App& command, LevelOptions& options);
 
 // Returns level_unavailable, with the reason, if the book cannot reach `level` at present.
 Result<void> check_level(const std::string& book, const std::string& directory, Level level);

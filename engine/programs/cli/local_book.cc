@@ -215,26 +215,34 @@ Result<std::string> LocalBook::finish_level(Position position) {
 }
 
 Result<LedgerInfo> LocalBook::open_ledger(std::string_view name, uint32_t scale) {
-  return session().open_ledger(name, scale);
+  return session().open_ledger(name, scale, level_.to_change_in(book_));
 }
 
-Result<void> LocalBook::open_account(const AccountId& id, const AccountOptions& options) {
-  const auto account = session().open_account(id, options);
-  return account ? Result<void>() : account.error();
+std::vector<Result<void>> LocalBook::open_accounts(std::span<const AccountId> ids,
+                                                   const AccountOptions& options) {
+  std::vector<Result<void>> results;
+  for (const auto& account : session().open_accounts(ids, options, level_.to_change_in(book_)))
+    results.push_back(account ? Result<void>() : account.error());
+  return results;
 }
 
-Result<void> LocalBook::change_account(const AccountInfo& account, const AccountChange& change) {
-  return session().change_account(account.account, change);
+Result<void> LocalBook::change_account(const AccountReading& account, const AccountChange& change) {
+  return session().change_account(account.info.account, change, level_.to_change_in(book_));
 }
 
 Result<void> LocalBook::close_account(const AccountId& id) {
   const auto account = book_.find_account(id);
-  return account ? session().close_account(*account) : account.error();
+  return account ? session().close_account(*account, level_.to_change_in(book_)) : account.error();
 }
 
 Result<void> LocalBook::reopen_account(const AccountId& id) {
   const auto account = book_.find_account(id);
-  return account ? session().reopen_account(*account) : account.error();
+  return account ? session().reopen_account(*account, level_.to_change_in(book_)) : account.error();
+}
+
+Result<std::string> LocalBook::finish_changes() {
+  if (level_.to_change_in(book_).level == Level::durable) return name_of_level(Level::durable);
+  return finish_level(book_.position());
 }
 
 }  // namespace casbook::cli

@@ -39,10 +39,12 @@ class LocalBook final : public BookClient {
   Result<HoldInfo> void_hold(const PaymentId& id) override;
   Result<std::string> finish_level(Position position) override;
   Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
-  Result<void> open_account(const AccountId& id, const AccountOptions& options) override;
-  Result<void> change_account(const AccountInfo& account, const AccountChange& change) override;
+  std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                          const AccountOptions& options) override;
+  Result<void> change_account(const AccountReading& account, const AccountChange& change) override;
   Result<void> close_account(const AccountId& id) override;
   Result<void> reopen_account(const AccountId& id) override;
+  Result<std::string> finish_changes() override;
 
  private:
   LocalBook(Book book, std::string name, Common common, const LevelOptions& level);

@@ -1,12 +1,10 @@
 #include "cli/apply/apply_accounts.h"
 
-#include <casbook/session.h>
+#include "cli/local_book.h"
 
 namespace casbook::cli {
 
 namespace {
-
-constexpr size_t kOpeningsInPipeline = 1024;
 
 // Others may have opened the account meanwhile, with limits of their own. Or another group serves
 // it: its rows may then be retries, and are answered one by one.
@@ -14,26 +12,38 @@ bool is_left_to_rows(const Error& error) {
   return error.code == Code::account_exists || error.code == Code::slot_moved;
 }
 
-Result<std::vector<PlannedAccount>> open_remote_accounts(RemoteBook& book, const Plan& plan,
-                                                         std::span<const AccountOptions> options) {
+// Returns the result for each of the accounts. It sends one list for each ledger.
+std::vector<Result<void>> open_by_ledger(BookClient& book, std::span<const PlannedAccount> accounts,
+                                         std::span<const AccountOptions> options) {
+  std::vector<std::vector<AccountId>> ids(options.size());
+  for (const PlannedAccount& account : accounts) ids[account.ledger].push_back(account.id);
+  std::vector<std::vector<Result<void>>> by_ledger(options.size());
+  for (size_t i = 0; i < options.size(); ++i)
+    if (!ids[i].empty()) by_ledger[i] = book.open_accounts(ids[i], options[i]);
+  std::vector<size_t> taken(options.size());
+  std::vector<Result<void>> results;
+  for (const PlannedAccount& account : accounts)
+    results.push_back(by_ledger[account.ledger][taken[account.ledger]++]);
+  return results;
+}
+
+// The wait for the file's payments also covers the openings.
+Result<std::vector<PlannedAccount>> open_planned_accounts(BookClient& book, const Plan& plan,
+                                                          std::span<const AccountOptions> options) {
+  std::vector<PlannedAccount> missing;
+  std::vector<bool> are_unseen;
+  for (const PlannedAccount& account : plan.new_accounts) {
+    if (book.local() && book.find_account(account.id)) continue;
+    missing.push_back(account);
+    are_unseen.push_back(book.may_exist_unseen(account.id));
+  }
+  const auto results = open_by_ledger(book, missing, options);
   std::vector<PlannedAccount> opened;
-  for (std::span<const PlannedAccount> rest = plan.new_accounts; !rest.empty();) {
-    const auto batch = rest.first(std::min(rest.size(), kOpeningsInPipeline));
-    rest = rest.subspan(batch.size());
-    std::vector<std::pair<AccountId, AccountOptions>> asked;
-    std::vector<bool> are_unseen;
-    for (const PlannedAccount& account : batch) {
-      asked.emplace_back(account.id, options[account.ledger]);
-      are_unseen.push_back(book.may_exist_unseen(account.id));
-    }
-    const auto results = book.open_accounts(asked);
-    for (size_t i = 0; i < batch.size(); ++i) {
-      if (results[i]) opened.push_back(batch[i]);
-      if (results[i] || is_left_to_rows(results[i].error())) continue;
-      // A payee that the user can neither read nor manage probably exists.
-      if (!are_unseen[i] || results[i].error().code != Code::no_permission)
-        return results[i].error();
-    }
+  for (size_t i = 0; i < missing.size(); ++i) {
+    if (results[i]) opened.push_back(missing[i]);
+    if (results[i] || is_left_to_rows(results[i].error())) continue;
+    // A payee that the user can neither read nor manage probably exists.
+    if (!are_unseen[i] || results[i].error().code != Code::no_permission) return results[i].error();
   }
   if (auto answered = book.check_answered(); !answered) return answered.error();
   return opened;
@@ -57,20 +67,10 @@ Result<std::vector<PlannedAccount>> open_missing_accounts(const ApplyTarget& tar
                                                           const LimitsText& limits) {
   auto options = options_by_ledger(plan, limits);
   if (!options) return options.error();
-  if (target.remote()) return open_remote_accounts(*target.remote(), plan, *options);
-  auto book = Book::attach(target.book(), target.directory());
-  if (!book) return book.error();
-  auto session = book->open_session();
-  if (!session) return session.error();
-  std::vector<PlannedAccount> opened;
-  for (const PlannedAccount& account : plan.new_accounts) {
-    if (book->find_account(account.id)) continue;
-    auto done = session->open_account(account.id, (*options)[account.ledger]);
-    if (!done && is_left_to_rows(done.error())) continue;
-    if (!done) return done.error();
-    opened.push_back(account);
-  }
-  return opened;
+  if (target.remote()) return open_planned_accounts(*target.remote(), plan, *options);
+  const auto book =
+      LocalBook::open(target.book(), {.directory = target.directory()}, Access::write);
+  return book ? open_planned_accounts(**book, plan, *options) : book.error();
 }
 
 }  // namespace casbook::cli

@@ -78,7 +78,37 @@ struct OpenArguments {
   std::vector<std::string> more_accounts;
   LimitsText limits;
   uint64_t code = 0;
+  LevelOptions level;
 };
+
+// Opens the accounts with one wait, lists those that are open, and reports the first failure.
+ExitCode open_and_list(BookClient& book, std::span<const std::string> ids, size_t existing_count,
+                       const AccountOptions& options, const Common& common) {
+  std::vector<AccountId> parsed;
+  for (const std::string& id : ids) parsed.push_back(account_id(id));
+  const auto has_failed = [](const Result<void>& result) { return !result; };
+  auto results = book.open_accounts(std::span(parsed).first(existing_count), options);
+  if (std::ranges::none_of(results, has_failed))
+    std::ranges::move(book.open_accounts(std::span(parsed).subspan(existing_count), options),
+                      std::back_inserter(results));
+  const auto level =
+      std::ranges::all_of(results, has_failed) ? std::string() : book.finish_changes();
+  if (!level) return refuse(common, level.error());
+  bool has_opened = false;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (!results[i]) continue;
+    print_object({{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}}, common.json);
+    has_opened |= i >= existing_count;
+  }
+  const auto failure = std::ranges::find_if(results, has_failed);
+  if (failure == results.end()) return ExitCode::done;
+  const std::string& id = ids[static_cast<size_t>(failure - results.begin())];
+  if (ids.size() == 1) return refuse_about(common, failure->error(), "account", id);
+  if (failure->error().code != Code::outcome_unknown)
+    print_error(has_opened ? "only the accounts listed in the output were opened"
+                           : "no account was opened");
+  return refuse(common, failure->error(), {{"account", id}});
+}
 
 ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   std::vector<std::string> ids = arguments.more_accounts;
@@ -87,7 +117,7 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
                         "MORE_ACCOUNTS: an ID in square brackets must be the first account. Open "
                         "each such account with its own command");
   ids.insert(ids.begin(), arguments.account);
-  const auto opened = open_book(arguments.book, common, Access::write);
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   BookClient& book = **opened;
   auto ledger = book.find_ledger(arguments.ledger);
@@ -103,22 +133,12 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
     return static_cast<bool>(book.find_account(account_id(id)));
   });
   if (auto answered = book.check_answered(); !answered) return refuse(common, answered.error());
-  for (const std::string& id : ids) {
-    auto account = book.open_account(account_id(id), options);
-    if (!account && ids.size() > 1)
-      print_error(&id <= std::to_address(first_new)
-                      ? "no account was opened"
-                      : "only the accounts listed in the output were opened");
-    if (!account && ids.size() > 1)
-      return refuse(common, account.error(), {{"account", id}});
-    if (!account) return refuse_about(common, account.error(), "account", id);
-    print_object({{"account", id}, {"ledger", arguments.ledger}}, common.json);
-  }
-  return ExitCode::done;
+  return open_and_list(book, ids, static_cast<size_t>(first_new - ids.begin()), options, common);
 }
 
 struct AccountArguments {
   std::string book, account;
+  LevelOptions level;
 };
 
 Json limit_json(std::optional<Amount> limit, uint32_t scale) {
@@ -136,10 +156,13 @@ Json describe(const AccountInfo& info, const Balance& balance) {
   return object;
 }
 
-ExitCode print_account(BookClient& book, const AccountArguments& arguments, const Common& common) {
+ExitCode print_account(BookClient& book, const AccountArguments& arguments, const Common& common,
+                       const Json& more = Json::object()) {
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  print_object(describe(account->info, account->balance), common.json);
+  Json object = describe(account->info, account->balance);
+  object.update(more);
+  print_object(object, common.json);
   return ExitCode::done;
 }
 
@@ -159,16 +182,18 @@ struct ChangeArguments : AccountArguments {
 
 ExitCode change_account(const AccountArguments& arguments, const Common& common,
                         const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
-  const auto opened = open_book(arguments.book, common, Access::write);
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   BookClient& book = **opened;
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, book.explain_unwritable(account.error()));
   const auto change = plan(account->info);
   if (!change) return refuse(common, change.error());
-  if (auto changed = book.change_account(account->info, *change); !changed)
+  if (auto changed = book.change_account(*account, *change); !changed)
     return refuse_about(common, changed.error(), "account", arguments.account);
-  return print_account(book, arguments, common);
+  const auto level = book.finish_changes();
+  if (!level) return refuse(common, level.error());
+  return print_account(book, arguments, common, {{"level", *level}});
 }
 
 ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
@@ -205,14 +230,16 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
 // `result` is the field of the output that names the account.
 ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common,
                          Result<void> (BookClient::*change)(const AccountId&), const char* result) {
-  const auto opened = open_book(arguments.book, common, Access::write);
+  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   BookClient& book = **opened;
   const auto changed = (book.*change)(account_id(arguments.account));
   if (!changed && changed.error().code == Code::account_missing)
     return refuse(common, book.explain_unwritable(changed.error()));
   if (!changed) return refuse_about(common, changed.error(), "account", arguments.account);
-  print_object({{result, arguments.account}}, common.json);
+  const auto level = book.finish_changes();
+  if (!level) return refuse(common, level.error());
+  print_object({{result, arguments.account}, {"level", *level}}, common.json);
   return ExitCode::done;
 }
 
@@ -244,15 +271,15 @@ void add_open(Menu& menu, CLI::App& group) {
              "Highest available balance (default: no limit)");
   add_whole_number(command, "--code", arguments->code,
                    "Your own category number, stored for reconciliation");
+  add_level_options(command, arguments->level);
 }
 
 template <class Run>
-void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run) {
+void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run, Access access) {
   auto arguments = std::make_shared<AccountArguments>();
-  CLI::App& command = menu.command(
-      group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
-  add_book(command, arguments->book);
+  CLI::App& command = add_with_book(menu, group, text, arguments, run);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
+  if (access == Access::write) add_level_options(command, arguments->level);
 }
 
 void add_changes(Menu& menu, CLI::App& group) {
@@ -260,6 +287,7 @@ void add_changes(Menu& menu, CLI::App& group) {
   const auto add = [&](const CommandText& text, auto run) {
     CLI::App& command = add_with_book(menu, group, text, arguments, run);
     add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
+    add_level_options(command, arguments->level);
     return &command;
   };
   CLI::App& set = *add(kSetText, set_account);
@@ -283,11 +311,11 @@ void add_changes(Menu& menu, CLI::App& group) {
 void add_account_commands(Menu& menu) {
   CLI::App& group = menu.group("account", "Open, list, change, freeze and close accounts");
   add_open(menu, group);
-  add_on_account(menu, group, kShowText, show_account);
+  add_on_account(menu, group, kShowText, show_account, Access::read);
   add_account_list(menu, group);
   add_changes(menu, group);
-  add_on_account(menu, group, kCloseText, close_account);
-  add_on_account(menu, group, kReopenText, reopen_account);
+  add_on_account(menu, group, kCloseText, close_account, Access::write);
+  add_on_account(menu, group, kReopenText, reopen_account, Access::write);
 }
 
 }  // namespace casbook::cli

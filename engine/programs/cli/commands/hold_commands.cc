@@ -184,7 +184,7 @@ void add_hold_commands(Menu& menu) {
   add_payment_command(menu, group, kChangeHoldText, kChangeForm);
   CLI::App& voiding = add_with_book(menu, group, kVoidText, arguments, void_hold);
   kVoidForm.add_options(voiding, *arguments);
-  add_level_options(voiding, *arguments);
+  add_level_options(voiding, arguments->level);
   CLI::App& show = add_with_book(menu, group, kShowHoldText, arguments, show_hold);
   add_payment_id(show, "HOLD", arguments->related, "ID of the hold")->required();
   CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
@@ -192,7 +192,8 @@ void add_hold_commands(Menu& menu) {
   list.add_flag("--sum", arguments->as_sums,
                 "Print the number of holds and their total for each ledger");
   add_csv(list, arguments->as_csv);
-  add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds), *arguments);
+  add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds),
+                    arguments->level);
 }
 
 }  // namespace casbook::cli

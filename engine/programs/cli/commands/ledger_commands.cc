@@ -27,6 +27,7 @@ constexpr CommandText kLedgerListText{"list", "List the ledgers of a book",
 struct LedgerArguments {
   std::string book, ledger, largest;
   uint64_t scale = 0;
+  LevelOptions level;
 };
 
 Json ledger_json(const LedgerInfo& ledger) {
@@ -50,11 +51,15 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
     return refuse(common, fits.error());
-  const auto book = open_book(arguments.book, common, Access::write);
+  const auto book = open_book(arguments.book, common, Access::write, arguments.level);
   if (!book) return refuse(common, book.error());
   auto ledger = (*book)->open_ledger(arguments.ledger, scale);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
-  print_object(ledger_json(*ledger), common.json);
+  const auto level = (*book)->finish_changes();
+  if (!level) return refuse(common, level.error());
+  Json object = ledger_json(*ledger);
+  object["level"] = *level;
+  print_object(object, common.json);
   return ExitCode::done;
 }
 
@@ -81,6 +86,7 @@ void add_ledger_commands(Menu& menu) {
       ->required();
   add_amount(open, "--largest", arguments->largest,
              "Fail if a balance of this size would not fit at this scale");
+  add_level_options(open, arguments->level);
   add_with_book(menu, group, kLedgerListText, arguments, list_ledgers);
 }
 

@@ -143,7 +143,7 @@ void add_link_command(Menu& menu, CLI::App& payment_group) {
   add_link_member(command, *arguments, false, "One payment, refund or step of a hold, as a command")
       ->type_name("COMMAND");
   add_guard_options(command, *arguments);
-  add_level_options(command, *arguments);
+  add_level_options(command, arguments->level);
 }
 
 }  // namespace casbook::cli

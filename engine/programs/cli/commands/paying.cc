@@ -134,13 +134,6 @@ ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& er
   return refuse(common, error, std::move(subject));
 }
 
-void add_level_options(CLI::App& command, PayArguments& arguments) {
-  add_level_flags(command, arguments.level);
-  add_duration(command, "--timeout", arguments.level.timeout,
-               "How long to wait for the result to reach its level")
-      ->default_str("5s");
-}
-
 void add_guard_options(CLI::App& command, PayArguments& arguments) {
   CLI::Option* lease = add_side(command, "--lease", arguments.leases,
                                 "Pay only if --token is the current token of this lease (up to 4)")
@@ -324,7 +317,7 @@ void add_payment_command(Menu& menu, CLI::App& parent, const CommandText& text,
   });
   add_book(command, arguments->book);
   form.add_options(command, *arguments);
-  add_level_options(command, *arguments);
+  add_level_options(command, arguments->level);
 }
 
 }  // namespace casbook::cli

@@ -17,8 +17,6 @@ struct PayArguments {
   LevelOptions level;
 };
 
-// --durable, --quorum, --memory, --timeout.
-void add_level_options(CLI::App& command, PayArguments& arguments);
 // --lease and --token.
 void add_guard_options(CLI::App& command, PayArguments& arguments);
 // Errors: bad_argument.

@@ -28,7 +28,8 @@ constexpr size_t kConnectionsMax = 128;
 // The book gives these answers only after it has looked the payment ID up.
 bool is_judgement(Code code) {
   return (code >= Code::payment_conflict && code <= Code::linked_refused) ||
-         code == Code::account_exists || code == Code::ledger_exists;
+         code == Code::account_exists || code == Code::ledger_exists ||
+         code == Code::account_changed;
 }
 
 // Reads "MOVED slot host:port". An IPv6 address has no brackets there.
@@ -60,7 +61,7 @@ Result<RespValue> GatewayClient::call(const GatewayRequest& request) {
 std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRequest> requests) {
   using Clock = std::chrono::steady_clock;
   std::vector<Pending> all;
-  for (const GatewayRequest& request : requests) all.push_back({&request});
+  for (const GatewayRequest& request : requests) all.push_back({&request, &group_of(request)});
   const auto first_sent = Clock::now();
   auto deadline = first_sent + timeout_;
   std::chrono::milliseconds pause{0};
@@ -121,6 +122,13 @@ GatewayClient::Group& GatewayClient::group_of(const GatewayRequest& request) {
   return groups_[is_routed ? groups_of_slots_[*request.slot] : request.group];
 }
 
+bool GatewayClient::could_take_effect_twice(const Pending& pending) {
+  const GatewayRequest::Resend resend = pending.request->resend;
+  if (!pending.is_in_doubt || resend == GatewayRequest::Resend::anywhere) return false;
+  return resend == GatewayRequest::Resend::never ||
+         std::ranges::count(pending.first_group->addresses, choose_address(pending)) == 0;
+}
+
 GatewayAddress GatewayClient::choose_address(const Pending& pending) {
   const Group& group = group_of(*pending.request);
   return pending.redirect.value_or(group.addresses[group.current]);
@@ -130,6 +138,8 @@ void GatewayClient::send_round(std::span<Pending> all,
                                std::chrono::steady_clock::time_point first_sent) {
   std::vector<std::pair<GatewayAddress, std::vector<Pending*>>> pipelines;
   for (Pending& pending : all) {
+    if (!pending.answer && could_take_effect_twice(pending))
+      fail(pending, base::error_of(Code::outcome_unknown, pending.last_problem));
     if (pending.answer) continue;
     const GatewayAddress address = choose_address(pending);
     auto place = std::ranges::find_if(pipelines, [&](auto& one) { return one.first == address; });

@@ -25,6 +25,10 @@ struct GatewayRequest {
   bool is_search = false;  // may take minutes
   // A read that ends with group_unavailable, which is no failure(), if its group is down.
   bool is_optional = false;
+  // Where a change may go after an attempt without a definite reply. A change that names a position
+  // must stay in the group that has that position.
+  enum class Resend { anywhere, to_same_group, never };
+  Resend resend = Resend::anywhere;
 };
 
 class GatewayClient {
@@ -54,6 +58,7 @@ class GatewayClient {
   };
   struct Pending {
     const GatewayRequest* request;
+    const Group* first_group;
     std::optional<Result<RespValue>> answer{};
     std::optional<GatewayAddress> redirect{};
     bool is_asking = false;
@@ -69,6 +74,7 @@ class GatewayClient {
   };
 
   Group& group_of(const GatewayRequest& request);
+  bool could_take_effect_twice(const Pending& pending);
   GatewayAddress choose_address(const Pending& pending);
   void send_round(std::span<Pending> all, std::chrono::steady_clock::time_point first_sent);
   void send_pipeline(const GatewayAddress& address, std::span<Pending* const> pipeline,

@@ -369,45 +369,63 @@ Result<LedgerInfo> RemoteBook::open_ledger(std::string_view name, uint32_t scale
   return LedgerInfo{.name = std::string(name), .scale = scale};
 }
 
-std::vector<Result<void>> RemoteBook::open_accounts(
-    std::span<const std::pair<AccountId, AccountOptions>> accounts) {
+std::vector<Result<void>> RemoteBook::open_accounts(std::span<const AccountId> ids,
+                                                    const AccountOptions& options) {
+  constexpr size_t kOpeningsInPipeline = 1024;
+  const auto ledger = find_ledger(options.ledger);
+  CASBOOK_ASSERT(static_cast<bool>(ledger));
+  knows_all_accounts_ = false;
+  std::vector<Result<void>> results;
   std::vector<GatewayRequest> requests;
-  for (const auto& [id, options] : accounts) {
-    const auto ledger = find_ledger(options.ledger);
-    CASBOOK_ASSERT(static_cast<bool>(ledger));
+  for (const AccountId& id : ids) {
     std::vector<std::string> words{"CASBOOK.OPENACCOUNT", id.value.text(), options.ledger, "CODE",
                                    std::to_string(options.code)};
     add_limit_words(options.limits, ledger->scale, words);
     requests.push_back(make_change(std::move(words), slot_of(id)));
     found_accounts_.erase(id.value.text());
+    if (requests.size() < kOpeningsInPipeline && &id != &ids.back()) continue;
+    for (const auto& reply : client_.call_all(requests)) results.push_back(expect_ok(reply));
+    requests.clear();
+    if (!client_.failure()) break;
   }
-  knows_all_accounts_ = false;
-  std::vector<Result<void>> results;
-  for (const auto& reply : client_.call_all(requests)) results.push_back(expect_ok(reply));
+  results.resize(ids.size(), client_.failure());
   return results;
 }
 
-Result<void> RemoteBook::open_account(const AccountId& id, const AccountOptions& options) {
-  const std::pair account(id, options);
-  return open_accounts({&account, 1}).front();
+Result<void> RemoteBook::change_once(std::vector<std::string> words, const AccountId& id,
+                                     const Result<AccountReading>& before) {
+  if (!before && !is_missing_or_hidden(before.error())) return before.error();
+  GatewayRequest request = make_change(std::move(words), slot_of(id));
+  if (before) {
+    GatewayRequest conditional = request;
+    conditional.words.insert(conditional.words.end(),
+                             {"UNCHANGED", std::to_string(before->balance.position.value)});
+    conditional.resend = GatewayRequest::Resend::to_same_group;
+    auto changed = expect_ok(client_.call(conditional));
+    if (changed || changed.error().code != Code::bad_argument) return changed;
+  }
+  // The user may not read the account, or the gateway is of release 0.3 and lacks the option.
+  request.resend = GatewayRequest::Resend::never;
+  return expect_ok(client_.call(request));
 }
 
-Result<void> RemoteBook::change_account(const AccountInfo& account, const AccountChange& change) {
-  std::vector<std::string> words{"CASBOOK.CHANGEACCOUNT", account.id.value.text()};
-  if (change.limits) add_limit_words(*change.limits, account.scale, words);
+Result<void> RemoteBook::change_account(const AccountReading& account,
+                                        const AccountChange& change) {
+  std::vector<std::string> words{"CASBOOK.CHANGEACCOUNT", account.info.id.value.text()};
+  if (change.limits) add_limit_words(*change.limits, account.info.scale, words);
   if (change.code) words.insert(words.end(), {"CODE", std::to_string(*change.code)});
   if (change.frozen) words.insert(words.end(), {"FROZEN", frozen_word(*change.frozen)});
-  return expect_ok(client_.call(make_change(std::move(words), slot_of(account.id))));
+  return change_once(std::move(words), account.info.id, account);
 }
 
 Result<void> RemoteBook::close_account(const AccountId& id) {
-  return expect_ok(
-      client_.call(make_change({"CASBOOK.CLOSEACCOUNT", id.value.text()}, slot_of(id))));
+  return change_once({"CASBOOK.CLOSEACCOUNT", id.value.text()}, id, read_account(id));
 }
 
 Result<void> RemoteBook::reopen_account(const AccountId& id) {
-  return expect_ok(
-      client_.call(make_change({"CASBOOK.REOPENACCOUNT", id.value.text()}, slot_of(id))));
+  return change_once({"CASBOOK.REOPENACCOUNT", id.value.text()}, id, read_account(id));
 }
+
+Result<std::string> RemoteBook::finish_changes() { return reached_level_; }
 
 }  // namespace casbook::cli

@@ -51,10 +51,12 @@ class RemoteBook final : public BookClient {
   Result<HoldInfo> void_hold(const PaymentId& id) override;
   Result<std::string> finish_level(Position position) override;
   Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
-  Result<void> open_account(const AccountId& id, const AccountOptions& options) override;
-  Result<void> change_account(const AccountInfo& account, const AccountChange& change) override;
+  std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                          const AccountOptions& options) override;
+  Result<void> change_account(const AccountReading& account, const AccountChange& change) override;
   Result<void> close_account(const AccountId& id) override;
   Result<void> reopen_account(const AccountId& id) override;
+  Result<std::string> finish_changes() override;
 
   // The rest is for `apply`.
   GatewayClient& client() { return client_; }
@@ -83,8 +85,6 @@ class RemoteBook final : public BookClient {
   // Sends a pipeline of steps, each of which is one request or a linked list. Returns the receipt
   // of each step's first request, without balances.
   std::vector<Result<Receipt>> send_steps(std::span<const std::span<const Request>> steps);
-  std::vector<Result<void>> open_accounts(
-      std::span<const std::pair<AccountId, AccountOptions>> accounts);
 
  private:
   struct KnownAccount {
@@ -144,6 +144,10 @@ class RemoteBook final : public BookClient {
   Result<std::vector<AccountReading>> read_all_accounts(const AccountQuery& query);
 
   GatewayRequest make_change(std::vector<std::string> words, std::optional<uint32_t> slot) const;
+  // Sends a change of the account so that it takes effect at most once. `before` is how it was
+  // read.
+  Result<void> change_once(std::vector<std::string> words, const AccountId& id,
+                           const Result<AccountReading>& before);
   Payment name_accounts(const Request& request);
   void add_payment_words(const Request& request, std::string& ledger, GatewayRequest& into);
   Result<GatewayRequest> make_void(const PaymentId& id);

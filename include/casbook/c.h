@@ -25,15 +25,14 @@ enum {
   CASBOOK_LEDGER_EXISTS=131, CASBOOK_LEDGER_MISSING=132, CASBOOK_ACCOUNT_NOT_EMPTY=133,
   CASBOOK_SETTING_MISSING=137, CASBOOK_SETTINGS_CHANGED=138, CASBOOK_QUOTA_EXCEEDED=139,
   CASBOOK_PAYMENT_MISSING=140, CASBOOK_ACCOUNT_CHANGED=141, CASBOOK_GROUP_UNAVAILABLE=26,
-  CASBOOK_OVERRUN=150, CASBOOK_UNDONE=151, CASBOOK_OUTCOME_UNKNOWN=152,
+  CASBOOK_SESSION_BUSY=221, CASBOOK_OVERRUN=150, CASBOOK_UNDONE=151, CASBOOK_OUTCOME_UNKNOWN=152,
   CASBOOK_LEVEL_UNAVAILABLE=153, CASBOOK_PAST_MISSING=154, CASBOOK_BOOK_MISSING=200,
   CASBOOK_BOOK_EXISTS=201, CASBOOK_FOREIGN_FILE=202, CASBOOK_FORMAT_OLDER=203,
   CASBOOK_FORMAT_NEWER=204, CASBOOK_TRUNCATED=205, CASBOOK_DAMAGED=206, CASBOOK_NO_MEMORY=207,
   CASBOOK_NO_PERMISSION=208, CASBOOK_IO_ERROR=209, CASBOOK_ATTACHMENTS_FULL=210,
   CASBOOK_SESSIONS_FULL=211, CASBOOK_FORKED=212, CASBOOK_READ_ONLY=213, CASBOOK_FOLLOWERS_FULL=214,
   CASBOOK_NO_SPACE=215, CASBOOK_ALREADY_SERVED=216, CASBOOK_FOREIGN_JOURNAL=217,
-  CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220,
-  CASBOOK_SESSION_BUSY=221 };
+  CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220 };
 enum { CASBOOK_RETRY_NOW, CASBOOK_RETRY_AFTER_CHANGE, CASBOOK_RETRY_NEVER };
 enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM, CASBOOK_DURABLE };  // BEST: that the book has
 enum { CASBOOK_DEBIT = 1, CASBOOK_CREDIT, CASBOOK_FOREVER = -1 };        // sides; a TTL without end
@@ -64,7 +63,7 @@ typedef struct {
   uint32_t size, flags, code, frozen;  // frozen: 1 debits, 2 credits, 3 both
   int64_t min_available, max_available;
 } casbook_terms;
-typedef struct {  // 0: the best level, 5000 ms, no condition. See ChangeOptions in <casbook/session.h>
+typedef struct {  // 0: the best level, 5000 ms, no condition. See casbook::ChangeOptions
   uint32_t size, level, timeout_ms, unused;
   uint64_t unchanged_since;
 } casbook_change_options;
@@ -177,8 +176,7 @@ int casbook_position(casbook_book*, uint64_t* position);
 int casbook_wait(casbook_book*, uint64_t position, uint32_t level, uint32_t timeout_ms);  // 0: poll
 int casbook_confirm_read(casbook_book*, uint32_t timeout_ms, uint64_t* position);  // 0: 5000
 int casbook_staleness(casbook_book*, int64_t* stale_ms);  // 0: this host is current
-// Sets the options of the session's later calls of the next six functions. NULL restores the
-// default, which is to wait for the best level. CASBOOK_SET_* select what a change changes.
+// The next six wait as this says, by default for the best level. CASBOOK_SET_* select a change.
 int casbook_set_change_options(casbook_session*, const casbook_change_options*);
 int casbook_open_ledger(casbook_session*, const char* name, uint32_t scale);
 int casbook_open_account(casbook_session*, const char* id, const char* ledger, const casbook_terms*,

@@ -276,8 +276,8 @@ class Doubts(BookCase):
     is_served = has_accounts = True
     PAY = "pay B --id p --debit bank --credit alice --amount 1 --timeout 500ms"
 
-    def start_proxy(self, *replies: bytes) -> str:
-        """Passes requests to the gateway, but replaces the replies to payments in turn. b"" closes the connection."""
+    def start_proxy(self, *replies: bytes, command: bytes = b"CASBOOK.PAY", meanwhile: Any = lambda: None) -> str:
+        """Passes requests to the gateway, but replaces the replies to `command` in turn. b"" closes the connection."""
         left, gateway = list(replies), self.gateway
 
         class Handler(socketserver.BaseRequestHandler):
@@ -286,7 +286,8 @@ class Doubts(BookCase):
                     while request := self.request.recv(65536):
                         onward.sendall(request)
                         reply = onward.recv(65536)
-                        if b"CASBOOK.PAY\r" in request and left and not (reply := left.pop(0)):
+                        if command + b"\r" in request and left and not (reply := left.pop(0)):
+                            meanwhile()
                             return
                         self.request.sendall(reply)
 
@@ -305,6 +306,23 @@ class Doubts(BookCase):
                         [b"*1\r\n" * 99] * 999, [b"$99999999999\r\n"] * 999):
             self.assertEqual(ask(self.PAY, self.start_proxy(*replies), 4)["outcome"], "outcome_unknown", replies[:2])
         self.assertEqual(self.available("alice"), "1.00")
+
+    def test_a_resent_change_of_an_account_does_not_overwrite_a_later_one(self) -> None:
+        direct = url_of(self.gateway)
+        for verb, command, opposite, field in (("unfreeze", b"CHANGEACCOUNT", "freeze", "frozen"),
+                                               ("reopen", b"REOPENACCOUNT", "close", "closed")):
+            line, undo = (f"account {each} B alice --timeout 30s" for each in (verb, opposite))
+            casbook(undo, direct, 0)
+            proxy = self.start_proxy(b"", command=command, meanwhile=lambda: casbook(undo, direct, 0))
+            self.assertEqual(ask(line, proxy, 1)["outcome"], "account_changed")
+            self.assertTrue(ask("account show B alice", direct)[field])
+            self.assertEqual(ask(line, self.start_proxy(b"", command=command))["level"], "durable")
+            self.assertFalse(ask("account show B alice", direct)[field])
+
+    def test_a_change_is_sent_only_once_to_a_gateway_that_refuses_its_condition(self) -> None:
+        refusal, line = b"-ERR bad_argument retry=never - x\r\n", "account freeze B alice --timeout 30s"
+        casbook(line, self.start_proxy(refusal, command=b"CHANGEACCOUNT"), 0)
+        casbook(line, self.start_proxy(refusal, b"", command=b"CHANGEACCOUNT"), 4)
 
     def test_a_gateway_that_is_dead_or_hangs_is_skipped(self) -> None:
         dead, hung = (self.another_gateway(listen=f"{self.host.address}:0") for _ in range(2))

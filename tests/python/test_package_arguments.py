@@ -97,7 +97,8 @@ class Forks(Till):
     # An argument for each required parameter of a method, by the parameter's name.
     ARGUMENTS = {"name": "EUR", "scale": 2, "id": "alice", "ledger": "EUR", "account": "alice", "account_id": "alice",
                  "accounts": "alice", "payment": transfer("1"), "payments": [transfer("1")], "ttl": 60, "hold": "h",
-                 "of": "funds", "key": "app.key", "position": 0, "min_available": 0, "max_available": None}
+                 "of": "funds", "key": "app.key", "position": 0, "min_available": 0, "max_available": None,
+                 "ids": ["alice"]}
     INDEPENDENT = {"attach", "observe", "create", "destroy", "close"}
 
     def use(self, owner: object, name: str) -> None:

@@ -64,7 +64,8 @@ bool ServedBook::rotate(DaemonProcess& daemon) {
   if (!book) return false;
   auto session = book->open_session();
   if (!session) return false;
-  const auto account = session->open_account({ExternalId::of_number(77)}, {.ledger = "CZK"});
+  const auto account =
+      session->open_account({ExternalId::of_number(77)}, {.ledger = "CZK"}, {Level::memory});
   const std::string before = newest_segment();
   const int64_t end_ns = monotonic_ns() + kRotationNsMax;
   for (Amount limit = 1; account && newest_segment() == before; ++limit) {
@@ -75,7 +76,8 @@ bool ServedBook::rotate(DaemonProcess& daemon) {
     }
     for (uint64_t i = 0; i < kChangesPerLook; ++i)
       if (!session->set_limits(*account,
-                               {.max_available = 1 + (limit + static_cast<Amount>(i)) % 9}))
+                               {.max_available = 1 + (limit + static_cast<Amount>(i)) % 9},
+                               {Level::memory}))
         break;
     sleep_us(100);
   }

@@ -15,6 +15,7 @@ using SessionUser = base::PrivateAtomic<pthread_t>;
 
 // Every call creates one before it reads or changes its session, and fails with session_busy if
 // the entry is false. Entries of one thread may nest. It never waits, and costs one CAS.
+// If a thread leaves a call by longjmp, the session works on, but only for that thread.
 class SessionEntry {
  public:
   // Relaxed: only this thread stores its own ID.

@@ -120,6 +120,7 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"setting_missing", 137},
       {"settings_changed", 138},
       {"payment_missing", 140},
+      {"account_changed", 141},
       {"overrun", 150},
       {"undone", 151},
       {"outcome_unknown", 152},
@@ -145,6 +146,7 @@ TEST(CodeTable, PublishedNumbersStay) {
       {"not_served", 218},
       {"book_moved", 219},
       {"file_exists", 220},
+      {"session_busy", 221},
   };
   std::map<std::string, unsigned> found;
   for (const Row& row : kTable) found[row.name] = row.number;

@@ -186,7 +186,8 @@ class RepeatedCall : public LeaseBook {
   template <class Call>
   Result<typename Call::Answer> run(const Call& call, uint8_t flags = 0) {
     Bytes answer;
-    api::run_call({runner_session_, {.flags = flags}}, call, answer);
+    api::run_call({runner_session_, {.position = begun_after_.value, .flags = flags}}, call,
+                  answer);
     return api::decode_answer<typename Call::Answer>(answer);
   }
   template <class Call>
@@ -205,6 +206,7 @@ class RepeatedCall : public LeaseBook {
     return call;
   }
 
+  Position begun_after_;
   Book pinned_ = BookAccess::pin(BookAccess::core_of(book_));
   Session runner_session_ = must(pinned_.open_session());
 };
@@ -229,6 +231,46 @@ TEST_F(RepeatedCall, OfSettingsSucceedsWhileItsChangesAreInForce) {
   const Position later = must(run(api::ConfigureCall{{{"app.colour", "blue"}}, first}));
   EXPECT_NE(code_of(repeat(call)), kDone);
   EXPECT_EQ(book_.settings_position(), later);
+}
+
+TEST_F(RepeatedCall, OfSettingsWithoutAPositionYieldsToALaterChange) {
+  const api::ConfigureCall call{{{"app.colour", "red"}}};
+  must(run(api::ConfigureCall{{{"app.colour", "green"}}}));
+  begun_after_ = book_.position();
+  const Position first = must(repeat(call));
+  EXPECT_EQ(must(repeat(call)), first);
+  must(run(api::ConfigureCall{{{"app.colour", "blue"}}}));
+  EXPECT_EQ(code_of(repeat(call)), Code::settings_changed);
+  EXPECT_EQ(must(book_.settings()).find("app.colour"), "blue");
+}
+
+TEST_F(RepeatedCall, OfAChangeOfAnAccountYieldsToALaterChange) {
+  must(run(api::OpenLedgerCall{"CHF", 2}));
+  const Account account = must(run(api::OpenAccountCall{account_id("carol"), {"CHF"}}));
+  const auto check = [&](const auto& call, const auto& opposite) {
+    must(run(opposite));
+    begun_after_ = book_.position();
+    must(repeat(call));  // The first attempt was lost.
+    must(repeat(call));
+    EXPECT_EQ(book_.position().value, begun_after_.value + 1);
+    must(run(opposite));
+    EXPECT_EQ(code_of(repeat(call)), Code::account_changed);
+    EXPECT_EQ(code_of(run(call, base::kCallIsConditional)), Code::account_changed);
+    EXPECT_EQ(book_.position().value, begun_after_.value + 2);
+  };
+  using Change = api::ChangeAccountCall;
+  check(Change{account, {.frozen = Frozen::no}}, Change{account, {.frozen = Frozen::both}});
+  check(Change{account, {.code = 1}}, Change{account, {.code = 2}});
+  check(Change{account, {AccountLimits{-5}}}, Change{account, {AccountLimits{-4}}});
+  check(api::CloseAccountCall{account}, api::ReopenAccountCall{account});
+  check(api::ReopenAccountCall{account}, api::CloseAccountCall{account});
+}
+
+TEST_F(RepeatedCall, OfPermitsChangesNothing) {
+  must(session_.try_acquire("pool", {.permits = 2}));
+  const Position later = must(run(api::PermitsCall{"pool", 1}));
+  EXPECT_EQ(code_of(repeat(api::PermitsCall{"pool", 9})), Code::outcome_unknown);
+  EXPECT_EQ(book_.position(), later);
 }
 
 TEST_F(RepeatedCall, OfAStepFindsWhatItGrantedOrReleased) {

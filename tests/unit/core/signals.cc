@@ -116,11 +116,12 @@ TEST_F(Signals, AHandlerMayPayWhereverItInterrupts) {
 TEST_F(Signals, ACallMayBeLeftByLongjmpAnywhere) {
   static sigjmp_buf out;
   static uint64_t remaining;
+  static uint64_t nth;
   Session other = must(small_.book.open_session());
   uint64_t number = 0, left = 0;
   for (const uint64_t kind : {1, 3}) {  // narrow, wide
     bool was_left = true;
-    for (uint64_t nth = 1; was_left; ++nth) {
+    for (nth = 1; was_left; ++nth) {
       SCOPED_TRACE("kind " + std::to_string(kind) + ", access " + std::to_string(nth));
       number += 3 + kind - number % 3;
       ASSERT_EQ(number % 3 == 0, kind == 3);

@@ -130,18 +130,6 @@ Result<LedgerInfo> Book::find_ledger(std::string_view name) const {
                      [&](const api::Core& core) { return core.accounts.find_ledger(name); });
 }
 
-namespace {
-
-bool is_covered(const api::Core& core, const LedgerInfo& ledger) {
-  // Relaxed: whoever follows has nothing but what a majority has, and whoever leads is asked.
-  const uint64_t role = core.store.replication().role.load_relaxed();
-  return !core.store.is_replicated() ||
-         role == static_cast<uint64_t>(arena::ReplicaRole::following) ||
-         api::wait_held(core, api::opening_of(core, ledger), Level::durable, {});
-}
-
-}  // namespace
-
 std::vector<LedgerInfo> Book::ledgers() const {
   std::vector<LedgerInfo> list;
   const auto core = impl_->view();
@@ -150,7 +138,7 @@ std::vector<LedgerInfo> Book::ledgers() const {
   for (uint32_t i = 0; i < opened; ++i) {
     auto ledger = core->accounts.ledger_at(i);
     // Opened in this order: what a majority does not have yet, and may be undone, is at the end.
-    if (ledger && !is_covered(*core, *ledger)) break;
+    if (ledger && !api::is_opening_settled(*core, api::opening_of(*core, *ledger))) break;
     if (ledger) list.push_back(std::move(*ledger));
   }
   return list;

@@ -154,8 +154,13 @@ Result<void> check_leading(const Core& core) {
 }
 
 // A follower applies what a majority has on disk, and nothing else.
+bool is_opening_settled(const Core& core, Position opened) {
+  return !core.store.is_replicated() || role_of(core) == ReplicaRole::following ||
+         opened.lsn() <= log::durable_position(core.store).lsn();
+}
+
 Result<void> wait_for_opening(const Core& core, Position opened) {
-  if (!core.store.is_replicated() || role_of(core) == ReplicaRole::following) return {};
+  if (is_opening_settled(core, opened)) return {};
   if (auto reached = wait_held(core, opened, Level::durable, kOpeningWait); !reached)
     return Error{Code::outcome_unknown, false, 0, 0,
                  "the opening of the account or ledger is not durable yet"};

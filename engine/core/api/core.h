@@ -94,6 +94,8 @@ bool is_shut(const Error& refusal);
 Error why_shut(const Core& core, const Error& refusal);
 // Shuts the gate under a quarantine, whatever the term.
 void quarantine(const commit::Store& store);
+// Returns whether no failover can drop what was opened at `opened`.
+bool is_opening_settled(const Core& core, Position opened);
 // In a cluster: until what was opened at `opened` is durable, so that no handle of an opening
 // that is undone is given out. outcome_unknown.
 Result<void> wait_for_opening(const Core& core, Position opened);

@@ -17,6 +17,16 @@ Until until_of_change(const SessionImpl& impl, const ChangeOptions& how) {
   return {how.level.value_or(impl.book->default_level(*impl.place->core)), how.timeout};
 }
 
+// A stopped book and a follower say what they are, whichever level the call asks for.
+Result<void> expect_change_possible(SessionImpl& impl, Level level) {
+  auto given = impl.expect_level(level);
+  if (given || given.error().code != Code::level_unavailable) return given;
+  const api::Core& core = *impl.place->core;
+  if (auto leading = api::check_leading(core); !leading) return leading;
+  const bool is_open = core.store.control().gate.load_acquire() & 1;  // [gate]
+  return is_open ? given : core.store.closed_code();
+}
+
 // Returns a position that covers all that a call has just done or seen, or none if its answer does
 // not depend on the book. A call that found its change in force relies on another caller's commit.
 template <class T>
@@ -41,7 +51,7 @@ template <class Work>
 auto change_here(SessionImpl& impl, const ChangeOptions& how, Work work)
     -> decltype(work(*impl.place)) {
   const Until until = until_of_change(impl, how);
-  if (auto given = impl.expect_level(until.level); !given) return given.error();
+  if (auto given = expect_change_possible(impl, until.level); !given) return given.error();
   auto answer = impl.commit_with_room(work);
   if (until.level == Level::memory) return answer;
   api::LevelWaiter waiter(*impl.book, until);
@@ -103,7 +113,7 @@ class OpeningList {
 
  private:
   void open_here() {
-    if (const auto given = impl_.expect_level(until_.level); !given) {
+    if (const auto given = expect_change_possible(impl_, until_.level); !given) {
       std::ranges::fill(answers_, given.error());
       return;
     }

@@ -26,6 +26,7 @@ class ApplyInAGroup : public ApplyBook {
     book_ = must(Book::attach("b", bench_.directory()));
     announce_leading(store_.emplace(*mapping_), 1);
     log::publish_quorum(*store_, book_->position());
+    log::publish_durable(*store_, book_->position());
   }
   static std::string rows(int count) {
     std::string text = kApplyHeader;

@@ -134,8 +134,7 @@ TEST_F(FollowerRebuild, WithoutALogIsOfTheGivenGeometry) {
   EXPECT_EQ(must(arena->promote(2)), Position::of(2, 1));
   announce_leading(arena.store(), 2);
   Book book = must(Book::attach("book", directory_.path()));
-  const WillingMajority majority(arena.store());
-  EXPECT_EQ(code_of(must(book.open_session()).open_ledger("EUR", 2)), kDone);
+  EXPECT_EQ(code_of(must(book.open_session()).open_ledger("EUR", 2, {Level::memory})), kDone);
 }
 
 TEST_F(FollowerRebuild, TakesTheNameFromTheOneThatItReplaces) {

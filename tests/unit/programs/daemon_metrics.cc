@@ -291,7 +291,7 @@ TEST_F(DaemonReadiness, NeedsAServingJournalAndInAGroupALeader) {
 
 TEST_F(DaemonReadiness, AJournalThatStandsStillIsATrouble) {
   serve_journal();
-  book_.open("a");
+  must(book_.session.open_account(account_id("a"), {"EUR"}, {Level::memory}));
   ASSERT_TRUE(await([] { return !standing_troubles().empty(); }, 60));
   EXPECT_EQ(standing_troubles()[0].name, "journal_stalled");
   EXPECT_FALSE(is_ready());

@@ -210,8 +210,9 @@ TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
   const int64_t began = monotonic_ns();
   std::jthread majority([&, before = book_.book.status().accounts] {
     await([&] { return book_.book.status().accounts > before; });
-    sleep_us(60'000);
     log::publish_quorum(store(), book_.book.position());
+    sleep_us(60'000);
+    log::publish_durable(store(), book_.book.position());
   });
   const auto opened = book_.session.open_account(account_id("new"), {.ledger = "EUR"});
   EXPECT_EQ(code_of(opened), kDone);
@@ -222,29 +223,25 @@ TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
 TEST_F(Cluster, NorByFindingIt) {
   {
     const WillingMajority majority(store());
-    must(book_.session.open_account(account_id("new"), {.ledger = "EUR"}));
+    must(book_.session.open_account(account_id("new"), {.ledger = "EUR"}, {Level::quorum}));
   }
-  lines().quorum.initialise(0);  // as if it had not been published yet
   const int64_t began = monotonic_ns();
   std::jthread majority([&] {
     sleep_us(60'000);
-    log::publish_quorum(store(), book_.book.position());
+    log::publish_durable(store(), book_.book.position());
   });
   EXPECT_EQ(code_of(book_.book.find_account(account_id("new"))), kDone);
   EXPECT_GE(monotonic_ns() - began, 50'000'000);
 }
 
 TEST_F(Cluster, ALedgerThatNoMajorityHasIsNotListed) {
-  const Position covered = book_.book.position();
-  log::publish_quorum(store(), covered);
+  log::publish_durable(store(), book_.book.position());
   const size_t listed = book_.book.ledgers().size();
-  ASSERT_GT(listed, 0u);
+  ASSERT_EQ(listed, 2u);
   {
     const WillingMajority majority(store());
-    must(book_.session.open_ledger("GBP", 2));
+    must(book_.session.open_ledger("GBP", 2, {Level::quorum}));
   }
-  ASSERT_EQ(book_.book.ledgers().size(), listed + 1);
-  lines().quorum.initialise(covered.value);  // as if it had not been published yet
   const auto before = book_.book.ledgers();
   ASSERT_EQ(before.size(), listed);
   for (const LedgerInfo& ledger : before) EXPECT_NE(ledger.name, "GBP");

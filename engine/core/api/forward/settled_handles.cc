@@ -8,10 +8,7 @@ namespace {
 
 bool is_handle_settled(const Core& core, Account account) {
   if (account.stamp == 0) return true;
-  if (core.handles.is_stale(account)) return false;
-  // A follower applies only what is durable.
-  return role_of(core) == arena::ReplicaRole::following ||
-         opening_of(core, account).lsn() <= log::durable_position(core.store).lsn();
+  return !core.handles.is_stale(account) && is_opening_settled(core, opening_of(core, account));
 }
 
 Result<std::shared_ptr<Core>> catch_up_for_handles(BookAccess::Impl& book,

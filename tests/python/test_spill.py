@@ -103,6 +103,25 @@ class Spill(Scene):
         self.pay_more(copy.start(), 10 * TABLE)
         self.expect_all_remembered(copy.reboot())
 
+    def test_the_runs_of_earlier_incarnations_are_merged(self):
+        host = self.serve()
+        self.pay_more(host, TABLE)
+        until(host.list_runs)
+
+        def spans_a_restore():
+            ends = [int(run.stem.split("-")[1], 16) for run in host.runs.glob(f"{0:016}-*.ids")]
+            return max(ends, default=0) >= self.positions[TABLE]
+
+        for n in range(10):
+            host.run(f"backup till {self.folder}/backup{n}")
+            host.daemon.stop()
+            host = SmallHost(self)
+            host.run(f"restore {self.folder}/backup{n} --dir {host.journal}")
+            self.pay_more(host.start(), 2 * TABLE)
+        until(spans_a_restore)
+        self.expect_all_remembered(host.reboot())
+        self.assertEqual(list(host.runs.glob("*.foreign")), [])
+
     def test_the_daemon_is_killed_at_each_step(self):
         host = self.serve()
         host.daemon.stop()

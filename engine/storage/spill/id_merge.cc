@@ -16,22 +16,38 @@ using book::RunHeader;
 using book::SpillEntry;
 
 // Lookups on disk are rare, so more runs are worth fewer rewrites.
-constexpr past::MergePolicy kIdMergePolicy{.inputs_min = 8, .growth_min = 6};
+constexpr size_t kIdMergeWidth = 8;
+// Rewriting a smaller run costs no less, because creating and syncing the file takes the time.
+constexpr uint64_t kMergeCostMin = 512;
 // A run spans at most this part of the window, so that expired IDs do not stay long.
 constexpr int64_t kSlicesInWindow = 8;
 // Wrong clocks could make every run a slice of its own.
 constexpr size_t kSlicedRunsMax = book::kIdRunsMax * 3 / 4;
+// Sizes of 64 bits have 22 tiers, so the catalog has room for the merged runs of any book.
+static_assert(kIdMergeWidth == 8 && 22 * (kIdMergeWidth - 1) < kSlicedRunsMax);
 constexpr uint64_t kMergedBetweenLooks = 1 << 16;
 
-int64_t slice_of(const RunHeader& run, const Expiry& expiry) {
-  return run.expirable == 0 ? 0 : run.newest_ms / (expiry.window_ms / kSlicesInWindow);
+// A book that is rebuilt to a position before an incarnation does not know that incarnation yet,
+// and would take a run that reaches into it for another book's.
+bool may_merge(const RunHeader& earlier, const RunHeader& later, uint64_t oldest_state) {
+  return earlier.summary.range.until >= later.summary.range.after &&
+         (earlier.incarnation == later.incarnation || later.summary.range.until <= oldest_state);
 }
 
-// A book that is rebuilt from the checkpoint of a restore knows no later incarnation yet, and would
-// take a run that spans both for another book's.
-bool may_merge(const RunHeader& earlier, const RunHeader& later) {
-  return earlier.summary.range.until >= later.summary.range.after &&
-         earlier.incarnation == later.incarnation;
+std::vector<past::MergeCandidate> list_merge_candidates(std::span<const RunHeader> runs,
+                                                        const Expiry& expiry,
+                                                        uint64_t oldest_state) {
+  std::vector<past::MergeCandidate> candidates(runs.size());
+  int64_t slice = 0;
+  for (size_t i = 0; i < runs.size(); ++i) {
+    const int64_t previous_slice = slice;
+    if (runs[i].expirable != 0 && runs.size() <= kSlicedRunsMax)
+      slice = runs[i].newest_ms / (expiry.window_ms / kSlicesInWindow);
+    candidates[i] = {.size = std::max(runs[i].entries, kMergeCostMin),
+                     .is_apart = i == 0 || slice != previous_slice ||
+                                 !may_merge(runs[i - 1], runs[i], oldest_state)};
+  }
+  return candidates;
 }
 
 // One input, from the position on that the previous input does not cover.
@@ -64,25 +80,27 @@ bool may_drop(const SpillEntry& entry, const Expiry& expiry, int64_t& forgotten_
 }  // namespace
 
 std::span<const RunHeader> choose_runs_to_merge(std::span<const RunHeader> runs,
-                                                const Expiry& expiry) {
-  // These stand for the sizes of the runs. Those that must not be merged do not touch.
-  std::vector<past::Range> sizes;
-  for (size_t i = 0; i < runs.size(); ++i) {
-    const RunHeader& run = runs[i];
-    if (run.expirable != 0 && run.summary.range.until <= expiry.horizon) return runs.subspan(i, 1);
-    const bool is_apart =
-        i == 0 || !may_merge(runs[i - 1], run) ||
-        (runs.size() <= kSlicedRunsMax && slice_of(runs[i - 1], expiry) != slice_of(run, expiry));
-    const uint64_t first = (i == 0 ? 0 : sizes.back().last) + (is_apart ? 2 : 1);
-    sizes.push_back({first, first + run.entries});
-  }
-  const past::MergeChoice choice = past::choose_merge(sizes, kIdMergePolicy);
-  return runs.subspan(choice.first, choice.count);
+                                                const Expiry& expiry, uint64_t oldest_state) {
+  const past::MergeChoice choice =
+      past::choose_merge(list_merge_candidates(runs, expiry, oldest_state), kIdMergeWidth);
+  const auto merged = runs.subspan(choice.first, choice.count);
+  const auto expired = std::ranges::find_if(runs, [&](const RunHeader& run) {
+    return run.expirable != 0 && run.summary.range.until <= expiry.horizon;
+  });
+  // The smaller job comes first, because the disk may lack room for the larger one.
+  if (expired == runs.end() || (!merged.empty() && count_entries(merged) < expired->entries))
+    return merged;
+  return {expired, 1};
 }
 
-Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, journal::Storage& storage,
-                                const Expiry& expiry, uint64_t salt,
-                                const std::function<bool()>& must_stop) {
+uint64_t count_entries(std::span<const RunHeader> runs) {
+  uint64_t count = 0;
+  for (const RunHeader& run : runs) count += run.entries;
+  return count;
+}
+
+Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const MergeTarget& target,
+                                const Expiry& expiry, const std::function<bool()>& must_stop) {
   CASBOOK_ASSERT(!inputs.empty());
   const uint64_t hash_seed = inputs.front().header().hash_seed;
   book::SpillRange range{inputs.front().range().after, inputs.front().range().after};
@@ -98,8 +116,9 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, journal
     numbers.add(run.header().numbers);
     forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
   }
-  IdRunWriter writer(storage, "merge",
-                     {range, hash_seed, inputs.back().header().incarnation, salt, expiry.horizon});
+  IdRunWriter writer(
+      target.storage, target.purpose,
+      {range, hash_seed, inputs.back().header().incarnation, target.salt, expiry.horizon});
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);

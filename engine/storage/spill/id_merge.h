@@ -14,14 +14,21 @@ struct Expiry {
   int64_t window_ms = INT64_MAX;
 };
 
-// Chooses adjacent runs to rewrite as one, or none. Precondition: `runs` are in order.
+// Chooses adjacent runs to rewrite as one, or none. The book is never rebuilt to a position before
+// `oldest_state`. Precondition: `runs` are in order.
 std::span<const book::RunHeader> choose_runs_to_merge(std::span<const book::RunHeader> runs,
-                                                      const Expiry& expiry);
+                                                      const Expiry& expiry, uint64_t oldest_state);
+uint64_t count_entries(std::span<const book::RunHeader> runs);
 
+struct MergeTarget {
+  journal::Storage& storage;
+  std::string purpose;  // as for UnfinishedRun
+  uint64_t salt;
+};
 // Leaves the inputs in place, unless the result has the name of one.
 // Precondition: they leave no gap. Errors: damaged, wait_cancelled, those of the storage.
 Result<book::RunHeader> merge_id_runs(std::span<const book::RunReader> inputs,
-                                      journal::Storage& storage, const Expiry& expiry,
-                                      uint64_t salt, const std::function<bool()>& must_stop);
+                                      const MergeTarget& target, const Expiry& expiry,
+                                      const std::function<bool()>& must_stop);
 
 }  // namespace casbook::spill

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 
-#include <sys/statvfs.h>
-
 #include "arena/beside_book.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "history/index/run_merge.h"
 #include "journal/directory_storage.h"
 #include "spill/run_builder.h"
 
@@ -20,6 +19,8 @@ using book::RunHeader;
 constexpr uint64_t kFreshFilterBits = 48;
 constexpr uint64_t kFullFilterBits = 32;
 constexpr uint64_t kFilterEntriesMin = 4096;
+// A merge interrupts only work that is at least this many times as large.
+constexpr uint64_t kInterruptedWorkRatio = 8;
 
 std::vector<SpillRange> ranges_of(std::span<const RunHeader> runs) {
   std::vector<SpillRange> ranges;
@@ -51,22 +52,13 @@ bool is_of_history(const commit::Store& store, const RunHeader& run) {
          std::ranges::find(at_end, all.end(), run.incarnation, &Incarnation::id) != all.end();
 }
 
-// A merge must not take the room that the journal needs.
-Result<void> expect_room_to_merge(const std::string& directory, std::span<const RunHeader> runs) {
-  uint64_t bytes = 0;
-  for (const RunHeader& run : runs) bytes += run.file_bytes();
-  struct statvfs disk;
-  if (statvfs(directory.c_str(), &disk) != 0 || disk.f_bavail * disk.f_frsize >= 2 * bytes)
-    return {};
-  return base::error_of(Code::no_space, directory + " has too little room for a merge");
-}
-
 }  // namespace
 
 IdStore::IdStore(const commit::Store& store, std::string book_path,
                  const std::string& journal_directory, uint64_t journal_id)
     : store_(store),
       book_path_(std::move(book_path)),
+      journal_directory_(journal_directory),
       owner_{journal_id, store.mapping().geometry().hash_seed,
              book::id_runs_path(journal_directory)} {}
 
@@ -274,9 +266,41 @@ Result<void> IdStore::replace_filter(const MustStop& must_stop) {
   return publish_locked(must_stop);
 }
 
+// Chooses among the runs that follow the position `after`.
+std::vector<RunHeader> IdStore::choose_inputs(const Expiry& expiry, uint64_t after) {
+  std::unique_lock lock(changing_);
+  std::vector<RunHeader> runs = sound_;
+  lock.unlock();
+  std::erase_if(runs, [after](const RunHeader& run) { return run.summary.range.after < after; });
+  auto chosen = choose_runs_to_merge(runs, expiry, UINT64_MAX);
+  // The journal is listed only if it can change the choice.
+  if (std::ranges::adjacent_find(chosen, std::not_equal_to(), &RunHeader::incarnation) !=
+      chosen.end())
+    chosen = choose_runs_to_merge(runs, expiry, find_oldest_state(journal_directory_));
+  return {chosen.begin(), chosen.end()};
+}
+
+// Work on the largest runs can take hours, in which new runs would fill the filter and the catalog.
+// Returns a `must_stop` for work on `busy` that prevents both. Each nested merge is much smaller
+// than the work around it, which bounds the depth. The next tidy() reports a failure.
+IdStore::MustStop IdStore::tidy_meanwhile(std::span<const RunHeader> busy, const Expiry& expiry,
+                                          const MustStop& must_stop, uint32_t depth) {
+  CASBOOK_ASSERT(!busy.empty());
+  return [=, this, may_grow = true, may_nest = true]() mutable {
+    if (may_grow && needs_new_filter()) may_grow = static_cast<bool>(replace_filter(must_stop));
+    const std::vector<RunHeader> newer = choose_inputs(expiry, busy.back().summary.range.until);
+    if (may_nest && !newer.empty() &&
+        count_entries(newer) < count_entries(busy) / kInterruptedWorkRatio)
+      may_nest = static_cast<bool>(merge(newer, expiry, must_stop, depth + 1));
+    return must_stop();
+  };
+}
+
 Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expiry,
-                            const MustStop& must_stop) {
-  if (auto room = expect_room_to_merge(directory(), runs); !room) return room;
+                            const MustStop& must_stop, uint32_t depth) {
+  uint64_t bytes = 0;
+  for (const RunHeader& run : runs) bytes += run.file_bytes();
+  if (auto room = past::expect_room_to_merge(directory(), bytes); !room) return room;
   const auto storage = journal::DirectoryStorage::open(directory());
   if (!storage) return storage.error();
   std::vector<book::RunReader> inputs;
@@ -294,14 +318,12 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
       filter_.reaches[salt] = runs.back().summary.range.until;
   };
   note_result();
-  // A long merge must not delay a larger filter. A failure is reported by the next tidy().
-  bool may_grow = true;
-  const auto merged = merge_id_runs(inputs, **storage, expiry, salt, [&] {
-    if (may_grow && is_filter_too_full()) {
-      may_grow = static_cast<bool>(replace_filter(must_stop));
-      note_result();
-    }
-    return must_stop();
+  const MustStop pause = tidy_meanwhile(runs, expiry, must_stop, depth);
+  const MergeTarget target{**storage, depth == 0 ? "merge" : "merge" + std::to_string(depth), salt};
+  const auto merged = merge_id_runs(inputs, target, expiry, [&] {
+    const bool is_cancelled = pause();
+    note_result();  // The filter may be a new one.
+    return is_cancelled;
   });
   if (!merged && merged.error().code == Code::damaged)
     for (const RunHeader& run : runs) mark_suspect(directory(), run.summary.range);
@@ -320,7 +342,7 @@ Result<void> IdStore::check(const MustStop& must_stop) {
   return replace_filter(must_stop);
 }
 
-bool IdStore::is_filter_too_full() {
+bool IdStore::needs_new_filter() {
   const std::lock_guard lock(changing_);
   CASBOOK_ASSERT(filter_.file != nullptr);
   return filter_.inserted * kFullFilterBits > filter_.file->bits() &&
@@ -328,14 +350,15 @@ bool IdStore::is_filter_too_full() {
 }
 
 Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
-  const bool needs_filter = is_filter_too_full();
-  std::unique_lock lock(changing_);
-  const std::vector<RunHeader> runs = sound_;
-  lock.unlock();
-  const auto chosen = choose_runs_to_merge(runs, expiry);
-  if (!needs_filter && chosen.empty()) return false;
-  const auto done = needs_filter ? replace_filter(must_stop) : merge(chosen, expiry, must_stop);
-  return done ? Result<bool>(true) : done.error();
+  const bool needs_filter = needs_new_filter();
+  // A lack of memory for the filter must not hold up the rest.
+  const auto replaced = needs_filter ? replace_filter(must_stop) : Result<void>();
+  const std::vector<RunHeader> chosen = choose_inputs(expiry, 0);
+  const auto merged = chosen.empty() ? Result<void>() : merge(chosen, expiry, must_stop, 0);
+  if (merged && !chosen.empty()) return true;
+  if (!merged) return merged.error();
+  if (!replaced) return replaced.error();
+  return needs_filter;
 }
 
 // It takes the lock, because the catalog is published a moment before the state is.

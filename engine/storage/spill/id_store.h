@@ -75,10 +75,13 @@ class IdStore {
                           const MustStop& must_stop) const;
   Result<Filter> create_filter(uint64_t entries) const;
   Result<void> verify_suspects(const MustStop& must_stop);
-  bool is_filter_too_full();
+  bool needs_new_filter();
   Result<void> replace_filter(const MustStop& must_stop);
+  std::vector<book::RunHeader> choose_inputs(const Expiry& expiry, uint64_t after);
+  MustStop tidy_meanwhile(std::span<const book::RunHeader> busy, const Expiry& expiry,
+                          const MustStop& must_stop, uint32_t depth);
   Result<void> merge(std::span<const book::RunHeader> runs, const Expiry& expiry,
-                     const MustStop& must_stop);
+                     const MustStop& must_stop, uint32_t depth);
 
   // These need `changing_`.
   Result<void> publish_locked(const MustStop& must_stop);
@@ -90,6 +93,7 @@ class IdStore {
 
   const commit::Store& store_;
   const std::string book_path_;
+  const std::string journal_directory_;
   const book::FilterOwner owner_;
   std::mutex changing_;  // of the next five
   uint64_t set_aside_ = 0;

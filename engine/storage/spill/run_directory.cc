@@ -9,6 +9,7 @@
 #include "book/accounts/hold_table.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/entry_reader.h"
 #include "spill/run_writer.h"
 
 namespace casbook::spill {
@@ -139,6 +140,16 @@ Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled) {
   const auto gaps = find_gaps(chain->ranges(), spilled);
   if (gaps.empty()) return totals;
   return base::error_of(Code::damaged, directory + "/" + gaps.front().name() + " is missing");
+}
+
+uint64_t find_oldest_state(const std::string& journal_directory) {
+  const auto storage = journal::DirectoryStorage::observe(journal_directory);
+  const auto checkpoints = storage ? journal::list_checkpoints(**storage) : storage.error();
+  if (!checkpoints || checkpoints->empty()) return 0;
+  const auto segments = journal::list_segments(**storage, 0);
+  if (!segments || (!segments->empty() && segments->front().header.next_lsn == commit::kFirstLsn))
+    return 0;
+  return journal::checkpoint_position(checkpoints->back()).value_or(Position{}).value;
 }
 
 Result<uint64_t> read_spilled_position(const journal::Storage& storage,

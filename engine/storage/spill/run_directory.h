@@ -47,6 +47,9 @@ struct RunTotals {
 // the disk.
 Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled = 0);
 
+// Returns the earliest position to which the journal can rebuild its book, or 0 if it is not known.
+uint64_t find_oldest_state(const std::string& journal_directory);
+
 // Returns the position up to which the book in a checkpoint needs runs.
 Result<uint64_t> read_spilled_position(const journal::Storage& storage,
                                        const std::string& checkpoint);

@@ -150,7 +150,7 @@ TEST(IndexMerges, KeepRunsFewAndRewriteEachRecordRarely) {
   std::vector<Range> runs;
   uint64_t rewritten = 0;
   uint64_t end = 0;
-  while (end < past::kMergedRecordsMax) {
+  while (end < uint64_t{1} << 28) {
     runs.push_back({end + 1, end + (uint64_t{16'384} << random() % 7)});
     end = runs.back().last;
     for (auto choice = past::choose_merge(runs); choice.count; choice = past::choose_merge(runs)) {
@@ -164,15 +164,11 @@ TEST(IndexMerges, KeepRunsFewAndRewriteEachRecordRarely) {
   EXPECT_LE(rewritten, 6 * end);
 }
 
-TEST(IndexMerges, CrossNoGapAndExceedNoLimit) {
+TEST(IndexMerges, CrossNoGap) {
   const std::vector<Range> adjacent{{1, 10}, {11, 20}, {21, 30}, {31, 40}};
   EXPECT_EQ(past::choose_merge(adjacent).count, 4u);
   const std::vector<Range> parted{{1, 10}, {11, 20}, {22, 30}, {31, 40}};
   EXPECT_EQ(past::choose_merge(parted).count, 0u);
-  std::vector<Range> large;
-  for (uint64_t i = 0, size = past::kMergedRecordsMax / 3; i < 8; ++i)
-    large.push_back({1 + i * size, (i + 1) * size});
-  EXPECT_EQ(past::choose_merge(large).count, 0u);
 }
 
 }  // namespace

@@ -219,6 +219,41 @@ TEST(SpilledIds, OutgrowTheirFilter) {
     ASSERT_TRUE(b.book.lookup(payment_id("f" + std::to_string(i))));
 }
 
+// Adds a run with that many running numbers, each of which is also its own position.
+void add_run(Spilled& b, uint64_t count) {
+  const uint64_t after = b.ids.state().reach;
+  const auto storage = must(journal::DirectoryStorage::open(b.ids.directory()));
+  spill::RunBuilder builder(b.core->store, {});
+  for (uint64_t n = after + 1; n <= after + count; ++n) {
+    const book::IdForm form{.words = {n}, .kind = book::kNumberKind, .bytes = 16};
+    builder.add(book::SpillEntry(book::encode_spilled_id(form, {.position = n}).data()));
+  }
+  must(builder.write(*storage, "test", {after, after + count}, -1));
+  must(b.ids.publish(Spilled::never));
+}
+
+TEST(IdRuns, OfUnevenSizesThatHaveFilledTheCatalogAreMerged) {
+  Spilled b;
+  for (size_t i = 0; i < book::kIdRunsMax; ++i) add_run(b, i % 6 == 0 ? 4100 : 100);
+  ASSERT_EQ(code_of(b.ids.spill(Spilled::never)), Code::backpressure);
+  b.tidy();
+  EXPECT_LE(b.ids.state().published.run_count, 21u);
+  EXPECT_EQ(must(spill::verify_runs(b.ids.directory())).ids, b.ids.state().reach);
+  EXPECT_TRUE(b.ids.spill(Spilled::never));
+}
+
+TEST(IdRuns, ThatArriveDuringALongMergeDoNotWaitForIt) {
+  Spilled b;
+  for (int i = 0; i < 8; ++i) add_run(b, 10'000);
+  int arrived = 0;
+  EXPECT_TRUE(must(b.ids.tidy({}, [&] {
+    for (; arrived < 8; ++arrived) add_run(b, 100);
+    return false;
+  })));
+  EXPECT_EQ(b.ids.state().sound, (Ranges{{0, 80'000}, {80'000, 80'800}}));
+  EXPECT_EQ(must(spill::verify_runs(b.ids.directory())).ids, 80'800u);
+}
+
 TEST(IdRuns, FindEveryEntryAlsoIfOneHashFillsPages) {
   const Spilled b;
   const uint64_t seed = b.core->mapping->geometry().hash_seed;

@@ -1,5 +1,7 @@
 #include "daemon/serving/spilling.h"
 
+#include <algorithm>
+
 #include "base/clock.h"
 #include "book/ids/window_fill.h"
 #include "book/pay/hold_reading.h"
@@ -20,7 +22,8 @@ constexpr double kSpillShare = 0.4;
 constexpr int64_t kSpillRetryNs = 1'000'000'000;
 constexpr int64_t kTidyRestNs = 1'000'000'000;
 // A failed merge or repair may have taken much time and room.
-constexpr int64_t kMergeRetryNs = 60'000'000'000;
+constexpr int64_t kRestPerFailedTime = 100;
+constexpr int64_t kMergeRetryNsMax = 60'000'000'000;
 constexpr int64_t kRepairRetryNs = 5'000'000'000;
 
 bool is_failure(const Result<void>& result) {
@@ -177,23 +180,27 @@ void Spilling::repair_gaps(const FetchRuns& fetch) {
 }
 
 void Spilling::tidy() {
-  if (base::monotonic_ns() < next_merge_ns_) return;
+  const int64_t begun_ns = base::monotonic_ns();
+  if (begun_ns < next_merge_ns_) return;
   const auto tidied = ids_.tidy(read_expiry(*core_), [this] { return tidier_.must_stop(); });
   if (tidied) {
     if (*tidied) next_tidy_ns_ = 0;
-    clear_trouble("ids_not_merged");
+    else
+      clear_trouble("ids_not_merged");
     return;
   }
   // A damaged run is repaired after the next check.
   if (tidied.error().code == Code::damaged || tidied.error().code == Code::book_missing ||
       tidier_.must_stop())
     return;
-  next_merge_ns_ = base::monotonic_ns() + kMergeRetryNs;
+  // A large merge that has no room fails at once, and must not hold up the small ones.
+  const int64_t now_ns = base::monotonic_ns();
+  next_merge_ns_ = now_ns + std::min(kRestPerFailedTime * (now_ns - begun_ns), kMergeRetryNsMax);
   raise_trouble({.name = "ids_not_merged",
                  .severity = Severity::warn,
                  .text = tidied.error().message() +
-                         ". Lookups of payment IDs on disk get slower. The daemon retries every "
-                         "minute"});
+                         ". Lookups of payment IDs on disk get slower. The daemon retries within "
+                         "a minute"});
 }
 
 void Spilling::look_after_runs(const FetchRuns& fetch) {

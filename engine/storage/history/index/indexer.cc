@@ -123,9 +123,12 @@ class Indexer {
       for (const RunFile& run : index->runs()) ranges.push_back(run.records());
       const MergeChoice choice = choose_merge(ranges);
       if (choice.count == 0) return {};
-      if (auto merged = replace(std::span(index->runs()).subspan(choice.first, choice.count));
-          !merged)
-        return merged;
+      const auto inputs = std::span(index->runs()).subspan(choice.first, choice.count);
+      uint64_t bytes = 0;
+      for (const RunFile& input : inputs) bytes += input.bytes();
+      // The index is complete without this merge, which a later update tries again.
+      if (!expect_room_to_merge(storage_.describe(), bytes)) return {};
+      if (auto merged = replace(inputs); !merged) return merged;
     }
   }
 

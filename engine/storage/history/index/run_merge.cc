@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include <sys/statvfs.h>
+
+#include "base/assert.h"
 #include "base/error.h"
 
 namespace casbook::past {
 
 namespace {
 
-constexpr size_t kMergeInputsMax = 16;
+constexpr size_t kIndexMergeWidth = 4;
 constexpr uint64_t kLeavesInMergeRead = 32;
 
 class MergeInput {
@@ -48,26 +51,48 @@ void take_merged(std::vector<MergeInput>& inputs, std::vector<IndexEntry>& merge
   }
 }
 
+uint32_t find_merge_tier(uint64_t size, size_t width) {
+  uint32_t tier = 0;
+  for (; size >= width; size /= width) ++tier;
+  return tier;
+}
+
 }  // namespace
 
-MergeChoice choose_merge(std::span<const Range> runs, const MergePolicy& policy) {
+MergeChoice choose_merge(std::span<const MergeCandidate> runs, size_t width) {
+  CASBOOK_ASSERT(width >= 2);
   MergeChoice best;
-  uint64_t best_records = kMergedRecordsMax + 1;
-  for (size_t first = 0; first < runs.size(); ++first) {
-    const size_t end = std::min(runs.size(), first + kMergeInputsMax);
-    uint64_t records = runs[first].count();
-    uint64_t largest = records;
-    for (size_t last = first + 1; last < end && runs[last - 1].last + 1 == runs[last].first;
-         ++last) {
-      records += runs[last].count();
-      largest = std::max(largest, runs[last].count());
-      const size_t count = last - first + 1;
-      if (count < policy.inputs_min || records < policy.growth_min * largest) continue;
-      if (records < best_records) best = {first, count};
-      best_records = std::min(best_records, records);
+  uint64_t best_size = UINT64_MAX;
+  uint32_t tier = 0;
+  size_t tier_end = runs.size();
+  for (size_t first = runs.size(); first-- > 0;) {
+    const uint32_t own_tier = find_merge_tier(runs[first].size, width);
+    if (first + 1 == runs.size() || runs[first + 1].is_apart || own_tier > tier) {
+      tier = own_tier;
+      tier_end = first + 1;
     }
+    if (tier_end - first < width) continue;
+    uint64_t size = 0;
+    for (const MergeCandidate& run : runs.subspan(first, width)) size += run.size;
+    if (size > best_size) continue;
+    best = {first, width};
+    best_size = size;
   }
   return best;
+}
+
+MergeChoice choose_merge(std::span<const Range> runs) {
+  std::vector<MergeCandidate> candidates(runs.size());
+  for (size_t i = 0; i < runs.size(); ++i)
+    candidates[i] = {runs[i].count(), i != 0 && runs[i - 1].last + 1 != runs[i].first};
+  return choose_merge(candidates, kIndexMergeWidth);
+}
+
+Result<void> expect_room_to_merge(const std::string& directory, uint64_t bytes) {
+  struct statvfs disk;
+  if (statvfs(directory.c_str(), &disk) != 0 || disk.f_bavail * disk.f_frsize >= 2 * bytes)
+    return {};
+  return base::error_of(Code::no_space, directory + " has too little room for a merge");
 }
 
 Result<void> merge_runs(std::span<const RunFile> inputs, RunWriter& writer,

@@ -6,20 +6,26 @@
 
 namespace casbook::past {
 
-// A larger run would take too long to merge, and would keep deleted history on the disk.
-constexpr uint64_t kMergedRecordsMax = uint64_t{1} << 28;
-
+struct MergeCandidate {
+  uint64_t size = 0;
+  bool is_apart = false;  // it must not be merged with the run before it
+};
 struct MergeChoice {
   size_t first = 0;
   size_t count = 0;  // 0 if nothing is worth merging
 };
-struct MergePolicy {
-  size_t inputs_min = 4;
-  uint64_t growth_min = 3;  // of the result over its largest input
-};
-// Chooses the cheapest merge of adjacent runs that the policy allows. An entry is therefore
-// rewritten only a logarithmic number of times. Precondition: `runs` are in order.
-MergeChoice choose_merge(std::span<const Range> runs, const MergePolicy& policy = {});
+// Chooses the cheapest merge of `width` adjacent runs of one tier. A run's tier is the logarithm,
+// to the base `width`, of the largest size among itself and the newer runs that it may be merged
+// with. A small run between large ones thus belongs to their tier, and each tier is contiguous.
+// Whatever the sizes are, fewer than `width` runs remain in each tier. Preconditions: `runs` are in
+// order, and `width` is at least 2.
+MergeChoice choose_merge(std::span<const MergeCandidate> runs, size_t width);
+// Chooses among the runs of the index, and never across a gap.
+MergeChoice choose_merge(std::span<const Range> runs);
+
+// Keeps a merge of inputs with that many bytes from taking the room that the journal needs.
+// Errors: no_space.
+Result<void> expect_room_to_merge(const std::string& directory, uint64_t bytes);
 
 // Writes the entries and chunks of all inputs, and finishes the writer.
 // Errors: damaged, wait_cancelled, those of the disk.

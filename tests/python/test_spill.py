@@ -17,6 +17,13 @@ def flip_byte(path, at):
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 1]), at)
 
 
+def erase_filter(host):
+    """Clears all of its blocks, which follow the catalog."""
+    with (host.shm / ".casbook-ids.till").open("r+b") as file:
+        start = 49152
+        os.pwrite(file.fileno(), bytes(file.seek(0, os.SEEK_END) - start), start)
+
+
 class Spill(Scene):
     def setUp(self):
         super().setUp()
@@ -212,6 +219,25 @@ class Spill(Scene):
         flip_byte(host.list_runs()[0], 5000)
         host.daemon.await_words("event=ids_repaired")
         host.run(f"journal verify {host.journal}")
+        self.expect_all_remembered(host)
+
+    def test_an_erased_filter_is_restored_after_a_start(self):
+        host = self.serve()
+        self.pay_more(host)
+        host.daemon.stop()
+        erase_filter(host)
+        self.expect_filter_restored(host.start())
+
+    def test_an_erased_filter_is_restored_by_the_scrub(self):
+        host = SmallHost(self)
+        host.configure_table("scrub", every="200ms")
+        open_accounts(host.start())
+        self.pay_more(host)
+        erase_filter(host)
+        self.expect_filter_restored(host)
+
+    def expect_filter_restored(self, host):
+        host.daemon.await_words("event=id_filter_repaired")
         self.expect_all_remembered(host)
 
     def test_without_the_history_payments_are_refused_until_the_run_is_back(self):

@@ -15,7 +15,7 @@ namespace {
 
 using book::RunHeader;
 
-// Between these, 2 to 20 in a million new IDs are looked for on disk in vain.
+// Between these, 3 to 30 in a million new IDs are looked for on disk in vain.
 constexpr uint64_t kFreshFilterBits = 48;
 constexpr uint64_t kFullFilterBits = 32;
 constexpr uint64_t kFilterEntriesMin = 4096;
@@ -108,12 +108,14 @@ Result<IdStore::Filter> IdStore::create_filter(uint64_t entries) const {
   return Filter{std::move(*file)};
 }
 
-// The filter of the last daemon is used again, so that a restart or a failover reads no run.
+// The filter of the last daemon is used again, so that a restart or a failover waits for no run.
+// tidy() verifies it afterwards.
 Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
   const auto former = book::FilterFile::open(book_path_, owner_, true);
   if (former && (*former)->runs_directory() == directory()) {
     const book::Catalog catalog = (*former)->read_catalog();
-    filter_ = {.file = *former, .inserted = catalog.head.inserted};
+    filter_ = {
+        .file = *former, .inserted = catalog.head.inserted, .unverified = catalog.head.covered};
     for (const book::RunSummary& run : catalog.runs) filter_.reaches[run.salt] = run.range.until;
     return {};
   }
@@ -205,7 +207,8 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
     damaged_.erase(range.name());
   }
   const std::lock_guard lock(state_mutex_);
-  state_ = {reach, catalog.head, sound, damage, set_aside_};
+  state_ = {reach,  catalog.head, sound,
+            damage, set_aside_,   filter_.is_damaged ? state_.mended : mended_};
   return {};
 }
 
@@ -224,6 +227,44 @@ Result<void> IdStore::spill(const MustStop& must_stop) {
   return publish(must_stop);
 }
 
+// Reads every page. An entry that the filter has lost is entered again in place, because payers
+// keep using a replaced file until the next spill.
+Result<void> IdStore::verify_run(SpillRange range, const MustStop& must_stop) {
+  const auto run = open_run(range);
+  if (!run) return run.error();
+  std::unique_lock lock(changing_);
+  const auto file = filter_.has(run->header()) ? filter_.file : nullptr;
+  lock.unlock();
+  const auto mend = [&](const book::SpillEntry& entry) {
+    if (!file || !entry.is_filtered()) return;
+    const uint64_t hash = entry.hash(owner_.hash_seed);
+    if (file->has_intact(hash)) return;
+    const std::lock_guard no_insert(changing_);
+    filter_.is_damaged |= file == filter_.file && !file->has_intact(hash);
+    mended_ += file->count_missing_bits(hash) != 0;
+    file->insert(hash);
+  };
+  return run->scan(mend, must_stop);
+}
+
+// Verifies the newest run whose entries came with the filter's file. Returns false if none is left.
+Result<bool> IdStore::verify_inherited(const Expiry& expiry, const MustStop& must_stop) {
+  std::unique_lock lock(changing_);
+  const auto newest = std::find_if(sound_.rbegin(), sound_.rend(), [this](const RunHeader& run) {
+    return run.summary.range.after < filter_.unverified && run.summary.filtered != 0;
+  });
+  if (newest == sound_.rend()) return false;
+  const RunHeader run = *newest;
+  lock.unlock();
+  const SpillRange range = run.summary.range;
+  const auto verified = verify_run(range, tidy_meanwhile({&run, 1}, expiry, must_stop, 0));
+  if (!verified && must_stop()) return verified.error();
+  if (!verified) mark_suspect(directory(), range);
+  lock.lock();
+  filter_.unverified = std::min(filter_.unverified, range.after);
+  return true;
+}
+
 Result<void> IdStore::verify_suspects(const MustStop& must_stop) {
   const auto listed = list_runs(directory());
   if (!listed) return listed.error();
@@ -234,8 +275,7 @@ Result<void> IdStore::verify_suspects(const MustStop& must_stop) {
     if (known != damaged_.end() && known->second.stamp == stamp_of(range) && is_suspected) continue;
     if (known == damaged_.end() && !is_suspected) continue;
     lock.unlock();
-    const auto run = open_run(range);
-    auto scanned = run ? run->scan([](const auto&) {}, must_stop) : run.error();
+    auto scanned = verify_run(range, must_stop);
     if (!scanned && scanned.error().code == Code::wait_cancelled) return scanned;
     lock.lock();
     if (scanned) {
@@ -252,9 +292,15 @@ Result<void> IdStore::replace_filter(const MustStop& must_stop) {
   std::unique_lock lock(changing_);
   const std::vector<RunHeader> runs = sound_;
   const bool has_former = filter_.file->has_name();
+  const bool is_doubtful = filter_.is_damaged || filter_.unverified != 0;
   lock.unlock();
   auto filter = create_filter(count_filtered(runs));
   if (!filter) return filter.error();
+  // Payers keep using the former file for a while, so it needs all of its entries too.
+  for (size_t i = 0; is_doubtful && i < runs.size(); ++i)
+    if (runs[i].summary.filtered != 0 && !verify_run(runs[i].summary.range, must_stop) &&
+        must_stop())
+      return Code::wait_cancelled;
   for (const RunHeader& run : runs) {
     auto inserted = insert_run(*filter, run, must_stop);
     if (!inserted) mark_suspect(directory(), run.summary.range);
@@ -337,7 +383,8 @@ Result<void> IdStore::check(const MustStop& must_stop) {
   if (auto verified = verify_suspects(must_stop); !verified) return verified;
   std::unique_lock lock(changing_);
   if (auto published = publish_locked(must_stop); !published) return published;
-  if (filter_.file->has_name()) return {};
+  const auto opened = book::FilterFile::open(book_path_, owner_, false);
+  if (filter_.file->has_name() && (opened || opened.error().code != Code::foreign_file)) return {};
   lock.unlock();
   return replace_filter(must_stop);
 }
@@ -345,7 +392,7 @@ Result<void> IdStore::check(const MustStop& must_stop) {
 bool IdStore::needs_new_filter() {
   const std::lock_guard lock(changing_);
   CASBOOK_ASSERT(filter_.file != nullptr);
-  return filter_.inserted * kFullFilterBits > filter_.file->bits() &&
+  return (filter_.is_damaged || filter_.inserted * kFullFilterBits > filter_.file->bits()) &&
          listed_.size() == sound_.size();
 }
 
@@ -356,6 +403,7 @@ Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
   const std::vector<RunHeader> chosen = choose_inputs(expiry, 0);
   const auto merged = chosen.empty() ? Result<void>() : merge(chosen, expiry, must_stop, 0);
   if (merged && !chosen.empty()) return true;
+  if (auto verified = verify_inherited(expiry, must_stop); !verified || *verified) return verified;
   if (!merged) return merged.error();
   if (!replaced) return replaced.error();
   return needs_filter;

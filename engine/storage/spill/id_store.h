@@ -22,6 +22,7 @@ struct IdStoreState {
   std::vector<SpillRange> sound{};
   std::string damage{};    // the first reason why a run is not sound
   uint64_t set_aside = 0;  // files of another book or history, so far
+  uint64_t mended = 0;     // entries that replaced filters had lost, so far
 };
 
 // One thread may spill while another tidies. state() never waits for the disk.
@@ -42,9 +43,11 @@ class IdStore {
   Result<void> publish(const MustStop& must_stop);
   // As write_spill(), and then publishes. Errors also: backpressure if there are too many runs.
   Result<void> spill(const MustStop& must_stop);
-  // Verifies suspect runs, replaces a filter that has lost its name, and publishes.
+  // Verifies suspect runs and their entries in the filter, replaces a filter that payers cannot
+  // open, and publishes.
   Result<void> check(const MustStop& must_stop);
-  // Replaces a filter that is too full, or merges some runs. Returns whether it did either.
+  // Replaces a filter that is too full or damaged, merges some runs, or compares a filter that was
+  // taken over with one run. Returns whether it did any of these.
   // Precondition: check() has succeeded.
   Result<bool> tidy(const Expiry& expiry, const MustStop& must_stop);
   // Returns what no sound run covers, up to `spilled` or the end of the last run.
@@ -55,6 +58,8 @@ class IdStore {
     std::shared_ptr<book::FilterFile> file;
     std::map<uint64_t, uint64_t> reaches;  // by a run's salt: how far the filter has its entries
     uint64_t inserted = 0;
+    uint64_t unverified = 0;  // the entries up to this position were taken over with the file
+    bool is_damaged = false;
 
     bool has(const book::RunHeader& run) const {
       const auto reach = reaches.find(run.summary.salt);
@@ -74,7 +79,9 @@ class IdStore {
   Result<void> insert_run(Filter& filter, const book::RunHeader& run,
                           const MustStop& must_stop) const;
   Result<Filter> create_filter(uint64_t entries) const;
+  Result<void> verify_run(SpillRange range, const MustStop& must_stop);
   Result<void> verify_suspects(const MustStop& must_stop);
+  Result<bool> verify_inherited(const Expiry& expiry, const MustStop& must_stop);
   bool needs_new_filter();
   Result<void> replace_filter(const MustStop& must_stop);
   std::vector<book::RunHeader> choose_inputs(const Expiry& expiry, uint64_t after);
@@ -95,8 +102,9 @@ class IdStore {
   const std::string book_path_;
   const std::string journal_directory_;
   const book::FilterOwner owner_;
-  std::mutex changing_;  // of the next five
+  std::mutex changing_;  // of the next six
   uint64_t set_aside_ = 0;
+  uint64_t mended_ = 0;
   Filter filter_;
   std::vector<book::RunHeader> sound_;   // a chain
   std::vector<book::RunHeader> listed_;  // those, and the damaged or lost runs between them

@@ -26,10 +26,10 @@ std::string uuid7(int64_t ms, uint64_t serial, bool has_hyphens = true) {
   return id;
 }
 
-void flip_byte(const std::string& path, std::streamoff at) {
+void flip_byte(const std::string& path, std::streamoff at, int bits = 1) {
   std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
   const int byte = file.seekg(at).get();
-  file.seekp(at).put(static_cast<char>(byte ^ 1));
+  file.seekp(at).put(static_cast<char>(byte ^ bits));
 }
 
 class Spilled : public SpilledBook {
@@ -202,6 +202,28 @@ TEST(SpilledIds, NeedAFilter) {
     must(b.ids.check(Spilled::never));
     EXPECT_TRUE(must(session.pay(b.sale(payment_id("old")))).replayed);
   }
+}
+
+TEST(SpilledIds, AreNotHiddenByAnyBitThatTheFilterLoses) {
+  Spilled b;
+  const std::vector<std::string> ids{"old", "1", "70", uuid7(base::wall_clock_ms(), 1)};
+  for (const std::string& id : ids) ASSERT_EQ(b.pay(id), kDone);
+  for (int number = 2; number < 70; ++number) ASSERT_EQ(b.pay(std::to_string(number)), kDone);
+  b.push_out();
+  b.tidy();
+  const std::string path = arena::id_filter_path(b.core->mapping->path());
+  std::ifstream file(path, std::ios::binary);
+  for (std::streamoff at = 0; file.peek() != EOF; ++at) {
+    for (int rest = file.get(); rest != 0; rest &= rest - 1) {
+      flip_byte(path, at, rest & -rest);
+      for (const std::string& id : ids)
+        ASSERT_NE(code_of(b.book.lookup(payment_id(id))), Code::payment_missing) << id << " " << at;
+      flip_byte(path, at, rest & -rest);
+    }
+  }
+  flip_byte(path, 0);
+  must(b.ids.check(Spilled::never));
+  EXPECT_TRUE(b.attach().lookup(payment_id("old")));
 }
 
 TEST(SpilledIds, OutgrowTheirFilter) {

@@ -1,5 +1,6 @@
 #include "book/spill/filter_file.h"
 
+#include <bit>
 #include <climits>
 #include <cstring>
 
@@ -21,6 +22,20 @@ namespace {
 constexpr uint64_t kFilterMagic = 0x31746c6966646963;  // "cidfilt1", little-endian
 constexpr size_t kCatalogHeadWords = sizeof(CatalogHead) / sizeof(uint64_t);
 constexpr size_t kSummaryWords = sizeof(RunSummary) / sizeof(uint64_t);
+
+// A daemon of release 0.3 does not write these, so they apply only to the generation that they
+// name.
+struct CatalogSums {
+  uint64_t generation = 0;
+  uint64_t head = 0;
+  uint64_t runs = 0;
+
+  static CatalogSums of(const Catalog& catalog, uint64_t generation) {
+    return {generation, base::hash_bytes(&catalog.head, sizeof catalog.head),
+            base::hash_bytes(catalog.runs.data(), std::span(catalog.runs).size_bytes())};
+  }
+};
+static_assert(std::has_unique_object_representations_v<CatalogHead>);
 
 template <class Value>
 void load_value(const base::AtomicU64* from, Value& value) {
@@ -47,6 +62,7 @@ struct alignas(4096) FilterFile::Layout {
   char runs_directory[PATH_MAX];
   base::AtomicU64 generation;  // its lowest bit says which copy is current
   base::AtomicU64 copies[2][kCatalogHeadWords + kIdRunsMax * kSummaryWords];
+  base::AtomicU64 sums[2][sizeof(CatalogSums) / sizeof(uint64_t)];
 };
 
 FilterFile::~FilterFile() {
@@ -55,6 +71,7 @@ FilterFile::~FilterFile() {
 }
 
 Result<void> FilterFile::map(const arena::OsFile& file, bool is_writer) {
+  static_assert(sizeof(Layout) == 49'152, "processes of release 0.3 read this file too");
   struct stat status;
   if (fstat(file.fd(), &status) != 0) return arena::os_error(errno, "stat", path_);
   const auto bytes = static_cast<uint64_t>(status.st_size);
@@ -156,16 +173,40 @@ Catalog FilterFile::read(bool with_runs) const {
     catalog.runs.resize(with_runs ? std::min<uint64_t>(catalog.head.run_count, kIdRunsMax) : 0);
     for (size_t i = 0; i < catalog.runs.size(); ++i)
       load_value(copy + kCatalogHeadWords + i * kSummaryWords, catalog.runs[i]);
+    CatalogSums stored;
+    load_value(layout_->sums[catalog.generation & 1], stored);
     base::acquire_fence();  // [catalog] A word of a later catalog brings a later generation.
-    if (layout_->generation.load_relaxed() == catalog.generation) return catalog;
+    if (layout_->generation.load_relaxed() != catalog.generation) continue;
+    const CatalogSums sums = CatalogSums::of(catalog, catalog.generation);
+    const bool is_sound = sums.head == stored.head && (!with_runs || sums.runs == stored.runs);
+    if (!is_sound && stored.generation == sums.generation) catalog = {};
+    return catalog;
   }
 }
 
+bool FilterFile::has_odd_block(uint64_t hash) const {
+  uint64_t folded = 0;
+  for (const base::AtomicU64& word : std::span(block_of(hash), kBlockWords))
+    folded ^= word.load_relaxed();
+  return std::popcount(folded) % 2 != 0;
+}
+
+// It sets an even number of bits, so that a damaged block stays recognisable.
 void FilterFile::insert(uint64_t hash) {
   base::AtomicU64* const block = block_of(hash);
   uint64_t choice = choose_bits(hash);
-  for (size_t i = 0; i < kBlockWords; ++i, choice >>= 6)
-    block[i].store_relaxed(block[i].load_relaxed() | uint64_t{1} << (choice & 63));
+  bool is_odd = false;
+  for (size_t i = 0; i < kBlockWords; ++i, choice >>= 6) {
+    const uint64_t word = block[i].load_relaxed();
+    const uint64_t bit = uint64_t{1} << (choice & 63);
+    is_odd ^= (word & bit) == 0;
+    block[i].store_relaxed(word | bit);
+  }
+  for (size_t i = 0; i < kBlockWords && is_odd; ++i) {
+    const uint64_t word = block[i].load_relaxed();
+    block[i].store_relaxed(word | (word + 1));  // sets the lowest bit that is clear
+    is_odd = word == UINT64_MAX;
+  }
 }
 
 void FilterFile::publish(const Catalog& catalog) {
@@ -177,6 +218,7 @@ void FilterFile::publish(const Catalog& catalog) {
   store_value(copy, catalog.head);
   for (size_t i = 0; i < catalog.runs.size(); ++i)
     store_value(copy + kCatalogHeadWords + i * kSummaryWords, catalog.runs[i]);
+  store_value(layout_->sums[next & 1], CatalogSums::of(catalog, next));
   layout_->generation.store_release(next);  // [catalog]
 }
 

@@ -5,6 +5,9 @@
 //
 // The catalog has two copies. The daemon writes the one that is not current, so a reader never
 // waits, and repeats a read only if the daemon has published another catalog meanwhile.
+//
+// One flipped bit never hides an entry. Each block of the filter has an even number of set bits, so
+// a block that has lost one is recognised. A catalog that fails its checksum is read as empty.
 #pragma once
 
 #include <memory>
@@ -64,12 +67,21 @@ class FilterFile {
 
   // These read one cache line. The catalog that covers an entry orders its bits before the read.
   bool may_have(uint64_t hash) const {
+    const size_t missing = count_missing_bits(hash);
+    return missing == 0 || (missing == 1 && has_odd_block(hash));
+  }
+  size_t count_missing_bits(uint64_t hash) const {
     const base::AtomicU64* const block = block_of(hash);
     uint64_t choice = choose_bits(hash);
-    uint64_t all = 1;
+    size_t missing = kBlockWords;
     for (size_t i = 0; i < kBlockWords; ++i, choice >>= 6)
-      all &= block[i].load_relaxed() >> (choice & 63);
-    return all != 0;
+      missing -= block[i].load_relaxed() >> (choice & 63) & 1;
+    return missing;
+  }
+  // Returns true if the entry is there and would survive a flipped bit. It can return false while
+  // insert() changes the block, and for a file of release 0.3, which kept no parity.
+  bool has_intact(uint64_t hash) const {
+    return count_missing_bits(hash) == 0 && !has_odd_block(hash);
   }
   void prefetch(uint64_t hash) const { base::prefetch(block_of(hash)); }
   CatalogHead read_head() const { return read(false).head; }
@@ -87,6 +99,7 @@ class FilterFile {
   FilterFile() = default;
   Result<void> map(const arena::OsFile& file, bool is_writer);
   Catalog read(bool with_runs) const;
+  bool has_odd_block(uint64_t hash) const;
   base::AtomicU64* block_of(uint64_t hash) const {
     return blocks_ + kBlockWords * base::reduce(hash, block_count_);
   }

@@ -6,11 +6,11 @@
 #include <casbook/book.h>
 
 #include "base/hash.h"
+#include "book/spill/filter_file.h"
 #include "history/stored.h"
 #include "journal/block_file.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
-#include "spill/run_copy.h"
 #include "spill/run_directory.h"
 
 namespace casbook::daemon {
@@ -40,6 +40,15 @@ std::vector<std::string> list_archive_files(const std::string& journal_directory
     if (auto names = (*archive)->list()) files = std::move(*names);
   std::erase_if(files, [](const std::string& name) { return !past::parse_archive_name(name); });
   return files;
+}
+
+// Returns the book's filter if it claims to have the entries of the run.
+std::shared_ptr<book::FilterFile> open_filter_of(const book::RunReader& run,
+                                                 const std::string& book_path,
+                                                 uint64_t journal_id) {
+  const auto filter =
+      book::FilterFile::open(book_path, {journal_id, run.header().hash_seed}, false);
+  return filter && (*filter)->read_head().covered >= run.range().until ? *filter : nullptr;
 }
 
 }  // namespace
@@ -164,9 +173,18 @@ void ScrubPass::check_id_runs() {
   // Each run is closed after its turn, or one that was merged meanwhile would keep its space.
   for (; !chain->runs.empty(); chain->runs.pop_back()) {
     const book::RunReader& run = chain->runs.back();
-    const auto read = spill::send_run(
-        run, [&](std::span<const book::RunPage> pages) { return pace(pages.size_bytes()); });
-    if (!read && is_unreadable(read.error())) spill::mark_suspect(directory, run.range());
+    const auto filter = open_filter_of(run, core_.mapping->path(), journal_id_);
+    bool is_filter_intact = true;
+    uint64_t bytes = 0;
+    const auto compare = [&](const book::SpillEntry& entry) {
+      bytes += entry.words().size_bytes();
+      if (filter && entry.is_filtered())
+        is_filter_intact &= filter->has_intact(entry.hash(run.header().hash_seed));
+    };
+    const auto read = run.scan(compare, [&] { return !pace(std::exchange(bytes, 0)); });
+    if (!is_filter_intact || (!read && is_unreadable(read.error())))
+      spill::mark_suspect(directory, run.range());
+    if (!pace(bytes)) return;
   }
 }
 

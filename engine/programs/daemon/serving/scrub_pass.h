@@ -48,7 +48,7 @@ class ScrubPass {
   void check_small_files();
   // Checks the checkpoints and the segments, and asks for a checkpoint that would replace damage.
   void check_journal();
-  // Leaves the repair to the daemon's care of the runs.
+  // Also compares the filter with them. Leaves the repair to the daemon's care of the runs.
   void check_id_runs();
   // Continues with the next file, until it has read all of them or the time has come.
   void check_archive(ArchiveProgress& progress, int64_t until_ns);

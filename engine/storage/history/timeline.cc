@@ -32,14 +32,14 @@ uint64_t move_unit(uint64_t unit, const arena::FixedHeader& from, const arena::F
   return unit;
 }
 
+}  // namespace
+
 void move_changes(log::Record& record, const arena::FixedHeader& from,
                   const arena::FixedHeader& to) {
   for (log::Change& change : std::span(record.changes, record.change_count))
     change.where =
         commit::make_where(move_unit(change.unit(), from, to), change.word(), change.mode());
 }
-
-}  // namespace
 
 Result<void> Timeline::open(Tail tail) {
   const commit::Store& store = core_->store;
@@ -93,13 +93,13 @@ std::vector<uint64_t> Timeline::list_starts() const {
 }
 
 // Takes what it has passed on out of `wanted`; all of it when the sink has had enough.
-Result<void> Timeline::read_stored(Selection& wanted, const RecordSink& sink) const {
+Result<void> Timeline::read_stored(Selection& wanted, bool moves, const UnmovedSink& sink) const {
   const std::shared_ptr<const Stored> stored = stored_;
   const Stretch* const stretch = stored->find(wanted.next());
   if (!stretch || !wanted.has_next_in(stretch->range)) return {};
   const arena::FixedHeader& today = core_->mapping->header();
   const bool is_moved =
-      journal::digest_cell_layout(stretch->layout) != journal::digest_cell_layout(today);
+      moves && journal::digest_cell_layout(stretch->layout) != journal::digest_cell_layout(today);
   const auto record = std::make_unique<log::Record>();
   return stored->read(*stretch, wanted, [&](std::span<const uint64_t> words) {
     // A follower's disk may still have the tail of a deposed leader.
@@ -108,22 +108,31 @@ Result<void> Timeline::read_stored(Selection& wanted, const RecordSink& sink) co
       return false;
     log::unpack(words, *record);
     if (is_moved) move_changes(*record, stretch->layout, today);
-    if (sink(*record)) return true;
+    if (sink(*record, stretch->layout)) return true;
     wanted.drop_rest();
     return false;
   });
 }
 
 Result<void> Timeline::read(Selection wanted, const RecordSink& sink) {
+  return read_records(std::move(wanted), true,
+                      [&](const log::Record& record, const auto&) { return sink(record); });
+}
+
+Result<void> Timeline::read_unmoved(Selection wanted, const UnmovedSink& sink) {
+  return read_records(std::move(wanted), false, sink);
+}
+
+Result<void> Timeline::read_records(Selection wanted, bool moves, const UnmovedSink& sink) {
   const auto record = std::make_unique<log::Record>();
   for (uint32_t tries = 0; !wanted.is_done();) {
     const uint64_t next = wanted.next();
     if (log::fetch(core_->store, next, *record) == log::Fetch::got) {
-      if (!sink(*record)) return {};
+      if (!sink(*record, core_->mapping->header())) return {};
       wanted.advance();
       continue;
     }
-    auto read = read_stored(wanted, sink);
+    auto read = read_stored(wanted, moves, sink);
     tries = wanted.has_next_in({next, next}) ? tries + 1 : 0;
     if (tries == 0) continue;
     if (tries == kReadTriesMax && !read) return read;

@@ -8,6 +8,10 @@
 
 namespace casbook::past {
 
+// Makes the record name the cells of another layout. Two cells of a hashed table can become one.
+void move_changes(log::Record& record, const arena::FixedHeader& from,
+                  const arena::FixedHeader& to);
+
 class Timeline {
  public:
   explicit Timeline(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
@@ -36,10 +40,14 @@ class Timeline {
   using RecordSink = std::function<bool(const log::Record&)>;
   Result<void> read(Range range, const RecordSink& sink) { return read(Selection(range), sink); }
   Result<void> read(Selection wanted, const RecordSink& sink);
+  // As read(), but the changes name the cells of `layout`, which the book had at that time.
+  using UnmovedSink = std::function<bool(log::Record&, const arena::FixedHeader& layout)>;
+  Result<void> read_unmoved(Selection wanted, const UnmovedSink& sink);
 
  private:
   Result<void> list();
-  Result<void> read_stored(Selection& wanted, const RecordSink& sink) const;
+  Result<void> read_records(Selection wanted, bool moves, const UnmovedSink& sink);
+  Result<void> read_stored(Selection& wanted, bool moves, const UnmovedSink& sink) const;
 
   const std::shared_ptr<api::Core> core_;
   std::shared_ptr<const Stored> stored_;  // a sink may read too, and so list anew

@@ -6,6 +6,7 @@
 
 #include "book/spill/spilled_entries.h"
 #include "journal/directory_storage.h"
+#include "spill/record_entries.h"
 #include "spill/run_builder.h"
 #include "spill/run_copy.h"
 #include "support/random.h"
@@ -317,6 +318,28 @@ TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
   EXPECT_EQ(code_of(spill::copy_runs(b.directory.path(), part.path())), Code::damaged);
   EXPECT_EQ(spill::find_gaps(must(spill::list_runs(book::id_runs_path(part.path()))), reach),
             Ranges{b.ids.state().sound[3]});
+}
+
+TEST(IdRuns, AreNotRebuiltFromARecordWhoseCellsLackWhatItsPaymentNeeds) {
+  Spilled b;
+  ASSERT_EQ(b.pay("sale"), kDone);
+  const Receipt refund =
+      must(b.session.refund({.of = payment_id("sale"), .amount = 3}, Payment(payment_id("back"))));
+  spill::RecordEntries entries(*b.core, spill::RecordEntries::Scope::all);
+  const auto take_without = [&](commit::Unit first, commit::Unit end) {
+    const auto record = std::make_unique<log::Record>();
+    EXPECT_EQ(log::fetch(b.core->store, refund.position.lsn(), *record), log::Fetch::got);
+    for (log::Change& change : std::span(record->changes, record->change_count))
+      if (change.unit() >= first && change.unit() < end)
+        change.where = commit::make_where(change.unit(), 0, commit::Mode::guard);
+    return code_of(entries.take(*record, b.core->mapping->header()));
+  };
+  EXPECT_EQ(take_without(0, 0), kDone);
+  EXPECT_EQ(entries.entries().size(), 2u);
+  const book::Tables& tables = b.core->tables;
+  EXPECT_EQ(take_without(tables.payments(0), tables.payments(tables.payment_buckets())),
+            Code::damaged);
+  EXPECT_EQ(take_without(tables.hold(0), tables.hold(tables.hold_cells())), Code::damaged);
 }
 
 TEST(IdRuns, FormAChainOfTheWidest) {

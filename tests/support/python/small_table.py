@@ -1,4 +1,5 @@
 """A host whose table of payment IDs is so small that they soon move to disk, and payments for it."""
+import hashlib
 import time
 import uuid
 
@@ -30,8 +31,9 @@ class SmallHost(Host):
 
 
 def name_id(n):
-    """Takes turns between a running number, a random UUID, and texts of one and two entries."""
-    return [str(n), str(uuid.uuid5(uuid.NAMESPACE_OID, str(n))), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
+    """Takes turns between a running number, a hashed UUID, and texts of one and two entries."""
+    hashed = uuid.UUID(bytes=hashlib.md5(str(n).encode()).digest())
+    return [str(n), str(hashed), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
 
 
 def sale(n, amount=1):

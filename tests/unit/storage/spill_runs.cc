@@ -104,6 +104,25 @@ TEST(SpilledIds, ThatRunOrHaveADateTakeNoRoomInTheFilter) {
   EXPECT_FALSE(b.is_replayed("701"));
 }
 
+TEST(SpilledIds, ThatOnlyLookLikeAUuidOfTheFutureAreTakenIfTheWindowIsForever) {
+  constexpr int64_t kFarMs = 0xc4ca4238a0b9;
+  EXPECT_EQ(Spilled(std::chrono::hours(1)).pay(uuid7(kFarMs, 0)), Code::payment_from_future);
+  Spilled b;
+  const std::array list{b.sale(payment_id(uuid7(kFarMs, 0))), b.sale(payment_id("other"))};
+  must(b.session.pay_linked(list));
+  uint64_t end = 1;
+  while (b.pay(uuid7(kFarMs, end)) == kDone) ++end;
+  ASSERT_EQ(b.pay(uuid7(kFarMs, end)), Code::backpressure);
+  EXPECT_TRUE(b.is_replayed(uuid7(kFarMs, 1)));
+  b.push_out();
+  for (uint64_t n = 1; n < end; ++n) EXPECT_TRUE(b.is_replayed(uuid7(kFarMs, n, n % 2 == 0)));
+  must(b.session.pay_linked(list));
+  EXPECT_EQ(b.available(b.shop), 10 * static_cast<Amount>(end + 1));
+  const int64_t gone_ms =
+      must(book::scan_tables(b.core->store, {}, [](const auto&) { return Result<void>(); }));
+  EXPECT_LE(gone_ms, base::wall_clock_ms() + kFutureToleranceMs);
+}
+
 TEST(SpilledIds, LeaveWithTheWindowButADatedOneIsNeverPaidAgain) {
   Spilled b(std::chrono::hours(1));
   const std::string dated = uuid7(base::wall_clock_ms(), 1);

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/older_ids.h"
+#include "base/window.h"
 #include "book/ids/id_entry.h"
 #include "book/ids/id_home.h"
 #include "book/spill/spilled_entries.h"
@@ -166,12 +167,12 @@ IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_
     word = word_of(found->entry, word);
     set.set(bucket(key, found->k), word, image.version, value, image.value[word]);
   };
+  const IdForm form = form_to_store(key.form, answer.time_ms);
   const uint32_t rest_1 = image.value[word_of(found->entry, kIdAnswer)] & kContinuationMask;
-  write(kIdAnswer, pack_answer(answer.time_ms, answer.code, key.form, rest_1));
+  write(kIdAnswer, pack_answer(answer.time_ms, answer.code, form, rest_1));
   write(kIdContent, answer.content);
   // Its window begins anew, and so does that of each OVER that leads to it.
-  const int64_t latest =
-      std::max({date_of(key.form, latest_date_ms()), age_.date_ms(), int64_t{1}});
+  const int64_t latest = std::max({date_of(form, latest_date_ms()), age_.date_ms(), int64_t{1}});
   for (uint32_t k = 0; k < found->k; ++k) {
     const auto head = commit::read_cell<1>(store_, executor, bucket(key, k));
     set.set(bucket(key, k), kOver, head.version, std::max<uint64_t>(latest, head.value[kOver]),
@@ -208,6 +209,16 @@ bool PaymentIds::is_from_future(int64_t own_ms, int64_t now_ms) const {
   return latest >= kClockSetMs && own_ms > latest + kFutureToleranceMs;
 }
 
+// One in 64 UUIDs that are made from a hash looks like a UUIDv7, nearly always of a far future. A
+// book that forgets no ID needs no date, and stores it without one. Its eviction would otherwise
+// raise GONE for centuries. The key stays the same, because the mark is no part of it.
+IdForm PaymentIds::form_to_store(IdForm form, int64_t now_ms) const {
+  if (form.kind == kUuidKind && is_from_future(form.own_time_ms(), now_ms))
+    form.is_undated =
+        std::chrono::milliseconds(store_.mapping().geometry().window_ms) == kWindowForever;
+  return form;
+}
+
 // The common case, as find_room_at_home() has it. False: anything else, for plan_slow() to see.
 bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   const Unit unit = tables_.payments(key.home);
@@ -241,6 +252,7 @@ class PaymentIds::SlowPlan {
         key_(key),
         now_ms_(now_ms),
         own_ms_(ids.takes_any_ ? -1 : key.form.own_time_ms()),
+        stored_(ids.form_to_store(key.form, now_ms)),
         needed_(key.form.is_long() ? 2 : 1) {}
 
   // 1. Returns the id's answer if a bucket or a run has it.
@@ -275,7 +287,8 @@ class PaymentIds::SlowPlan {
   IdPlan::Kind judge_date() const {
     for (uint32_t k = 0; k < read_; ++k)
       if (is_gone(k)) return IdPlan::Kind::too_old;
-    return ids_.is_from_future(own_ms_, now_ms_) ? IdPlan::Kind::from_future : IdPlan::Kind::fresh;
+    const bool is_ahead = !stored_.is_undated && ids_.is_from_future(own_ms_, now_ms_);
+    return is_ahead ? IdPlan::Kind::from_future : IdPlan::Kind::fresh;
   }
 
   // 3. Chooses the first bucket with room: free entries, or ones that may be evicted.
@@ -294,7 +307,7 @@ class PaymentIds::SlowPlan {
   // commit. OVER is written though it may stay the same: its version says when an id went past.
   void guard_other_buckets(commit::WriteSet& set) const {
     const auto latest = static_cast<uint64_t>(
-        std::max({own_ms_, date_of(key_.form, ids_.latest_date_ms()), ids_.age_.date_ms()}));
+        std::max(date_of(stored_, ids_.latest_date_ms()), ids_.age_.date_ms()));
     for (uint32_t k = 0; k < read_; ++k) {
       if (k == at_) continue;
       const CellImage& head = heads_[k];
@@ -413,6 +426,7 @@ class PaymentIds::SlowPlan {
   const Key& key_;
   const int64_t now_ms_;
   const int64_t own_ms_;   // the time that the id carries; negative if it has none
+  const IdForm stored_;
   const uint32_t needed_;  // entries
   Unit units_[kIdChainMax];
   bool is_whole_[kIdChainMax] = {};
@@ -439,7 +453,7 @@ IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t
 void PaymentIds::insert(commit::WriteSet& set, uint8_t code, uint64_t content,
                         int64_t now_ms) const {
   const Target& t = target_;
-  const IdForm& id = *t.form;
+  const IdForm id = form_to_store(*t.form, now_ms);
   if (t.clears_over) set.set(t.unit, kOver, t.version, 0, t.old_over);
   if (t.gone != t.old_gone) set.set(t.unit, kGone, t.version, t.gone, t.old_gone);
   set.set(t.unit, kSummary, t.version, t.summary, t.old_summary);

@@ -150,6 +150,7 @@ class PaymentIds {
   DiskAnswer complete_from_disk(const Key& key, int64_t gone_ms, std::optional<IdAnswer> in_table,
                                 std::optional<IdScope> scope = {}) const;
   bool is_from_future(int64_t own_ms, int64_t now_ms) const;
+  IdForm form_to_store(IdForm form, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
   bool plan_common(const Key& key, int64_t now_ms);
   void put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,

@@ -72,7 +72,7 @@ class Renumber(Scene):
         self.sell_cards(book, range(40))
         paid = [patiently(lambda: book.pay(sale(n), level=Level.BEST if n % 200 == 0 else Level.MEMORY)).position
                 for n in range(SALES)]
-        host.resize_with_room()
+        host.run("resize till --accounts 3000")
         skip_to_term(host, TERMS - 3)
         book = self.attach(host.start())
         self.sell_cards(book, range(40, 80))
@@ -192,7 +192,7 @@ class Renumber(Scene):
         expect_refusal("payments that are not in the journal")
         host.start().daemon.stop()
         self.assertIn("an empty directory", host.run(f"journal renumber {host.journal} {host.folder}", 2).stderr)
-        host.resize_with_room()
+        host.run("resize till --accounts 3000")
         aside = min(host.journal.glob("archive/records-*"))
         kept = aside.rename(self.folder / aside.name)
         expect_refusal("lacks the records from LSN 1 to")

@@ -22,10 +22,6 @@ class SmallHost(Host):
     def list_runs(self):
         return sorted(self.runs.glob("*.ids"))
 
-    def resize_with_room(self, options=""):
-        """Payers can outrun the spill, and the IDs of a full table need not fit a new table of the same size."""
-        self.run(f"resize till --payments {2 * TABLE} {options}")
-
     def await_trouble(self, name, is_raised=True):
         until(lambda: (f'name="{name}"' in self.get("/metrics")) == is_raised, self.daemon.said)
 

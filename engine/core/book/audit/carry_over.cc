@@ -85,10 +85,15 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
     copy(old_.account(i), new_.account(i), CellTable::accounts);
     copy(old_.profile(i), new_.profile(i), CellTable::profiles);
   }
-  if (auto carried = carry_directory(); !carried) return carried.error();
+  if (auto carried = copy_table_unless(carry_directory(), from_, to_, CellTable::directory);
+      !carried)
+    return carried.error();
   set_time(time ? *time : read_time());
-  if (auto carried = carry_ids(); !carried) return carried.error();
-  if (auto carried = carry_holds(from_, to_, horizon_); !carried) return carried.error();
+  if (auto carried = copy_table_unless(carry_ids(), from_, to_, CellTable::payments); !carried)
+    return carried.error();
+  const auto holds = carry_holds(from_, to_, horizon_);
+  if (auto carried = copy_table_unless(holds, from_, to_, CellTable::holds); !carried)
+    return carried.error();
   if (auto carried = carry_settings(from_, to_); !carried) return carried.error();
   carry_slots(from_, to_);
   log::carry_incarnations(from_, to_);
@@ -251,6 +256,30 @@ bool CarryOver::enter_id(const StoredId& id) {
 Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
                              const std::optional<CarryTime>& time) {
   return CarryOver(from, to).run(time);
+}
+
+Result<void> copy_table_unless(Result<void> entered, const commit::Store& from,
+                               const commit::Store& to, CellTable table) {
+  const arena::CellTableExtent source = from.mapping().cells(table);
+  const arena::CellTableExtent target = to.mapping().cells(table);
+  const uint32_t words = from.words_in(table);
+  if (entered || entered.error().code != Code::bad_argument || source.count != target.count ||
+      words != to.words_in(table))
+    return entered;
+  commit::Executor executor(from);
+  for (uint64_t index = 0; index < source.count; ++index) {
+    const uint64_t offset = index * commit::units_of(words);
+    commit::Cell& cell = to.cell(target.first_unit + offset);
+    cell.state.initialise(0);
+    for (uint32_t word = 0; word < words; ++word) {
+      cell.word(word).lo.initialise(0);
+      cell.word(word).hi.initialise(0);
+    }
+    CellImage image;
+    commit::read_cell(from, executor, source.first_unit + offset, words, image);
+    put_cell(to, target.first_unit + offset, image);
+  }
+  return {};
 }
 
 }  // namespace casbook::book

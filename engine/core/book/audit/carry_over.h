@@ -27,4 +27,11 @@ struct CarryTime {
 Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
                              const std::optional<CarryTime>& time = {});
 
+// A crowded table need not fit into one of the same size when it is entered in another order. If
+// `entered` says that it did not, and the size is the same, this copies the cells as they stand.
+// Otherwise it returns `entered`. Entering comes first, because it frees room and because the hosts
+// of a cluster must make the same cells as release 0.3.
+Result<void> copy_table_unless(Result<void> entered, const commit::Store& from,
+                               const commit::Store& to, arena::CellTable table);
+
 }  // namespace casbook::book

@@ -61,7 +61,9 @@ Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Map
   const commit::Store store(next);
   auto carried = book::carry_over(old, store, time);
   if (!carried) return carried;
-  if (auto leases = lease::carry_over(old, store); !leases) return leases.error();
+  const auto leases =
+      book::copy_table_unless(lease::carry_over(old, store), old, store, arena::CellTable::leases);
+  if (!leases) return leases.error();
   commit::Store::format_log(next, false, Position::of(last.term(), last.lsn() + 1));
   for (uint32_t i = 0; i < kTermStarts; ++i)
     next.control().term_starts[i].initialise(old.control().term_starts[i].load_relaxed());

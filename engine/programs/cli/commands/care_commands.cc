@@ -3,6 +3,7 @@
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "spill/id_audit.h"
 
 namespace casbook::cli {
 
@@ -13,12 +14,16 @@ constexpr CommandText kAuditText{
     "Adds up all accounts at one position, and checks the chain of records in the\n"
     "log. The exit status is 1 if the audit finds a problem.\n"
     "\n"
+    "With --ids, it also checks that no payment ID was executed twice within its\n"
+    "window, and that the book remembers each one in the history. That reads all IDs\n"
+    "and records on disk, and needs access to the journal directory.\n"
+    "\n"
     "An entry under \"notes\" is not a problem. It names accounts that an earlier\n"
     "release opened under two spellings of the same ID.\n"
     "\n"
     "Examples:\n"
     "  casbook audit demo\n"
-    "  casbook audit demo --json"};
+    "  casbook audit demo --ids --json"};
 
 constexpr CommandText kFsckText{
     "fsck", "Check the data structures of a book for damage",
@@ -63,18 +68,23 @@ constexpr CommandText kUnfollowText{
 constexpr const char* kJournalFollower = "journal";
 constexpr uint32_t kAuditTriesMax = 10;  // an audit is overrun by a ring that turns over meanwhile
 
-ExitCode audit(const std::string& name, const Common& common) {
+ExitCode audit(const std::string& name, bool with_ids, const Common& common) {
   auto book = Book::observe(name, common.directory);
   if (!book) return refuse(common, book.error());
   auto report = book->audit();
   for (uint32_t i = 1; i < kAuditTriesMax && !report && report.error().code == Code::overrun; ++i)
     report = book->audit();
   if (!report) return refuse(common, report.error());
+  const auto ids = with_ids ? spill::audit_ids(*book) : spill::IdAudit{};
+  if (!ids) return refuse(common, ids.error());
+  report->problems.insert(report->problems.end(), ids->problems.begin(), ids->problems.end());
+  report->ok &= ids->problems.empty();
   Json object = {{"ok", report->ok},
                  {"accounts", report->accounts},
                  {"records", report->records},
                  {"position", std::to_string(report->position.value)},
                  {"problems", report->problems}};
+  if (with_ids) object["ids"] = {{"in_book", ids->ids}, {"in_history", ids->compared}};
   if (!report->notes.empty()) object["notes"] = report->notes;
   print_object(object, common.json);
   return report->ok ? ExitCode::done : ExitCode::refused;
@@ -123,6 +133,20 @@ ExitCode unfollow(const std::string& name, const std::string& follower, bool is_
   return ExitCode::done;
 }
 
+void add_book_audit(Menu& menu) {
+  struct Arguments {
+    std::string book;
+    bool with_ids = false;
+  };
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App& command = menu.command(menu.root(), kAuditText, [arguments](const Common& common) {
+    return audit(arguments->book, arguments->with_ids, common);
+  });
+  add_book(command, arguments->book);
+  command.add_flag("--ids", arguments->with_ids,
+                   "Also check that no payment ID was executed twice");
+}
+
 void add_unfollow(Menu& menu) {
   struct Arguments {
     std::string book, follower;
@@ -141,7 +165,7 @@ void add_unfollow(Menu& menu) {
 }  // namespace
 
 void add_care_commands(Menu& menu) {
-  add_on_book(menu, kAuditText, audit);
+  add_book_audit(menu);
   add_on_book(menu, kFsckText, fsck);
   struct Arguments {
     std::string book, state;

@@ -1,0 +1,224 @@
+#include "spill/id_audit.h"
+
+#include <algorithm>
+#include <map>
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/slot_table.h"
+#include "book/spill/spill_state.h"
+#include "history/timeline.h"
+#include "spill/record_entries.h"
+#include "spill/run_directory.h"
+
+namespace casbook::spill {
+
+namespace {
+
+using book::SpillEntry;
+
+// The history is compared by one sum for each block of records, and ID by ID only where sums
+// differ.
+constexpr uint64_t kAuditBlockRecords = 4096;
+constexpr size_t kIdProblemsMax = 100;
+
+// The entry of an ID that was executed.
+struct Execution {
+  uint64_t hash = 0;
+  std::array<uint64_t, 8> words{};
+
+  SpillEntry entry() const { return SpillEntry(words.data()); }
+  uint64_t position() const { return entry().position(); }
+  uint64_t block() const { return Position{position()}.lsn() / kAuditBlockRecords; }
+  uint64_t digest() const { return base::hash_bytes(&hash, sizeof hash, position()); }
+};
+using Executions = std::vector<Execution>;
+
+class IdAuditor {
+ public:
+  explicit IdAuditor(past::Timeline& timeline) : timeline_(timeline), core_(timeline.core()) {}
+
+  Result<IdAudit> run() {
+    if (auto opened = open_book(); !opened) return opened.error();
+    if (auto read = find_duplicates(); !read) return read.error();
+    // A read can list the history anew.
+    for (const auto stretches = timeline_.runs(); const past::Range& stretch : stretches)
+      if (auto read = compare(past::intersect(stretch, {1, timeline_.end().lsn()})); !read)
+        return read.error();
+    expired_ = std::max(expired_, core_.ids.age().peek_horizon());
+    for (const auto& [position, problem] : problems_)
+      if (position > expired_) audit_.problems.push_back(describe(problem));
+    return audit_;
+  }
+
+ private:
+  struct Problem {
+    Execution first;
+    uint64_t second_position;  // 0 if the book has only forgotten the first
+  };
+
+  void add(Executions& to, const SpillEntry& entry) const {
+    if (!entry.is_id() || entry.code() != 0) return;
+    to.push_back({entry.hash(hash_seed_)});
+    std::ranges::copy(entry.words(), to.back().words.begin());
+  }
+
+  // The table comes first, so that the runs have whatever is evicted meanwhile.
+  Result<void> open_book() {
+    const auto spilled = [&] { return book::read_spill_state(core_.store, core_.tables).spilled; };
+    const auto scanned =
+        book::scan_tables(core_.store, {spilled(), UINT64_MAX}, [&](const SpillEntry& entry) {
+          add(table_, entry);
+          return Result<void>();
+        });
+    if (!scanned) return scanned.error();
+    std::ranges::sort(table_, {}, &Execution::hash);
+    const uint64_t needed = spilled();
+    if (needed == 0) return {};
+    const std::string directory = book::id_runs_path(timeline_.directory());
+    auto chain = open_chain(directory);
+    if (!chain) return chain.error();
+    if (!chain->first_error) return chain->first_error;
+    if (const auto gaps = find_gaps(chain->ranges(), needed); !gaps.empty())
+      return base::error_of(Code::damaged, directory + "/" + gaps.front().name() + " is missing");
+    runs_ = std::move(chain->runs);
+    return {};
+  }
+
+  Result<void> find_duplicates() {
+    std::vector<book::RunCursor> cursors(runs_.begin(), runs_.end());
+    std::multimap<uint64_t, book::RunCursor*> heads;
+    const auto advance = [&](book::RunCursor& cursor) {
+      auto advanced = cursor.advance();
+      if (advanced && !cursor.is_done()) heads.emplace(cursor.entry().hash(hash_seed_), &cursor);
+      return advanced;
+    };
+    for (book::RunCursor& cursor : cursors)
+      if (auto advanced = advance(cursor); !advanced) return advanced;
+    Executions equal;
+    for (auto next = table_.begin(); next != table_.end() || !heads.empty(); equal.clear()) {
+      const uint64_t hash = std::min(next == table_.end() ? UINT64_MAX : next->hash,
+                                     heads.empty() ? UINT64_MAX : heads.begin()->first);
+      for (; next != table_.end() && next->hash == hash; ++next) equal.push_back(*next);
+      while (!heads.empty() && heads.begin()->first == hash) {
+        book::RunCursor& cursor = *heads.extract(heads.begin()).mapped();
+        add(equal, cursor.entry());
+        if (auto advanced = advance(cursor); !advanced) return advanced;
+      }
+      for (size_t i = 0; i < equal.size(); ++i) {
+        if (meet(equal[i], std::span(equal).first(i)) == Met::itself) continue;
+        ++audit_.ids;
+        sums_[equal[i].block()] += equal[i].digest();
+      }
+    }
+    return {};
+  }
+
+  // Looks for the ID of `one` among `others`, and reports a second execution.
+  enum class Met { nothing, itself, duplicate };
+  Met meet(const Execution& one, std::span<const Execution> others) {
+    const Execution* duplicate = nullptr;
+    for (const Execution& other : others) {
+      if (!one.entry().form().is_same(other.entry().form())) continue;
+      if (one.position() == other.position()) return Met::itself;
+      // Among groups an ID is unique within its slot, and a slot that returns brings a copy of it.
+      if (placed_ != 0 && std::max(one.position(), other.position()) > placed_) {
+        if (std::min(one.position(), other.position()) <= placed_ ||
+            book::slot_in_content(one.entry().content()) !=
+                book::slot_in_content(other.entry().content()))
+          continue;
+        if (one.entry().time_ms() == other.entry().time_ms()) return Met::itself;
+      }
+      duplicate = &other;
+    }
+    if (!duplicate) return Met::nothing;
+    const auto [first, second] = std::ranges::minmax(one, *duplicate, {}, &Execution::position);
+    report({first, second.position()});
+    return Met::duplicate;
+  }
+
+  Result<void> compare(past::Range records) {
+    if (records.is_empty()) return {};
+    RecordEntries entries(core_, RecordEntries::Scope::ids);
+    Executions block;
+    Result<void> done;
+    const auto take = [&](log::Record& record, const arena::FixedHeader& layout) {
+      // A shorter window of that time may have dropped any ID up to here.
+      if (layout.geometry.window_ms < core_.mapping->geometry().window_ms)
+        expired_ = std::max(expired_, record.position.value);
+      done = entries.take(record, layout);
+      for (const book::SpillWords& words : entries.entries()) add(block, SpillEntry(words.data()));
+      if (done && (record.position.lsn() + 1) % kAuditBlockRecords == 0)
+        done = compare_block(std::exchange(block, {}));
+      return static_cast<bool>(done);
+    };
+    if (auto read = timeline_.read_unmoved(past::Selection(records), take); !read) return read;
+    return done ? compare_block(block) : done;
+  }
+
+  Result<void> compare_block(const Executions& block) {
+    uint64_t sum = 0;
+    for (const Execution& execution : block) sum += execution.digest();
+    for (const Execution& execution : block) {
+      if (execution.position() <= expired_) continue;
+      ++audit_.compared;
+      if (sum == sums_[execution.block()]) continue;
+      const auto in_table = std::ranges::equal_range(table_, execution.hash, {}, &Execution::hash);
+      Executions known(in_table.begin(), in_table.end());
+      const auto keep = [&](const SpillEntry& entry) { add(known, entry); };
+      for (const book::RunReader& run : runs_)
+        if (auto found = run.find(execution.hash, keep); !found) return found;
+      if (meet(execution, known) == Met::nothing) report({execution, 0});
+    }
+    return {};
+  }
+
+  // It keeps the newest, because the older ones may turn out to be outside the window.
+  void report(const Problem& problem) {
+    problems_.emplace(problem.first.position(), problem);
+    if (problems_.size() > kIdProblemsMax) problems_.erase(problems_.begin());
+  }
+
+  // An entry has only the digest of a long ID, so the text comes from the record if that exists.
+  std::string describe(const Problem& problem) {
+    std::string name = "a payment ID";
+    const auto take_name = [&](const log::Record& record) {
+      for (const PaymentInfo& payment : book::read_payments(core_.tables, record))
+        if (is_entry_of(problem.first.entry(), payment.id))
+          name = "payment ID " + base::quoted(payment.id.value.text());
+      return true;
+    };
+    const uint64_t lsn =
+        Position{std::max(problem.first.position(), problem.second_position)}.lsn();
+    if (const past::Range record{lsn, lsn}; timeline_.has(record))
+      (void)!timeline_.read(record, take_name);  // The positions identify it too.
+    const std::string first = std::to_string(problem.first.position());
+    if (problem.second_position == 0)
+      return name + " was executed at position " + first + ", but the book has forgotten it";
+    return name + " was executed twice, at positions " + first + " and " +
+           std::to_string(problem.second_position);
+  }
+
+  past::Timeline& timeline_;
+  const api::Core& core_;
+  const uint64_t hash_seed_ = core_.mapping->geometry().hash_seed;
+  const uint64_t placed_ = book::SlotTable(core_.store).head().placed;
+  uint64_t expired_ = core_.ids.age().peek_horizon();  // IDs up to here may have left the window
+  Executions table_;
+  std::vector<book::RunReader> runs_;
+  std::unordered_map<uint64_t, uint64_t> sums_;  // of the book's executions, by block
+  std::multimap<uint64_t, Problem> problems_;    // by the position of the first execution
+  IdAudit audit_;
+};
+
+}  // namespace
+
+Result<IdAudit> audit_ids(const Book& book) {
+  past::Timeline timeline(BookAccess::core_of(book));
+  if (auto opened = timeline.open(); !opened) return opened.error();
+  return IdAuditor(timeline).run();
+}
+
+}  // namespace casbook::spill

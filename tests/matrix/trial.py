@@ -51,7 +51,7 @@ class Trial:
             self.grow()
         self.verify("the last round")
         for host in self.deployment.leaders().values():
-            self.steadily(lambda: host.run(f"audit {host.book}"))
+            self.steadily(lambda: host.run(f"audit {host.book} --ids"))
 
     def grow(self) -> None:
         """Lets each kind of state continue what it has, and add more."""

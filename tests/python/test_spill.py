@@ -1,15 +1,18 @@
 """A served book moves old IDs, holds and refunds to disk, and answers for them whatever happens."""
+import contextlib
 import itertools
+import json
 import os
 import shutil
 import signal
+import struct
 import time
 
 from scene import BUILD, Group, Scene, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 import casbook
-from casbook import Book, Level, Payment
+from casbook import Book, Level, Payment, Request
 
 
 def flip_byte(path, at):
@@ -112,20 +115,20 @@ class Spill(Scene):
 
     def test_the_runs_of_earlier_incarnations_are_merged(self):
         host = self.serve()
-        self.pay_more(host, TABLE)
-        until(host.list_runs)
+        last_spills = []
 
-        def spans_a_restore():
-            ends = [int(run.stem.split("-")[1], 16) for run in host.runs.glob(f"{0:016}-*.ids")]
-            return max(ends, default=0) >= self.positions[TABLE]
+        def list_ranges():
+            return [[int(end, 16) for end in run.stem.split("-")] for run in host.list_runs()]
 
-        for n in range(10):
+        for n in range(9):
+            self.pay_more(host, 2 * TABLE)
             host.run(f"backup till {self.folder}/backup{n}")
             host.daemon.stop()
             host = SmallHost(self)
             host.run(f"restore {self.folder}/backup{n} --dir {host.journal}")
-            self.pay_more(host.start(), 2 * TABLE)
-        until(spans_a_restore)
+            last_spills.append(list_ranges()[-1][1])
+            host.start()
+        until(lambda: any(after < spill < end for after, end in list_ranges() for spill in last_spills))
         self.expect_all_remembered(host.reboot())
         self.assertEqual(list(host.runs.glob("*.foreign")), [])
 
@@ -207,6 +210,80 @@ class Spill(Scene):
         self.expect_all_remembered(host.start())
         host.daemon.await_words("event=ids_repaired")
         host.run("health till")
+
+    def test_a_run_is_rebuilt_whole_after_the_tables_have_shrunk(self):
+        host = self.serve()
+        host.run(f"resize till --payments {10 * TABLE} --holds 20000")
+        book = self.attach(host)
+        lists = [range(first, first + 8) for first in range(0, 1600, 8)]
+        for numbers in lists:
+            patiently(lambda: book.pay_linked([Payment(f"sold{n}").debit("bank", 1).credit("bob", 1) for n in numbers]))
+            patiently(lambda: book.pay_linked([Request.refund(f"sold{n}", Payment(f"back{n}")) for n in numbers]))
+        while host.run(f"resize till --payments {TABLE} --holds 1000", None).returncode:
+            self.pay_more(host, TABLE // 2)
+        self.pay_more(host, 3 * TABLE)
+        host.daemon.stop()
+        shutil.rmtree(host.runs)
+        host.reboot().daemon.await_words("event=ids_repaired")
+        book = self.attach(host)
+        for n in itertools.chain(*lists):
+            self.assertTrue(book.pay(Payment(f"sold{n}").debit("bank", 1).credit("bob", 1)).replayed, n)
+        self.assert_code("refund_exceeded", book.refund, "sold0", Payment("again"), 1)
+        entries, ids = struct.unpack_from("<2Q", host.list_runs()[0].read_bytes(), 48)
+        self.assertEqual(entries - ids, 1600, "the refunded sums in the rebuilt run")
+        count = 2 * 1600 + len(self.positions)
+        self.assertEqual(host.ask("audit till --ids")[0]["ids"], {"in_book": count, "in_history": count})
+
+    def test_a_full_table_of_ids_does_not_prevent_a_resize_of_another(self):
+        host = self.serve()
+        host.runs.symlink_to("missing/ids")  # No run can be written.
+        with Book.attach("till", host.shm) as book:
+            for first in range(0, 5 * TABLE, 100):
+                for n, result in enumerate(book.pay_batch([sale(first + n) for n in range(100)]), first):
+                    if not isinstance(result, casbook.Error):
+                        self.positions[n] = result.position
+        self.assertLess(len(self.positions), 4 * TABLE)
+        host.run("resize till --accounts 3000")
+        host.run("fsck till")
+        self.expect_all_remembered(host)
+        host.runs.unlink()
+        self.expect_all_remembered(host.reboot())
+
+    def test_full_tables_of_holds_and_leases_do_not_prevent_a_resize_of_another(self):
+        host = SmallHost(self)
+        with Book.create("till", host.shm, accounts=10, payments=20 * TABLE, holds=1000, leases=256) as book:
+            open_accounts(host)
+            holds, leases = [], {}
+            for n in range(4000):
+                with contextlib.suppress(casbook.Error):
+                    book.hold(Payment(n + 1).debit("bank", 1), 3600)
+                    holds.append(n + 1)
+                with contextlib.suppress(casbook.Error):
+                    leases[f"lease{n}"] = book.lease(f"lease{n}", ttl=3600).__enter__()
+            self.assertLess(max(len(holds), len(leases)), 4000)
+            host.run("resize till --accounts 3000")
+            host.run("fsck till")
+            resized = self.attach(host)
+            for name in leases:
+                self.assert_code("lease_held", resized.lease(name).__enter__)
+            for hold in holds:
+                resized.void(hold)
+            self.assertEqual(resized.balance("bank").held, 0)
+
+    def test_the_audit_names_an_id_that_was_executed_twice(self):
+        host = self.serve()
+        self.pay_more(host)
+        self.assertEqual(host.ask("audit till --ids")[0]["ids"], {"in_book": 5 * TABLE, "in_history": 5 * TABLE})
+        book = self.attach(host)
+        for n in range(2, 5 * TABLE, 4):
+            erase_filter(host)
+            again = patiently(lambda: book.pay(sale(n)))
+            if not again.replayed:
+                break
+        expected = f'payment ID "s{n}" was executed twice, at positions {self.positions[n]} and {again.position}'
+        for _ in "in the table", "on disk":
+            self.assertEqual(json.loads(host.run("audit till --ids --json", 1).stdout)["problems"], [expected])
+            self.pay_more(host)
 
     def test_the_scrub_finds_a_damaged_run_that_no_payment_reads(self):
         host = SmallHost(self)

@@ -167,8 +167,8 @@ TEST_F(CommandPastIndex, ThatIsDamagedIsReportedNotBelievedAndRebuilt) {
     std::fstream(file).seekp(static_cast<std::streamoff>(offset)) << "damage";
   expect_same_answers_as_a_scan();
   EXPECT_THAT(run("journal verify " + place_.journal, 3).err, HasSubstr(file.filename()));
-  pay_noise(2900);
-  EXPECT_EQ(code_of(update_index(1000)), Code::damaged) << "a merge meets it";
+  pay_noise(3300);
+  EXPECT_EQ(code_of(update_index(1100)), Code::damaged) << "a merge meets it";
   must(update_index(1000));
   run("journal verify " + place_.journal);
   EXPECT_EQ(count_reads_for("sale1"), 2u);

@@ -6,6 +6,7 @@
 
 #include "book/spill/spilled_entries.h"
 #include "journal/directory_storage.h"
+#include "spill/id_audit.h"
 #include "spill/record_entries.h"
 #include "spill/run_builder.h"
 #include "spill/run_copy.h"
@@ -368,6 +369,28 @@ TEST(IdRuns, FormAChainOfTheWidest) {
   EXPECT_EQ(spill::find_gaps(files, 35), (Ranges{{30, 35}}));
   EXPECT_TRUE(spill::is_covered({41, 50}, files));
   EXPECT_FALSE(spill::is_covered({25, 45}, files));
+}
+
+TEST(IdAudit, FindsAnIdThatTheBookHasForgottenWithinItsWindow) {
+  SmallBook b;
+  const auto core = BookAccess::core_of(b.book);
+  const auto audit = [&] { return must(spill::audit_ids(b.book)).problems; };
+  const Payment sale = Payment(payment_id("lost")).debit(b.world, 1).credit(b.open("shop"), 1);
+  const std::string first = std::to_string(must(b.session.pay(sale)).position.value);
+  EXPECT_TRUE(audit().empty());
+  book::PaymentIds::Key key;
+  core->ids.make_key(sale.id(), key);
+  core->store.cell(core->ids.bucket(key, 0)).word(book::kSummary).lo.store_relaxed(0);
+  const std::string start = "payment ID \"lost\" was executed ";
+  EXPECT_EQ(audit(),
+            std::vector{start + "at position " + first + ", but the book has forgotten it"});
+  const std::string second = std::to_string(must(b.session.pay(sale)).position.value);
+  EXPECT_EQ(audit(), std::vector{start + "twice, at positions " + first + " and " + second});
+  for (const char* id : {"later", "much-later"}) {
+    step_time(2 * b.book.status().window.count());
+    must(b.session.pay(Payment(payment_id(id)).debit(b.world, 1).credit(b.open(id), 1)));
+  }
+  EXPECT_TRUE(audit().empty());
 }
 
 TEST(NumberRanges, NeverLoseANumber) {

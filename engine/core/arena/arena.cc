@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
+#include "arena/boot_stamp.h"
 #include "arena/header.h"
 #include "arena/life_lock.h"
 #include "arena/local_socket.h"
@@ -111,6 +112,13 @@ Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std:
   if (!file) return file.error();
   Result<FixedHeader> header = read_header(*file, *path);
   if (!header) return header.error();
+  const Result<uint64_t> stale = find_journal_of_stale(*file, *path);
+  if (!stale) return stale.error();
+  if (*stale != 0)
+    return base::error_of(Code::book_missing,
+                          *path +
+                              " is from before the last reboot, and may be incomplete. Start "
+                              "the daemon, which rebuilds it from the journal");
   return MappingAccess::map(*file, *path, access, *header, false);
 }
 

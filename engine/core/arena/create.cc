@@ -19,6 +19,7 @@
 #include <sys/statfs.h>
 
 #include "arena/available_memory.h"
+#include "arena/boot_stamp.h"
 #include "arena/file_room.h"
 #include "arena/header.h"
 #include "arena/huge_pages.h"
@@ -205,7 +206,9 @@ Result<void> fill(const TemporaryFile& temporary, const std::string& path,
       MappingAccess::map(temporary.file(), path, Access::read_write, *header);
   if (!mapping) return mapping.error();
   MappingAccess::write_header(**mapping);
-  return format(**mapping);
+  stamp_with_this_boot(**mapping);
+  if (Result<void> formatted = format(**mapping); !formatted) return formatted;
+  return sync_header_page(**mapping);
 }
 
 // Whole, under its temporary name.

@@ -11,6 +11,7 @@
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/memory_check.h"
 #include "daemon/serving/new_incarnation.h"
+#include "daemon/serving/stale_arena.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -119,9 +120,13 @@ Result<bool> HostedArena::attach() {
   auto arena = open_arena();
   if (!arena) {
     const Code code = arena.error().code;
-    if (code == Code::book_missing) return false;
-    if (code != Code::damaged && code != Code::truncated) return arena.error();
-    log_event(Severity::error, "arena_rejected", {{"error", arena.error().message()}});
+    const bool is_damaged = code == Code::damaged || code == Code::truncated;
+    if (!is_damaged && code != Code::book_missing) return arena.error();
+    const auto is_stale = distrust_files_on_disk(config_, state_.journal_id);
+    if (!is_stale) return is_stale.error();
+    if (!is_damaged && !*is_stale) return false;
+    if (is_damaged)
+      log_event(Severity::error, "arena_rejected", {{"error", arena.error().message()}});
     // Whoever is still attached pays no more into what nobody will keep.
     (void)arena::shut_damaged(config_.create.directory, config_.book);
     return false;

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "api/book_impl.h"
+#include "arena/boot_stamp.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/findings.h"
@@ -13,6 +14,7 @@
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/next_file.h"
 #include "daemon/serving/older_copy.h"
+#include "daemon/serving/stale_arena.h"
 #include "history/archive.h"
 #include "journal/installation.h"
 #include "journal/restore_terms.h"
@@ -102,10 +104,13 @@ class Opening {
                         storage_.describe() + " contains " + name +
                             ", but the file 'state', which identifies the journal, is missing");
     auto attached = attach();
-    if (attached || attached.error().code == Code::book_missing) return {};
+    if (attached) return {};
     const Code code = attached.error().code;
-    if (!has_journal_ || (code != Code::damaged && code != Code::truncated)) return attached;
-    rejected_ = attached.error();
+    const bool is_damaged = has_journal_ && (code == Code::damaged || code == Code::truncated);
+    if (!is_damaged && code != Code::book_missing) return attached;
+    const auto is_stale = distrust_files_on_disk(config_, state->journal_id);
+    if (!is_stale) return is_stale.error();
+    if (is_damaged || *is_stale) rejected_ = attached.error();
     return {};
   }
 
@@ -176,7 +181,8 @@ class Opening {
   // The arena is the last copy of what the journal lacks: it goes only when the journal is known to
   // be able to replace it, and to be this book's.
   Result<void> recover_rejected() {
-    log_event(Severity::error, "arena_rejected", {{"error", rejected_->message()}});
+    if (rejected_->code != Code::book_missing)  // a stale arena is no fault
+      log_event(Severity::error, "arena_rejected", {{"error", rejected_->message()}});
     const auto source = find_own_source();
     if (!source) return source.error();
     if (auto able = expect_recoverable(storage_, *source); !able) return able;
@@ -395,6 +401,8 @@ Result<void> open_gate(journal::Storage& storage, Opened& opened) {
   if (term >= kTermMax) return journal::no_term_left();
   if (auto promised = promise_term(storage, opened.state, term + 1); !promised) return promised;
   log::set_journal(store, {opened.state.journal_id, opened.state.reserved_term});
+  // Otherwise an adopted book could look unjournaled after a power cut, and be adopted again.
+  if (auto synced = arena::sync_header_page(store.mapping()); !synced) return synced;
   if (is_shut() && term > epoch) commit::Executor(store).open(term);
   base::fault_point(base::FaultPoint::serve_after_open);
   return {};

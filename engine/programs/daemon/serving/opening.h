@@ -7,7 +7,7 @@
 //                                    checkpoint on
 //   its own       there              resume: the journal goes on behind what was told to be durable
 //   its own,      there              quarantined, removed, and recovered
-//     but damaged, or an older copy
+//     but damaged, an older copy, or from before a reboot
 //   not journaled there              the same where nothing was ever committed in it
 //   another's, or one of both is missing: refused, nothing is touched
 //

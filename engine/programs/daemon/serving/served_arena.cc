@@ -1,5 +1,6 @@
 #include "daemon/serving/served_arena.h"
 
+#include "arena/boot_stamp.h"
 #include "base/trace.h"
 #include "commit/executor.h"
 #include "daemon/runtime/troubles.h"
@@ -15,6 +16,7 @@ Result<LockedArena> lock_arena(const Config& config) {
   if (!core) return core.error();
   auto lock = LockFile::hold(*(*core)->mapping);
   if (!lock) return lock.error();
+  arena::stamp_with_this_boot(*(*core)->mapping);
   return LockedArena{std::move(*core), std::move(*lock)};
 }
 

@@ -1,0 +1,106 @@
+"""An arena in a directory on a disk is trusted only until the host reboots."""
+import struct
+
+from scene import Group, Host, Scene, main, open_accounts, payment, run, until
+
+import casbook
+from casbook import Book, Payment
+
+BOOT_STAMP = 480
+
+
+class DiskHost(Host):
+    arena_limits = {"accounts": 16, "payments": 200, "ledgers": 2, "sessions": 8, "records": 256, "window": "forever"}
+
+    def __init__(self, scene, node=0):
+        super().__init__(scene, node)
+        disk = scene.make_folder("/var/tmp")
+        if run("stat", "-fc", "%T", disk).stdout.strip() == "tmpfs":
+            scene.skipTest("/var/tmp is not on a disk")
+        self.config.write_text(self.config.read_text().replace(str(self.shm), str(disk)))
+        self.shm = disk
+        self.env["CASBOOK_DIR"] = str(disk)
+        self.arena = disk / "casbook.till"
+
+    def set_stamp(self, stamp):
+        with self.arena.open("r+b") as file:
+            file.seek(BOOT_STAMP)
+            file.write(struct.pack("<Q", stamp))
+
+    def cut_power(self, old_balance=0, new_balance=0):
+        """Leaves an arena of another boot, in which a balance was not written back."""
+        self.daemon.end()
+        image = self.arena.read_bytes()
+        at = image.rindex(struct.pack("<q", new_balance))
+        self.arena.write_bytes(image[:at] + struct.pack("<q", old_balance) + image[at + 8:])
+        self.set_stamp(1)
+
+    def pay_all(self, count):
+        """Returns how many of the payments were new."""
+        with Book.attach("till", self.shm) as book:
+            orders = [Payment(f"order-{n}").debit("bank", 1001).credit("alice", 1001) for n in range(count)]
+            return sum(not casbook.retrying(lambda: book.pay(order)).replayed for order in orders)
+
+    def balance(self):
+        return self.ask("balance till alice", None)[0].get("available")
+
+
+class ArenaOnDisk(Scene):
+    def serve(self):
+        open_accounts(host := DiskHost(self).start())
+        return host
+
+    def test_it_is_missing_after_a_power_cut_until_it_is_rebuilt(self):
+        host = self.serve()
+        host.pay_all(7)
+        host.cut_power(1001, 7007)
+        for line in "balance till alice", payment("early", "--memory"):
+            self.assertRegex(host.run(line, 3).stderr, "before the last reboot")
+        self.assertEqual(host.start().balance(), "70.07")
+        self.assertEqual(host.pay_all(7), 0)
+
+    def test_the_id_filter_is_rebuilt_with_or_without_an_arena(self):
+        host = self.serve()
+        host.pay_all(600)
+        filter = host.shm / ".casbook-ids.till"
+        for keeps_arena in True, False:
+            host.cut_power()
+            if not keeps_arena:
+                host.arena.unlink()
+            stale = host.shm / f"stale-{keeps_arena}"
+            stale.hardlink_to(filter)
+            self.assertEqual(host.start().pay_all(600), 0)
+            self.assertFalse(filter.samefile(stale))
+
+    def test_it_is_resumed_within_one_boot_also_without_the_stamp_that_release_03_lacks(self):
+        host = self.serve()
+        for count in 1, 2:
+            host.daemon.end()
+            if count == 2:
+                host.set_stamp(0)
+            host.run(payment(count, "--memory"))
+            self.assertEqual(host.start().balance(), f"{count}.00")
+
+    def test_it_is_not_replaced_without_its_journal(self):
+        host = self.serve()
+        host.cut_power()
+        image = host.arena.read_bytes()
+        host.journal.rename(host.folder / "unmounted")
+        self.assertIn("Check journal.directory", host.run(f"serve {host.config}", 3).stderr)
+        self.assertTrue(host.arena.read_bytes() == image)
+
+    def test_a_follower_rebuilds_it(self):
+        group = Group(DiskHost(self, node) for node in (1, 2, 3))
+        group.configure()
+        for host in group:
+            host.start()
+        open_accounts(group)
+        group.run(payment(1).replace("--amount 1", "--amount 70.07"))
+        follower = group.follower()
+        until(lambda: follower.balance() == "70.07")
+        follower.cut_power(0, 7007)
+        follower.start().daemon.await_words("event=arena_stale")
+        until(lambda: follower.balance() == "70.07", follower.daemon.said)
+
+
+main()

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <numeric>
 #include <optional>
 #include <utility>
 
+#include "arena/boot_stamp.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/window.h"
@@ -49,19 +49,7 @@ uint32_t newest_mark(const CellImage& book) {
 // Tells the starts of hosts apart: a file on a disk may go on after a restart, or on another host,
 // whose clock says nothing of when the tick was seen.
 constexpr uint32_t kBootBits = 14;
-// Returns 0 if the kernel does not tell.
-uint64_t read_boot() {
-  std::array<char, 64> id{};
-  if (std::FILE* const file = std::fopen("/proc/sys/kernel/random/boot_id", "re")) {
-    (void)!std::fread(id.data(), 1, id.size(), file);
-    std::fclose(file);
-  }
-  return id[0] == 0 ? 0 : base::hash_bytes(id.data(), id.size(), 0);
-}
-uint64_t this_boot() {
-  static const uint64_t boot = read_boot();
-  return boot;
-}
+using arena::this_boot;
 
 // us on CLOCK_BOOTTIME:50 | boot:14
 uint64_t make_seen(int64_t at_ns) {

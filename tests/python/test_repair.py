@@ -6,6 +6,7 @@ import urllib.error
 
 from scene import (BUILD, LARGE_PAYMENT, Group, Host, Scene, flip_bit, flip_bit_at, main, open_accounts, payment, run,
                    until)
+from torn_writes import kill_with_equal_logs, tear_next_entry
 
 BLOCK = 4096
 
@@ -165,7 +166,34 @@ class AtTheStart(Damage):
         victim.start()
         self.expect_whole(group)
 
+    def test_a_write_that_is_torn_on_all_hosts_is_cut(self):
+        group = self.serve_cluster()
+        kill_with_equal_logs(group)
+        for host in group:
+            host.clear_shm()
+            tear_next_entry(host)
+        for host in group:
+            host.start()
+        self.expect_whole(group)
+        self.assertEqual([host.daemon.count("event=torn_tail_cut") for host in group], [1] * 3)
+
+    def test_an_operator_cuts_a_torn_tail_if_a_host_cannot_return(self):
+        torn, sound, _ = group = self.serve_cluster()
+        kill_with_equal_logs(group)
+        tear_next_entry(torn)
+        sound.start()
+        torn.start().daemon.await_words("event=repair_waiting")
+        torn.daemon.stop()
+        self.assertTrue(torn.ask(f"journal cut-tail {torn.journal} --yes")[0]["cut"])
+        self.expect_whole(Group([torn.start(), sound]))
+
     def test_a_damaged_host_neither_votes_nor_takes_a_shorter_log(self):
+        self.damage_one_of_two_copies(-4)
+
+    def test_a_damaged_last_entry_is_not_taken_for_a_torn_write(self):
+        self.damage_one_of_two_copies(-1)
+
+    def damage_one_of_two_copies(self, number):
         group = self.serve_cluster()
         behind = group.follower()
         behind.daemon.end()
@@ -174,7 +202,7 @@ class AtTheStart(Damage):
         for host in victim, witness:
             host.daemon.end()
             host.clear_shm()
-        is_as_before = damage_entry(victim, -4)
+        is_as_before = damage_entry(victim, number)
         behind.start()
         victim.start()
         victim.daemon.await_words("event=repair_waiting")
@@ -183,7 +211,7 @@ class AtTheStart(Damage):
         self.assertFalse(behind.leads())
         self.assertEqual(victim.daemon.count("event=copy_installed"), 0)
         self.assertEqual(victim.daemon.stop(), 0)
-        victim.start()
+        victim.start().daemon.await_words("event=repair_waiting")
         witness.start()
         self.expect_whole(group)
         self.assertTrue(is_as_before() or victim.daemon.count("event=copy_installed"))

@@ -34,6 +34,7 @@ TEST(DamageSeeds, LoseNoPaymentAndConverge) {
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     const SimReport report = simulate_damage(seed);
     seen["damaged entries"] += report.damaged.entries;
+    seen["damaged last entries"] += report.damaged.last_entries;
     seen["damaged segment headers"] += report.damaged.segment_headers;
     seen["damaged checkpoints"] += report.damaged.checkpoints;
     seen["damaged small files"] += report.damaged.small_files;

@@ -13,6 +13,8 @@
 namespace casbook::test::damaged_disks_test {
 namespace {
 
+constexpr uint64_t kHeaderBits = 8 * sizeof(journal::EntryHeader);
+
 class DamageScene : public SimScene {
  public:
   explicit DamageScene(SimBug bug = SimBug::none) : SimScene({.is_compacting = true, .bug = bug}) {
@@ -40,6 +42,28 @@ class DamageScene : public SimScene {
     const bool has_leader = run_until([&] { return leader() != nullptr; }, 3);
     run_for(100 * kSimMs);
     return has_leader;
+  }
+
+  // Does the same with the second host's very last entry, where `bit` counts from its header.
+  bool elects_without_the_last_entry(uint64_t bit) {
+    third_.lose_power();
+    const uint64_t index = truth_.committed_index() + 1;
+    pay(first_, 1, 1);
+    EXPECT_TRUE(run_until([&] { return truth_.committed_index() == index; }, 1));
+    stop_all();
+    StoppedDisk disk(second_);
+    EXPECT_FALSE(disk.entry(index).is_known_synced);
+    if (bit < kHeaderBits)
+      disk.flip_in_header(disk.entry(index), bit);
+    else
+      disk.flip_in_body(disk.entry(index), bit - kHeaderBits);
+    third_.start();
+    for (int starts = 0; starts < 2 && !leader(); ++starts) {
+      second_.lose_power();
+      second_.start();
+      run_for(2 * kSimSecond);
+    }
+    return leader() != nullptr;
   }
 
  protected:
@@ -161,10 +185,60 @@ TEST_F(DamagedDisk, InTheLastUncommittedEntryIsCutOffAsATornTail) {
   StoppedDisk disk(first_);
   disk.flip_in_body(disk.entry(last), 0);
   start_all();
-  ASSERT_TRUE(first_.is_up());
+  ASSERT_TRUE(run_until([&] { return first_.is_up(); }, 1));
   EXPECT_EQ(last_index(first_), last - 1);
   expect_recovery();
 }
+
+TEST_F(DamagedDisk, InTheLastEntryIsCutOnceALaterLeaderLacksIt) {
+  const uint64_t last = leave_uncommitted_tail();
+  StoppedDisk disk(first_);
+  disk.flip_in_body(disk.entry(last), 0);
+  second_.start();
+  third_.start();
+  ASSERT_TRUE(pay_durably(5));
+  third_.lose_power();
+  first_.start();
+  EXPECT_TRUE(run_until([&] { return first_.is_up(); }, 1));
+  EXPECT_EQ(first_.repairs().cut, 1u);
+  third_.start();
+  expect_recovery();
+}
+
+TEST_F(DamagedDisk, WithDestroyedLastHeadersOnAMajorityGetsTheOnlyCandidate) {
+  const uint64_t index = truth_.committed_index() + 1;
+  pay(first_, 1, 1);
+  const auto has_synced = [&](const auto& host) {
+    return host->replicator().consensus().synced_index() == index;
+  };
+  ASSERT_TRUE(run_until([&] { return std::ranges::all_of(nodes_, has_synced); }, 1));
+  stop_all();
+  for (SimNode* const host : {&second_, &third_}) {
+    StoppedDisk disk(*host);
+    for (uint64_t bit = 0; bit < kHeaderBits; bit += 3) disk.flip_in_header(disk.entry(index), bit);
+    host->start();
+  }
+  EXPECT_FALSE(run_until([&] { return second_.is_up() || third_.is_up(); }, 1));
+  first_.start();
+  expect_recovery();
+  EXPECT_EQ(second_.repairs().mended + third_.repairs().mended, 2u);
+}
+
+class DamagedLastEntry : public DamageScene, public testing::TestWithParam<uint64_t> {};
+
+TEST_P(DamagedLastEntry, KeepsItsHostFromVotingThroughRestartsUntilItIsMended) {
+  EXPECT_FALSE(elects_without_the_last_entry(GetParam()));
+  EXPECT_TRUE(second_.is_repairing());
+  first_.start();
+  expect_recovery();
+  EXPECT_EQ(second_.repairs().mended, 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(InEachPart, DamagedLastEntry,
+                         testing::Values(8 * offsetof(journal::EntryHeader, index),
+                                         8 * offsetof(journal::EntryHeader, term),
+                                         8 * offsetof(journal::EntryHeader, checksum),
+                                         kHeaderBits));
 
 TEST_F(DamagedDisk, IsRepairedThroughAPowerLossAtAnyWrite) {
   ASSERT_TRUE(pay_durably(20));
@@ -240,6 +314,15 @@ void expect_lost_entry(SimBug bug, base::Mutant mutant, bool damages_segment_hea
 
 TEST(DamageMutant, ThatCutsItsLogAndVotesIsFound) {
   expect_lost_entry(SimBug::damage_cut_off, base::Mutant::none, false);
+}
+
+TEST(DamageMutant, ThatTakesItsLastEntryForTornIsFound) {
+  const std::string found = hunt_in_child(100, [] {
+    DamageScene scene(SimBug::damage_cut_off);
+    scene.elects_without_the_last_entry(kHeaderBits);
+    return scene.violation();
+  });
+  EXPECT_NE(found.find("committed another entry"), std::string::npos) << found;
 }
 
 TEST(DamageMutant, ThatInstallsAShorterLogIsFound) {

@@ -30,6 +30,9 @@ namespace casbook::raft {
 struct LogOptions {
   journal::AppenderOptions appender{};
   uint64_t memory_bytes = 64ull << 20;
+  // Makes open() fail with `damaged` instead of cutting a torn tail. A node that will vote needs
+  // this, because the tail may be a damaged entry that it has acknowledged.
+  bool refuses_torn_tail = false;
 };
 
 class Log : public EntrySource {

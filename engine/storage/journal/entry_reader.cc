@@ -98,6 +98,12 @@ Error EntryReader::damage(uint64_t offset, const std::string& what) const {
                   "at offset " + std::to_string(offset) + ": " + what);
 }
 
+Error EntryReader::describe_torn_tail() const {
+  CASBOOK_ASSERT(was_torn_);
+  return damage(end_.offset, "entry " + std::to_string(end_.index + 1) +
+                                 ", at the end of the log, is torn or damaged");
+}
+
 // False: there are no more.
 Result<bool> EntryReader::open_next() {
   while (at_ < segments_.size() && segments_[at_].header.first_index >= cut_index_[at_]) ++at_;

@@ -2,7 +2,8 @@
 // LSNs; and telling a torn tail from damage.
 //
 //  torn tail       what was never synced: in the last segment only, and no later entry says that it
-//                  had been. It is cut off.
+//                  had been. A single host cuts it off. A member of a cluster asks the others
+//                  first.
 //  damaged middle  anything else. Named by segment and offset.
 #pragma once
 
@@ -52,6 +53,8 @@ class EntryReader {
   const JournalEnd& end() const { return end_; }
   // Whether something unreadable stood at the end, and was taken for a torn tail.
   bool was_torn() const { return was_torn_; }
+  // Describes that tail as damage, which it may be. Precondition: was_torn().
+  Error describe_torn_tail() const;
 
  private:
   Result<bool> open_next();

@@ -67,6 +67,22 @@ bool has_lost_its_end(const File& segment) {
   return !checked && checked.error().code == Code::truncated;
 }
 
+// Each written block after the last intact header's entry may be an entry with a damaged header.
+Result<void> add_unreadable_end(const File& segment, uint64_t offset, LogRemains& remains) {
+  static constexpr EntryHeader kUnwritten{};
+  for (uint64_t at = offset; at + kBlockBytes <= segment.bytes(); at += kBlockBytes) {
+    EntryHeader header;
+    if (auto read = segment.read(at, std::as_writable_bytes(std::span(&header, 1))); !read)
+      return read;
+    if (std::memcmp(&header, &kUnwritten, sizeof header) == 0) break;
+    if (remains.last_index != UINT64_MAX) ++remains.last_index;
+    // A term begins with an entry that has no records.
+    if (at == offset || header.magic == kEntryMagic)
+      remains.may_have_later_term |= header.count == 0 || header.term != remains.last_term;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::optional<SegmentHeader> read_intact_header(const File& segment) {
@@ -88,6 +104,16 @@ Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint
   return std::optional<FoundEntry>();
 }
 
+Result<bool> is_entry_compacted(const Storage& storage, uint64_t index) {
+  const auto numbers = list_newest_first(storage);
+  if (!numbers) return numbers.error();
+  if (numbers->empty()) return false;
+  const auto file = storage.open(segment_name(numbers->back()), Storage::Access::read);
+  if (!file) return file.error();
+  const auto header = read_intact_header(**file);
+  return header && index < header->first_index;
+}
+
 // An intact segment header ends everything before it, so older segments need no look.
 Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id) {
   const auto numbers = list_newest_first(storage);
@@ -97,11 +123,13 @@ Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id) {
     remains.last_index = std::max(remains.last_index, index);
     remains.last_term = std::max(remains.last_term, term);
   };
-  const auto note = [&](const EntryHeader& header, uint64_t /*offset*/) {
-    reach(header.index, header.term);
-    return true;
-  };
+  uint64_t end_offset = kBlockBytes;  // in the newest segment
   for (const uint64_t number : *numbers) {
+    const auto note = [&](const EntryHeader& header, uint64_t offset) {
+      reach(header.index, header.term);
+      if (number == numbers->front()) end_offset = offset + round_up_to_block(header.bytes);
+      return true;
+    };
     const auto file = storage.open(segment_name(number), Storage::Access::read);
     if (!file) return file.error();
     if (auto scanned = scan_headers(**file, seed_of(journal_id, number), note); !scanned)
@@ -109,12 +137,16 @@ Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id) {
     if (const auto header = read_intact_header(**file)) {
       reach(header->first_index - 1, header->term);
       remains.shape = header->shape;
-      return remains;
+      break;
     }
     if (has_lost_its_end(**file)) reach(UINT64_MAX, 0);
   }
   // Neither a header nor an entry tells where this log ended.
-  if (remains.last_index == 0) reach(UINT64_MAX, 0);
+  if (remains.last_index == 0 && !remains.shape) reach(UINT64_MAX, 0);
+  if (numbers->empty()) return remains;
+  const auto newest = storage.open(segment_name(numbers->front()), Storage::Access::read);
+  if (!newest) return newest.error();
+  if (auto added = add_unreadable_end(**newest, end_offset, remains); !added) return added.error();
   return remains;
 }
 

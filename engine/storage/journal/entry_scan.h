@@ -18,11 +18,15 @@ struct FoundEntry {
 // intact. Errors: those of the storage.
 Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint64_t index);
 
+// Returns whether the oldest segment begins after that entry. Errors: those of the storage.
+Result<bool> is_entry_compacted(const Storage& storage, uint64_t index);
+
 struct LogRemains {
   // The log ends at or before this index and this term. The index is UINT64_MAX if a segment has
   // lost its end, and the term then says nothing.
   uint64_t last_index = 0;
   uint64_t last_term = 0;
+  bool may_have_later_term = false;  // an entry whose header is damaged may have begun one
   std::optional<BookShape> shape;  // of the newest segment whose header is intact
 };
 

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "journal/checkpoint.h"
+#include "journal/state_file.h"
 #include "journal/storage.h"
 
 namespace casbook::journal {
@@ -82,6 +83,14 @@ Result<TailCut> find_tail_cut(const Storage& storage, uint64_t journal_id) {
     cut.last_index = header.index;
     cut.segment = (*entry)->segment;
     cut.offset = (*entry)->offset + round_up_to_block(header.bytes);
+  }
+  // A single host's daemon drops a torn tail by itself.
+  if (const auto state = read_state(storage); reader.was_torn() && state && state->cluster != 0) {
+    cut.damage = reader.describe_torn_tail().detail;
+    cut.segment = reader.end().segment;
+    cut.offset = reader.end().offset;
+    cut.bytes_lost = segments->back().header.bytes - cut.offset;
+    return cut;
   }
   if (cut.damage.empty()) return cut;
   if (cut.last_good.lsn() < cut.checkpoint.lsn()) return cut_all(storage, std::move(cut));

@@ -1,5 +1,5 @@
 // Cutting a journal off where it is damaged: the last resort, by the hand of an operator, for what
-// is lost may have been reported durable.
+// is lost may have been reported durable. A member of a cluster also cuts a torn tail with it.
 #pragma once
 
 #include "journal/entry_reader.h"

@@ -203,6 +203,9 @@ void Cluster::heal() {
       run_until(healed + kProgressNs, [&] { return payers_->first_durable_since(healed) != 0; });
   if (!progresses) return truth_.fail("no payment is durable 5 s after everything is well");
   progress_ns_ = payers_->first_durable_since(healed) - healed;
+  const auto is_up = [](const auto& node) { return node->is_up(); };
+  if (!run_until(events_.now() + kProgressNs, [&] { return std::ranges::all_of(nodes_, is_up); }))
+    return truth_.fail("a host is not repaired 5 s after everything is well");
   members_->end();
   if (spare_count_ != 0 &&
       !run_until(events_.now() + kProgressNs, [&] { return members_->can_change(); }))
@@ -361,6 +364,7 @@ SimReport Cluster::report() {
   for (const auto& node : nodes_) {
     report.repairs.mended += node->repairs().mended;
     report.repairs.replaced += node->repairs().replaced;
+    report.repairs.cut += node->repairs().cut;
     report.repairs.waits += node->repairs().waits;
   }
   if (damage_) report.damaged = damage_->counts();

@@ -105,7 +105,6 @@ void SimDamage::damage_anything(SimNode& node) {
 }
 
 uint64_t SimDamage::damage_entry(StoppedDisk& disk, Entries candidates) {
-  std::erase_if(candidates, [](const StoppedDisk::Entry& each) { return !each.is_known_synced; });
   if (candidates.empty()) return 0;
   // The latest entries are on the fewest hosts, and may be uncommitted.
   const uint64_t count = candidates.size();
@@ -117,6 +116,7 @@ uint64_t SimDamage::damage_entry(StoppedDisk& disk, Entries candidates) {
   else
     disk.flip_in_body(entry, random_.next());
   ++counts_.entries;
+  counts_.last_entries += !entry.is_known_synced;
   return entry.header.index;
 }
 

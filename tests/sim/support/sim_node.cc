@@ -23,6 +23,11 @@ constexpr int64_t kFlushNs = 5 * kSimMs;
 constexpr int64_t kRestartNs = 100 * kSimMs;
 constexpr uint64_t kSegmentBytes = 64 * journal::kBlockBytes;
 
+// Any power loss can leave one.
+bool is_torn_tail(const Error& error) {
+  return error.code == Code::damaged && error.detail.ends_with("is torn or damaged");
+}
+
 }  // namespace
 
 raft::Configuration sim_configuration(uint64_t nodes) {
@@ -80,7 +85,7 @@ void SimNode::fail_to_start(const Error& error) {
   events_.note(who(), "does not start", static_cast<uint64_t>(error.code));
   events_.say(who(), [&] { return error.message(); });
   log_.reset(), book_.let_go();
-  if (is_expected_damage(error)) return begin_repair(error);
+  if (is_expected_damage(error) || is_torn_tail(error)) return begin_repair(error);
   if (error.code != Code::io_error && error.code != Code::no_space)
     truth_.fail("node " + std::to_string(options_.id) + " does not start: " + error.message());
   if (!storage_.has_power()) lose_power();
@@ -126,7 +131,8 @@ Result<void> SimNode::open() {
   const auto first = joins ? raft::Configuration{} : sim_configuration(options_.nodes);
   auto log = Log::open(storage_, state_.journal_id, shape, first,
                        {.appender = {.segment_bytes = kSegmentBytes, .buffers = 2},
-                        .memory_bytes = options_.memory_bytes});
+                        .memory_bytes = options_.memory_bytes,
+                        .refuses_torn_tail = true});
   if (!log) return log.error();
   log_ = std::move(*log);
   const bool needs_rebuild =

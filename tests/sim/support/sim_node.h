@@ -106,6 +106,7 @@ class SimNode {
 
   struct RepairCounts {
     uint64_t mended = 0;    // entries
+    uint64_t cut = 0;       // torn tails
     uint64_t replaced = 0;  // journals
     uint64_t waits = 0;     // rounds in which no other host could help
   };

@@ -23,8 +23,7 @@ bool SimNode::is_expected_damage(const Error& error) const {
 }
 
 void SimNode::begin_repair(const Error& cause) {
-  // Otherwise its segments have no shape, and it cannot take a copy.
-  CASBOOK_ASSERT(options_.is_compacting && !node_);
+  CASBOOK_ASSERT(!node_);
   if (options_.bug == SimBug::damage_cut_off && cut_off_damage()) return start_later();
   const auto state = journal::read_state(storage_);
   if (!state) return abandon_repair(state.error());
@@ -70,7 +69,10 @@ void SimNode::on_repair() {
     events_.say(who(), [&] { return repair_->damage().detail + "; " + (*refusals)->detail; });
     return repair_after(kRepairPauseNs);
   }
-  if (repairs_.replaced == replaced_before) ++repairs_.mended;
+  if (repair_->has_cut_tail())
+    ++repairs_.cut;
+  else if (repairs_.replaced == replaced_before)
+    ++repairs_.mended;
   events_.note(who(), "has repaired", repairs_.mended, repairs_.replaced);
   if (!repair_->is_done()) return repair_after(some(kRepairRoundNs));
   repair_.reset();
@@ -92,7 +94,8 @@ daemon::RepairPeer SimNode::address_repair_peer(SimNode& other) {
   peer.id = other.id();
   peer.fetch = [this, &other](const daemon::RepairRequest& request, const past::MessageSink& sink) {
     const auto connected = connect_to(other);
-    return connected ? daemon::answer_repair(other.storage_, request, sink) : connected;
+    const daemon::RepairSource source{other.storage_, other.log_ ? other.log_->last_index() : 0};
+    return connected ? daemon::answer_repair(source, request, sink) : connected;
   };
   peer.peek_at_copy = [this, &other]() -> Result<journal::CopyBegin> {
     const auto source = ask_for_copy(other);
@@ -119,6 +122,7 @@ Result<std::unique_ptr<journal::CopySource>> SimNode::ask_for_copy(const SimNode
 
 // The other host does nothing meanwhile, so the copy is the one that the repair has peeked at.
 Result<bool> SimNode::replace_journal_from(const SimNode& other, const journal::OwnLog& own) {
+  if (!options_.is_compacting) return base::error_of(Code::damaged, "the segments have no shape");
   const auto source = ask_for_copy(other);
   if (!source) return source.error();
   const auto target = open_copy_target(repair_->shape());

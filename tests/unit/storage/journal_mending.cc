@@ -121,6 +121,14 @@ TEST_F(JournalMending, PassesOverDamageOnlyIfNoNeededRecordIsInIt) {
   EXPECT_TRUE(find(entry(60).header.first_lsn));
 }
 
+TEST_F(JournalMending, CountsALastEntryWhoseHeaderIsDamaged) {
+  flip(kLast, offsetof(EntryHeader, index));
+  EXPECT_GE(must(survey_remains(own_, kOwn)).last_index, kLast);
+  EXPECT_FALSE(must(survey_remains(own_, kOwn)).may_have_later_term);
+  flip(kLast, offsetof(EntryHeader, term));
+  EXPECT_TRUE(must(survey_remains(own_, kOwn)).may_have_later_term);
+}
+
 TEST_F(JournalMending, NeverUnderestimatesWhereTheLogEnded) {
   const auto expect_end = [&](uint64_t index) {
     const LogRemains remains = must(survey_remains(own_, kOwn));

@@ -136,8 +136,9 @@ void CatchUpServer::serve_repair(CatchUpChannel& channel, const RepairRequest& r
   if (request.kind == RepairRequest::Kind::records && request.shape != options_.shape)
     return count([](Counts& counts) { ++counts.refused; });
   Throttle throttle(options_.bytes_per_second);
+  const RepairSource source{*supply_.storage, supply_.last_index ? supply_.last_index() : 0};
   // A failure is the other host's to report.
-  (void)!give_repair(channel, *supply_.storage, request,
+  (void)!give_repair(channel, source, request,
                      [&](uint64_t bytes) { throttle.pass(bytes, must_stop); });
   count([&](Counts& counts) { counts.bytes += channel.sent_bytes(); });
 }

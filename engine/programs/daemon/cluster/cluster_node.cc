@@ -121,6 +121,7 @@ CatchUpSupply ClusterNode::supply() const {
     const uint64_t index = log_->persisted_index();
     return journal::CopySource::End{index, log_->term_at(index)};
   };
+  supply.last_index = [this] { return log_->last_index(); };
   supply.configuration = [this](uint64_t /*base_index*/) {
     const std::lock_guard lock(mutex_);
     return node_->consensus().encode_kept_configuration();

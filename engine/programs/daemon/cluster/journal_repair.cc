@@ -4,8 +4,11 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "daemon/cluster/torn_tail.h"
 #include "daemon/serving/build_arena.h"
 #include "journal/entry_scan.h"
+#include "journal/tail_cut.h"
+#include "shared/event_log.h"
 
 namespace casbook::daemon {
 
@@ -16,7 +19,7 @@ journal::OwnLog bound_own_log(const journal::LogRemains& remains,
   const uint64_t term = std::max(state.reserved_term, remains.last_term);
   const bool is_end_lost = remains.last_index == UINT64_MAX;
   return {.last_index = remains.last_index,
-          .last_term = is_end_lost ? term : remains.last_term,
+          .last_term = is_end_lost || remains.may_have_later_term ? term : remains.last_term,
           .current_term = term};
 }
 
@@ -44,7 +47,7 @@ Result<std::optional<JournalRepair>> JournalRepair::begin(journal::Storage& stor
 
 Result<std::optional<Error>> JournalRepair::run_round(const RepairPeers& peers) {
   CASBOOK_ASSERT(!is_done());
-  const auto repaired = mend_or_replace(peers);
+  const auto repaired = is_at_torn_tail() ? settle_torn_tail(peers) : mend_or_replace(peers);
   if (peers.must_stop()) return Code::wait_cancelled;
   // An installation that has failed halfway is finished before anything else is tried.
   const auto is_finished = journal::finish_installation(*storage_);
@@ -61,10 +64,12 @@ const Error& JournalRepair::damage() const {
 
 // Finds damage in the log, or else the lack of a checkpoint from which the log continues.
 Result<void> JournalRepair::find_obstacle() {
-  const auto damage = journal::find_damage(*storage_, journal_id_);
+  const bool was_at_torn_tail = is_at_torn_tail();
+  const auto damage = journal::find_damage(*storage_, journal_id_, {.reports_torn_tail = true});
   if (!damage) return damage.error();
   damage_ = *damage;
-  if (damage_) return {};
+  // A torn write gives no reason to verify the checkpoints, which the start does anyway.
+  if (damage_ || was_at_torn_tail) return {};
   const auto source = find_source(*storage_, journal_id_, book_, kWholeJournal);
   if (!source && journal::is_damage(source.error().code))
     damage_ = journal::JournalDamage{source.error()};
@@ -72,12 +77,49 @@ Result<void> JournalRepair::find_obstacle() {
 }
 
 // An entry that is damaged again after it was mended needs another place on the disk.
-Result<void> JournalRepair::mend_or_replace(const RepairPeers& peers) {
+Result<void> JournalRepair::mend(const RepairPeers& peers) {
   const std::optional<journal::JournalEnd>& after = damage_->after;
-  if (!after || after->index < mended_index_ ||
-      !mend_entry_from_peers(peers, *storage_, journal_id_, *after))
+  if (!after || after->index < mended_index_) return damage_->error;
+  auto mended = mend_entry_from_peers(peers, *storage_, journal_id_, *after);
+  if (mended) mended_index_ = after->index + 1;
+  return mended;
+}
+
+Result<void> JournalRepair::mend_or_replace(const RepairPeers& peers) {
+  return mend(peers) ? Result<void>() : replace_journal(peers, own_);
+}
+
+// The verdict comes first, so that a host which starts meanwhile causes no needless copy.
+Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
+  const journal::JournalEnd& after = *damage_->after;
+  const TornTail tail{
+      .after = after, .term = journal::read_term_after(*storage_, journal_id_, after), .own = own_};
+  const TailVerdict verdict = judge_torn_tail(peers, *storage_, tail);
+  using Action = TailVerdict::Action;
+  if (auto mended = mend(peers); mended || verdict.action == Action::wait) return mended;
+  if (verdict.action == Action::replace || after.index < mended_index_)
     return replace_journal(peers, own_);
-  mended_index_ = after->index + 1;
+  if (verdict.action == Action::overwrite) {
+    const raft::LogEntry& entry = verdict.entry;
+    const auto fits = journal::overwrite_torn_entry(*storage_, journal_id_, after,
+                                                    {.count = entry.count,
+                                                     .term = static_cast<uint16_t>(entry.term),
+                                                     .type = entry.type,
+                                                     .body = entry.body});
+    if (!fits) return fits.error();
+    // An entry that does not fit into the segment cannot be the one that was written there.
+    if (*fits) {
+      mended_index_ = entry.index;
+      log_event(Severity::warn, "entry_repaired", {{"index", entry.index}});
+      return {};
+    }
+  }
+  journal::TailCut cut;
+  cut.segment = after.segment;
+  cut.offset = after.offset;
+  if (auto done = journal::cut_tail(*storage_, cut); !done) return done;
+  has_cut_tail_ = true;
+  log_event(Severity::warn, "torn_tail_cut", {{"index", after.index + 1}});
   return {};
 }
 

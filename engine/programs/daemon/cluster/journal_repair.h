@@ -18,20 +18,25 @@ class JournalRepair {
                                                     const journal::JournalState& state,
                                                     const arena::CreateRequest& book);
 
-  // Mends one entry or installs a copy, and then looks for more damage. Returns the other hosts'
-  // answers if none of them could help. An error ends the repair. Precondition: !is_done().
+  // Mends one entry, cuts a torn tail or installs a copy, and then looks for more damage. Returns
+  // the other hosts' answers if none of them could help. An error ends the repair.
+  // Precondition: !is_done().
   Result<std::optional<Error>> run_round(const RepairPeers& peers);
 
   bool is_done() const { return !damage_; }
   // Precondition: !is_done().
   const Error& damage() const;
+  bool is_at_torn_tail() const { return damage_ && damage_->may_be_torn; }
+  bool has_cut_tail() const { return has_cut_tail_; }
   // Returns the shape that a copy must have.
   const journal::BookShape& shape() const { return shape_; }
 
  private:
   JournalRepair(journal::Storage& storage, uint64_t journal_id, arena::CreateRequest book);
   Result<void> find_obstacle();
+  Result<void> mend(const RepairPeers& peers);
   Result<void> mend_or_replace(const RepairPeers& peers);
+  Result<void> settle_torn_tail(const RepairPeers& peers);
 
   journal::Storage* storage_;
   uint64_t journal_id_;
@@ -40,6 +45,7 @@ class JournalRepair {
   journal::OwnLog own_;
   std::optional<journal::JournalDamage> damage_;
   uint64_t mended_index_ = 0;
+  bool has_cut_tail_ = false;
 };
 
 }  // namespace casbook::daemon

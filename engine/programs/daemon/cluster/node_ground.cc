@@ -105,8 +105,9 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   if (!shape) return shape.error();
   const auto first =
       config.cluster.is_joining ? raft::Configuration{} : configuration_of(config.cluster);
-  auto log = Log::open(storage, ground.state.journal_id, *shape, first,
-                       {.appender = {.segment_bytes = config.journal.segment_bytes}});
+  auto log = Log::open(
+      storage, ground.state.journal_id, *shape, first,
+      {.appender = {.segment_bytes = config.journal.segment_bytes}, .refuses_torn_tail = true});
   if (!log) return log.error();
   ground.log = std::move(*log);
   ground.shape = *shape;

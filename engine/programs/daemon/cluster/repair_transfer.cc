@@ -12,13 +12,24 @@ static_assert(sizeof(RepairRequest) == 40 &&
 
 namespace {
 
-Result<void> send_entry(const journal::Storage& storage, uint64_t index,
-                        const past::MessageSink& sink) {
-  const auto found = journal::find_intact_entry(storage, index);
+// These words are part of the protocol.
+std::string describe_absence(uint64_t index) {
+  return "this host has no intact entry " + std::to_string(index);
+}
+
+Error explain_missing_entry(const RepairSource& source, uint64_t index) {
+  const auto is_compacted = journal::is_entry_compacted(source.storage, index);
+  if (!is_compacted) return is_compacted.error();
+  if (!*is_compacted && index > source.last_index)
+    return base::error_of(Code::past_missing, describe_absence(index));
+  return base::error_of(Code::past_missing, "this host's entry " + std::to_string(index) +
+                                                " is compacted, damaged or not written yet");
+}
+
+Result<void> send_entry(const RepairSource& source, uint64_t index, const past::MessageSink& sink) {
+  const auto found = journal::find_intact_entry(source.storage, index);
   if (!found) return found.error();
-  if (!*found)
-    return base::error_of(Code::past_missing,
-                          "this host has no intact entry " + std::to_string(index));
+  if (!*found) return explain_missing_entry(source, index);
   std::vector<std::byte> message;
   journal::encode(journal::copy_of((*found)->header, (*found)->body), message);
   return sink(message);
@@ -35,19 +46,24 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
   return request;
 }
 
-Result<void> answer_repair(const journal::Storage& storage, const RepairRequest& request,
-                           const past::MessageSink& sink) {
-  if (request.kind == RepairRequest::Kind::entry) return send_entry(storage, request.index, sink);
-  return past::send_archived_records(storage.describe(), request.records, sink);
+bool is_entry_absent(const Error& answer, uint64_t index) {
+  return answer.code == Code::past_missing &&
+         answer.detail.find(describe_absence(index)) != std::string::npos;
 }
 
-Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
+Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
+                           const past::MessageSink& sink) {
+  if (request.kind == RepairRequest::Kind::entry) return send_entry(source, request.index, sink);
+  return past::send_archived_records(source.storage.describe(), request.records, sink);
+}
+
+Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
                          const RepairRequest& request, const std::function<void(uint64_t)>& pace) {
   const auto send = [&](std::span<const std::byte> message) {
     pace(message.size());
     return channel.send(message);
   };
-  const auto sent = answer_repair(storage, request, send);
+  const auto sent = answer_repair(source, request, send);
   const std::string why = sent ? "" : sent.error().message();
   return channel.send(std::as_bytes(std::span(why)), true);
 }

@@ -22,11 +22,21 @@ struct RepairRequest {
 };
 
 std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame);
+
+struct RepairSource {
+  const journal::Storage& storage;
+  uint64_t last_index = 0;  // of the log in memory, or 0 if the node is closed
+};
+
+// Returns whether a host has answered that it has no such entry, as opposed to failing to send it.
+// Release 0.3 gives this answer for a compacted entry too.
+bool is_entry_absent(const Error& answer, uint64_t index);
+
 // Passes the messages that answer a request to `sink`.
-Result<void> answer_repair(const journal::Storage& storage, const RepairRequest& request,
+Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
                            const past::MessageSink& sink);
 // The server's part after the request. `pace` is told the bytes of each frame before it is sent.
-Result<void> give_repair(CatchUpChannel& channel, const journal::Storage& storage,
+Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
                          const RepairRequest& request, const std::function<void(uint64_t)>& pace);
 // Passes on each message. Errors: those of the channel and of the sink; past_missing.
 Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuestion& question,

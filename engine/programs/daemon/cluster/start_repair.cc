@@ -46,7 +46,7 @@ Result<Left> repair_journal(const Config& config, journal::Storage& storage,
                    {&storage, *state, repair.shape(), digest_of(repair.shape())});
   bool is_told_to_stop = false;
   const auto must_stop = [&] { return is_told_to_stop |= stop.has_come_within(0); };
-  if (catch_up.address_peers(must_stop).empty()) return cause;
+  if (catch_up.address_peers(must_stop).empty() && !repair.is_at_torn_tail()) return cause;
   if (auto serving = catch_up.serve({}); !serving) return serving.error();
   notify_ready();  // it may wait for an operator, and must not hold up the boot
   notify_status("repairing the journal from the other hosts");

@@ -13,6 +13,13 @@ namespace casbook::daemon {
 book::HostClock read_host_clock() {
   timex state{};
   const bool is_told = adjtimex(&state) != -1;
+  if (!is_told)
+    raise_trouble({.name = "clock_state_unknown",
+                   .severity = Severity::warn,
+                   .text =
+                       "the daemon may not ask whether the clock is synchronised, so the downtime "
+                       "of a reboot does not count towards the TTL of holds. Allow the system "
+                       "calls adjtimex and clock_adjtime, and do not set ProtectClock"});
   return {base::wall_clock_ms(), is_told && (state.status & STA_UNSYNC) == 0};
 }
 

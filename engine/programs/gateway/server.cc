@@ -62,6 +62,7 @@ class GatewayServer {
   const GatewayConfig& config() const { return service_.config; }
   Result<void> load_access();
   Result<void> listen();
+  bool is_open_to_tcp() const;
   void add_listener(arena::OsFile socket, const std::string& path, bool is_local);
   void admit(arena::OsFile socket, ListenerKind listener_kind);
   void attach();
@@ -300,10 +301,21 @@ void GatewayServer::tick() {
   publish_status();
 }
 
+// A user without a password counts only on a loopback address.
+bool GatewayServer::is_open_to_tcp() const {
+  const auto is_loopback = [](const std::string& address) {
+    return daemon::parse_listen_address(address)->is_loopback;
+  };
+  const auto is_open = [](const auto& user) { return user.second->credentials.is_open; };
+  return config().tls.client_ca.empty() && std::ranges::any_of(service_.users, is_open) &&
+         std::ranges::any_of(config().listen, is_loopback);
+}
+
 // The daemon turns the fields of INFO into metrics.
 void GatewayServer::publish_status() {
   const std::string name = config().listen.empty() ? config().socket : first_address_.text();
-  status_file_.write(name, describe_server(service_) + describe_certificate(tls_));
+  status_file_.write(name, describe_server(service_) + describe_certificate(tls_) +
+                               daemon::kOpenTcpField + (is_open_to_tcp() ? ":1\n" : ":0\n"));
 }
 
 void GatewayServer::handle_signal(int number) {

@@ -24,6 +24,8 @@ constexpr uint32_t kStatusFilesMax = 16;  // for one book; further gateways are 
 // A gateway with TLS adds these fields, of the certificate of its chain that expires first.
 constexpr const char* kCertificateEndField = "certificate_end_s";  // since 1970
 constexpr const char* kCertificateLifetimeField = "certificate_lifetime_s";
+// This field is 1 while a TCP client needs neither a password nor a certificate.
+constexpr const char* kOpenTcpField = "tcp_without_login";
 
 // Not thread-safe.
 class GatewayStatusFile {

@@ -12,6 +12,11 @@ from harness.wire import encode, fields
 from scene import until
 
 
+def list_other_warnings(host):
+    """Leaves out the warning that these tests' gateways have no users."""
+    return [each for each in host.ask_one("health b")["warnings"] if "without a login" not in each]
+
+
 class Backups(RestoreCase):
     def start_gateway(self, host, *more):
         return super().start_gateway(host, "--backup-directory", self.folder / "backups", *more)
@@ -144,7 +149,7 @@ class Changes(ClusterCase):
         self.groups("apply --drain 2 --timeout 1s", 4)
         until(lambda: "a move of slots is failing" in str(self.two.ask_one("health b")["warnings"]))
         self.assertGreater(self.rows("cancel")[0]["cancelled_slots"], 0)
-        until(lambda: self.two.ask_one("health b")["warnings"] == [])
+        until(lambda: list_other_warnings(self.two) == [])
         self.assertEqual([(row["leaving"], row["move"]) for row in self.rows("show")], [(0, "none")] * 2)
         self.assertEqual(self.two.ask_one(f"balance b {BOB}")["held"], "1.00")
 
@@ -164,7 +169,7 @@ class Changes(ClusterCase):
         self.assertIn("was removed", self.groups(f"add 2 {endpoint}", 2))
         self.groups(f"add 3 {endpoint}")
         self.groups("apply")
-        self.assertEqual((self.funds(ALICE), self.one.ask_one("health b")["warnings"]), ("5.00/0.00", []))
+        self.assertEqual((self.funds(ALICE), list_other_warnings(self.one)), ("5.00/0.00", []))
 
     def test_a_new_address_reaches_the_groups_after_etcd_has_gone_back(self):
         self.found()

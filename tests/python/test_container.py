@@ -99,6 +99,8 @@ class Containers(Scene):
         open_accounts(container)
         container.run(payment(1))
         container.daemon.await_words("io_uring_refused")
+        self.assertIn("forever", container.run("status till").stdout)
+        self.assertNotIn("risky_default", container.daemon.said())
         run(*json.loads(IMAGE["HEALTHCHECK"].split(" CMD ")[1]), env=container.env)
         container.stop(signal.SIGKILL)
         container.start().daemon.await_words("event=serving")

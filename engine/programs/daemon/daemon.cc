@@ -17,6 +17,23 @@ namespace casbook::daemon {
 
 namespace {
 
+// These defaults stay as they are for existing configurations, but `casbook init` avoids them.
+void warn_of_risky_defaults(const Config& config) {
+  if (config.omits_window)
+    log_event(Severity::warn, "risky_default",
+              {{"key", "arena.window"},
+               {"hint",
+                "by default a book forgets a payment ID after 24 hours, and a later retry "
+                "pays again. Set the window, preferably to forever. An existing book also "
+                "needs casbook resize --window"}});
+  if (config.omits_archive)
+    log_event(Severity::warn, "risky_default",
+              {{"key", "journal.archive"},
+               {"hint",
+                "by default old payments are deleted, so statements and late refunds "
+                "cannot find them. Turn the archive on, or set the key to false"}});
+}
+
 Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, LiveKeys& keys,
                       Legacy& legacy, const StopSignal& stop) {
   Grown grown = std::exchange(legacy.grown, {});
@@ -72,6 +89,7 @@ Result<void> serve(const Config& at_start) {
   early_troubles.reset();
   const auto reporter = Reporter::start(config, [&history] { history.refresh(); });
   if (!reporter) return reporter.error();
+  warn_of_risky_defaults(config);
   std::optional<LiveKeys> keys;
   Legacy legacy{TableGrowth(config)};
   // Progress: each life but the last one lost its file, installed a copy, resized, grew, or

@@ -24,6 +24,8 @@ x-host: &host
                {id = 2, address = "172.28.74.12:7400"},
                {id = 3, address = "172.28.74.13:7400"}]
       key_file = "/var/lib/casbook-key/till.key"
+      forward = true
+      rebuild_diverged = true
       mode = "unicast"
       election_timeout = "500ms"
       END

@@ -1,4 +1,6 @@
 // config show, get, set, unset, history.
+#include <unistd.h>
+
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/accounts/settings.h"
@@ -20,6 +22,7 @@ constexpr CommandText kConfigGetText{
     "get", "Print the value of one setting",
     "The exit status is 1 if the key is not set. With --json, the output includes\n"
     "settings_position, which you can pass to config set as --if-position.\n"
+    "Password hashes are hidden if the output is a terminal.\n"
     "\n"
     "Example:\n"
     "  casbook config get demo rate.EUR.CZK"};
@@ -102,8 +105,11 @@ ExitCode get_setting(const ConfigArguments& arguments, const Common& common) {
   const auto value = settings->find(arguments.key);
   if (!value)
     return refuse(common, base::error_of(Code::setting_missing, base::quoted(arguments.key)));
+  // Scripts copy users from one book to another, and need the whole value.
+  const std::string shown =
+      isatty(STDOUT_FILENO) ? shown_value(arguments.key, *value) : std::string(*value);
   const Json object{{"key", arguments.key},
-                    {"value", *value},
+                    {"value", shown},
                     {"settings_position", std::to_string(settings->position.value)}};
   print(common.json ? json_line(object) : plain_text(object["value"]) + "\n");
   return ExitCode::done;

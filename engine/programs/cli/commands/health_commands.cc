@@ -153,6 +153,14 @@ void judge_groups(const Book& book, const BookStatus& status, const Common& comm
     health.warnings.emplace_back("a move of slots is failing. Run casbook groups show");
 }
 
+void judge_logins(const BookStatus& status, const Common& common, Health& health) {
+  for (const auto& gateway : daemon::read_gateway_statuses(common.directory, status.name))
+    if (gateway.get(daemon::kOpenTcpField) != 0)
+      health.warnings.push_back("the gateway at " + gateway.name +
+                                " accepts TCP clients without a login, so every user of this host "
+                                "can use it. Set gateway.users, and give each user a password");
+}
+
 Health judge_health(const Book& book, const BookStatus& status, const Common& common) {
   Health health;
   judge_service(status, health);
@@ -160,6 +168,7 @@ Health judge_health(const Book& book, const BookStatus& status, const Common& co
   judge_window(book, status, health);
   judge_room(status, health);
   judge_groups(book, status, common, health);
+  judge_logins(status, common, health);
   for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))
     (trouble.severity == daemon::Severity::error ? health.problems : health.warnings)
         .push_back(trouble.name + ": " + trouble.text);

@@ -39,6 +39,7 @@ struct ServeArguments {
   daemon::Config config;
   std::string shm;
   uint64_t sessions = CreateOptions{}.sessions;
+  const CLI::Option* window = nullptr;
   bool only_checks = false;
   bool is_in_background = false;
 };
@@ -92,6 +93,8 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     config.create.directory = arguments.shm.empty() ? common.directory : arguments.shm;
     config.create.sessions =
         static_cast<uint32_t>(std::min<uint64_t>(arguments.sessions, UINT32_MAX));
+    config.omits_window = arguments.window->count() == 0;
+    config.omits_archive = !config.journal.archive;
     if (config.book.empty() || config.journal.directory.empty())
       return refuse_usage(common, "expected CONFIG.toml, or --book NAME and --dir DIR");
     if (auto checked = daemon::check_config(config); !checked)
@@ -142,6 +145,7 @@ void add_serve_command(Menu& menu) {
   CLI::Option* window = add_window(command, create.window);
   window->default_str("24h");
   add(window);
+  arguments->window = window;
   add_limit("--leases", create.leases, "Maximum number of leases held at the same time");
   add_limit("--holds", create.holds,
             "Maximum holds and refunded payments (0: one per 40 payments)");

@@ -66,6 +66,7 @@ class Section {
     if (node) table_ = node->as_table();
   }
 
+  bool has(const char* key) const { return table_ && table_->contains(key); }
   void text(const char* key, std::string& into) {
     if (const toml::node* node = take(key)) {
       if (const auto value = node->value_exact<std::string>())
@@ -217,6 +218,7 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.parsed("mode", "an octal mode up to 0777 in quotes, like \"0660\"", base::parse_mode, mode);
   arena.refuse_others();
   config.has_mode = mode.has_value();
+  config.omits_window = !arena.has("window");
   create.mode = mode.value_or(create.mode);
   create.sessions = static_cast<uint32_t>(std::min<uint64_t>(sessions, UINT32_MAX));
 }
@@ -267,6 +269,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.flag("direct", config.journal.direct);
   journal.flag("in_memory", config.journal.in_memory);
   journal.flag("archive", config.journal.archive);
+  config.omits_archive = !journal.has("archive");
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);

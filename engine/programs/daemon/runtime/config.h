@@ -82,6 +82,8 @@ struct Config {
   std::string book;        // its name
   CreateOptions create{};  // of a book that is not there yet; its directory too
   bool has_mode = false;   // create.mode was configured: it wins over one that the journal recorded
+  bool omits_window = false;   // arena.window is left to its default
+  bool omits_archive = false;  // journal.archive is left to its default
   // Tables grow while the old and the new file together have at most this size. 0: none grows.
   uint64_t memory_bytes_max = 0;
   JournalConfig journal{};

@@ -1,0 +1,71 @@
+"""Risky settings are pointed out, and change no exit status."""
+import os
+import pty
+import re
+import signal
+import subprocess
+
+from scene import PASSWORD, Host, Process, Scene, main, until
+
+
+def list_risky_keys(daemon):
+    daemon.await_words("event=serving")
+    return re.findall(r'level=warn event=risky_default key="?([\w.]+)', daemon.said())
+
+
+def hash_password(host):
+    return host.run("gateway --hash-password", input=PASSWORD).stdout.strip()
+
+
+class Warnings(Scene):
+    def test_the_daemon_names_each_key_that_is_left_to_a_risky_default(self):
+        host = Host(self)
+        for line, keys in (("", ["arena.window", "journal.archive"]), ('arena.window = "24h"', ["journal.archive"]),
+                           ("journal.archive = false", [])):
+            host.configure(line)
+            self.assertEqual(list_risky_keys(host.start().daemon), keys)
+            host.run("health till")
+            self.assertEqual(host.daemon.stop(), 0)
+        for option, keys in ("--window=24h", ["journal.archive"]), ("--archive", ["arena.window"]):
+            daemon = host.spawn(f"serve --book till --dir {host.journal} --in-memory {option}")
+            self.assertEqual(list_risky_keys(daemon), keys)
+            daemon.stop()
+
+    def test_health_warns_while_a_gateway_needs_no_login_over_tcp(self):
+        host = self.served_host()
+
+        def warns():
+            return "without a login" in str(host.ask("health till")[0]["warnings"])
+
+        local = Process(self, host.program, "gateway", host.config, "--listen", "none")
+        local.await_words("event=gateway_ready")
+        self.assertFalse(warns())
+        local.stop()
+        host.start_gateway("--listen", host.gateway_endpoint)
+        until(warns)
+        host.gateway.end()
+        self.assertFalse(warns())
+        users = host.folder / "users"
+        users.touch(0o600)
+        users.write_text(f"default {hash_password(host)} read\n")
+        host.start_gateway("--listen", host.gateway_endpoint, "--users", users)
+        self.assertFalse(warns())
+        users.write_text("guest nopass pay\n")
+        host.gateway.send_signal(signal.SIGHUP)
+        until(warns)
+
+    def test_config_get_hides_a_password_hash_only_on_a_terminal(self):
+        host = self.served_host()
+        user = f"{hash_password(host)} read"
+        host.run(f"config set till gateway.user.shop '{user}'")
+        line = "config get till gateway.user.shop"
+        self.assertEqual(host.run(line).stdout, user + "\n")
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        with open(screen) as shown:
+            for options in [], ["--json"]:
+                subprocess.run([host.program, *line.split(), *options], stdout=terminal, env=host.env, check=True)
+                self.assertIn("password=... read", shown.readline())
+
+
+main()

@@ -7,6 +7,7 @@ import signal
 from pathlib import Path
 
 from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, until
+from torn_writes import kill_with_equal_logs, tear_next_entry
 
 LONG_ID = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
 
@@ -64,20 +65,62 @@ class Upgrade(Scene):
         self.expect_paid_once(host, ["before-checkpoint", "after-checkpoint", "upgraded"])
 
     def test_a_single_host_of_each_release(self):
-        for variable in "CASBOOK_RELEASE_01", "CASBOOK_RELEASE_02":
+        for variable in "CASBOOK_RELEASE_03", "CASBOOK_RELEASE_02", "CASBOOK_RELEASE_01":
             self.find_release(variable)
             for ended_by, loses_memory in (signal.SIGTERM, False), (signal.SIGKILL, False), (signal.SIGKILL, True):
                 with self.subTest(variable, ended_by=ended_by, loses_memory=loses_memory):
                     self.upgrade_single_host(variable, ended_by, loses_memory)
 
-    def test_a_cluster_of_release_02_is_upgraded_host_by_host(self):
+    def serve_cluster_of(self, variable, cluster_keys=""):
         group = Group(Host(self, node) for node in (1, 2, 3))
         for host in group:
-            self.install(host, self.find_release("CASBOOK_RELEASE_02"))
+            self.install(host, self.find_release(variable))
         group.configure()
         for host in group:
+            host.configure(cluster_keys)
             host.start()
         open_accounts(group)
+        return group
+
+    def test_a_cluster_of_release_03_is_upgraded_host_by_host(self):
+        group = self.serve_cluster_of("CASBOOK_RELEASE_03", "forward = true")
+        ids = []
+        for upgraded in group:
+            self.install(upgraded, BUILD / "casbook")
+            upgraded.daemon.stop()
+            upgraded.start()
+            # Each host of the mixed cluster leads in turn, and takes the calls that the others forward.
+            for leader in group:
+                until(lambda: self.hand_over(group, leader), leader.daemon.said)
+                for caller in group:
+                    step = f"{upgraded.node}-{leader.node}-{caller.node}"
+                    ids.append(f"{LONG_ID}-{step}")
+                    for line in (f"account open till payer-{step} --ledger EUR",
+                                 payment(ids[-1]).replace("bank", f"payer-{step}"),
+                                 f"account freeze till payer-{step}"):
+                        until(lambda: caller.run(line, None).returncode == 0, lambda: caller.run(line, None).stderr)
+        group.run("upgrade till")
+        for host in group:
+            until(lambda: host.run("account list till --csv", None).stdout.count(",frozen") == len(ids))
+            self.assertEqual(host.ask("balance till alice")[0]["available"], f"{len(ids)}.00")
+            host.run("audit till")
+        self.assertTrue(group.leader().ask(payment(ids[0]).replace("bank", "payer-1-1-1"))[0]["replayed"])
+
+    def test_hosts_of_release_03_let_an_upgraded_host_cut_its_torn_tail(self):
+        group = self.serve_cluster_of("CASBOOK_RELEASE_03")
+        group.run(payment("before"))
+        kill_with_equal_logs(group)
+        *upgraded, _ = group
+        for host in upgraded:
+            self.install(host, BUILD / "casbook")
+            tear_next_entry(host)
+        for host in group:
+            host.start()
+        group.run(payment("after"))
+        self.expect_paid_once(group, ["before", "after"])
+
+    def test_a_cluster_of_release_02_is_upgraded_host_by_host(self):
+        group = self.serve_cluster_of("CASBOOK_RELEASE_02")
         ids = []
         for upgraded in group:
             self.install(upgraded, BUILD / "casbook")

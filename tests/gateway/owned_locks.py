@@ -120,6 +120,53 @@ class Shares(BookCase):
         self.assertEqual([holder["value"] for holder in list_locks(self.redis)], ["a", "b"])
 
 
+class Entries(BookCase):
+    is_served = True
+
+    def test_resent_requests_count_once_also_after_a_resize_and_a_reboot(self):
+        keys = {"k": "", "k" * 256: "", "shared": "SHARED"}
+        locks = [f"CASBOOK.LOCK {key} me ENTRY {entry} TTL forever {kind}" for key, kind in keys.items() for entry in "ab"]
+        tokens = [self.redis(request) for request in locks]
+        self.assertEqual([token.isdigit() for token in tokens], [True] * 6)
+        self.host.casbook("resize b --leases 9000")
+        self.gateway.stop()
+        self.host.reboot()
+        redis = self.host.start_gateway().connect()
+        self.assertEqual([redis(request) for request in locks], tokens)
+        for key in keys:
+            self.assertEqual([redis(f"CASBOOK.UNLOCK {key} me ENTRY b") for _ in range(2)], [1, 1])
+            self.assertIsNone(redis(f"CASBOOK.LOCK {key} other ENTRY a TTL forever"))
+            self.assertIsNone(redis(f"CASBOOK.UNLOCK {key} other ENTRY a"))
+            self.assertEqual([redis(f"CASBOOK.RENEW {key} me ENTRY {entry} TTL 900000") for entry in "ab"], [1, 0])
+            self.assertEqual([redis(f"CASBOOK.UNLOCK {key} me ENTRY a") for _ in range(2)], [0, None])
+        self.assertEqual(self.host.ask("lease list b"), [])
+
+    def test_late_requests_leave_the_owners_next_entry_alone(self):
+        self.redis("CASBOOK.LOCK k me ENTRY old TTL 1")
+        self.redis(f"CASBOOK.LOCK k other {FOREVER}")
+        waiter = join_line(self.gateway, f"k me ENTRY new {FOREVER}")
+        self.assertEqual(self.redis("CASBOOK.CANCEL k me ENTRY old"), 0)
+        self.redis("CASBOOK.UNLOCK k other")
+        token = waiter.read()
+        self.assertEqual([self.redis("CASBOOK.UNLOCK k me ENTRY old"), self.redis("CASBOOK.TOKEN k me")], [1, token])
+
+    def test_a_reader_enters_again_past_a_writer_that_waits(self):
+        self.redis("CASBOOK.LOCK k me ENTRY a TTL forever SHARED")
+        writer = join_line(self.gateway, f"k writer ENTRY w {FOREVER}")
+        self.assertTrue(self.redis("CASBOOK.LOCK k me ENTRY b TTL forever SHARED").isdigit())
+        self.assertEqual(self.redis("CASBOOK.CANCEL k writer ENTRY w"), 1)
+        self.assert_refused(writer.read(), "wait_cancelled")
+
+    def test_ids_are_limited_and_mix_with_entries_that_have_none(self):
+        tokens = {self.redis(f"CASBOOK.LOCK k me ENTRY {n % 12} TTL forever") for n in range(24)}
+        self.assertEqual(tokens, {self.redis("CASBOOK.LOCK k me TTL forever")})
+        self.assert_refused(self.redis("CASBOOK.LOCK k me ENTRY 12 TTL forever"), "at most 12 entries")
+        self.assert_refused(self.redis("CASBOOK.UNLOCK", "k", "me", "ENTRY", ""), "ENTRY: expected")
+        self.assertEqual((list_locks(self.redis)[0]["count"], len(self.host.ask("lease list b"))), (13, 2))
+        self.assertEqual([self.redis("CASBOOK.UNLOCK k me " + entry) for entry in ("", "ENTRY 11", "", "ENTRY 10")],
+                         [12, 11, 10, 10])
+
+
 class Listing(BookCase):
     def test_it_shows_whole_keys_of_the_database_in_pages(self):
         long_key, long_owner = "b" + "\xff" * 255, "o" * 256
@@ -157,6 +204,17 @@ class OnFollowers(ForwardingCase):
         self.leader().kill()
         self.assertEqual([holder("CASBOOK.UNLOCK k a") for _ in range(2)], [1, 0])
         self.assertGreater(int(waiter.read()), int(token))
+
+    def test_entries_are_resent_to_another_host_after_a_failover(self):
+        here, there = (host.gateway.connect() for host in self.followers())
+        requests = [f"CASBOOK.LOCK {key} me ENTRY {entry} TTL forever {kind}"
+                    for key, kind in (("k", ""), ("s", "SHARED")) for entry in "ab"]
+        requests += [f"CASBOOK.UNLOCK {key} me ENTRY b" for key in "ks"]
+        replies = {request: here(request) for request in requests}
+        self.leader().kill()
+        for request in requests[0], requests[2], *requests[4:]:
+            self.assertEqual(there(request), replies[request], request)
+        self.assertEqual([there(f"CASBOOK.UNLOCK {key} me ENTRY a") for key in "ks"], [0, 0])
 
     def test_a_share_is_entered_again_on_every_host(self):
         hosts = [*self.followers(), self.leader()]

@@ -9,7 +9,7 @@ from harness.wire import Refusal, Wire
 
 PAGE = "engine/docs/gateway.md"
 PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
-WITHOUT_OPTIONS = ["TOKEN", "GROUP", "UNLOCK", "CANCEL", "IDENTITY"]
+WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",

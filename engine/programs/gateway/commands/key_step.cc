@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "gateway/protocol/words.h"
-
 namespace casbook::gateway {
 
 namespace {
@@ -55,8 +53,7 @@ Result<KeyView> KeyStep::read_lease(std::string_view lease) {
   };
   view.type = read_key_head(lease, view.value).type;
   view.value = decode_key(lease, std::move(view.value), false, read_value).value;
-  if (has_count(view.type))
-    view.count = parse_integer<int64_t>(read_value(name_count(lease))).value_or(1);
+  if (has_count(view.type)) view.count = LockEntries::decode(read_value(name_count(lease))).count();
   if (!outcome_) return outcome_.error();
   return view;
 }
@@ -121,10 +118,21 @@ void KeyStep::set_deadline(std::string_view key, milliseconds ttl) {
 }
 
 void KeyStep::set_count(std::string_view key, int64_t count) {
+  set_entries(key, LockEntries(count));
+}
+
+Result<LockEntries> KeyStep::read_entries(std::string_view key) {
+  const auto stored = step_.read(name_count(lease_name_of({database_, key})));
+  if (!stored) return stored.error();
+  return LockEntries::decode(stored->value);
+}
+
+void KeyStep::set_entries(std::string_view key, const LockEntries& entries) {
   const std::string lease = lease_name_of({database_, key});
-  if (count == 1) return step_.release(name_count(lease));
+  const std::string stored = entries.encode();
+  if (stored.empty()) return step_.release(name_count(lease));
   if (const auto own = step_.read(lease))
-    step_.grant(name_count(lease), std::to_string(count), outlast(time_left(*own)));
+    step_.grant(name_count(lease), stored, outlast(time_left(*own)));
 }
 
 void KeyStep::release(std::string_view key) {

@@ -9,6 +9,7 @@
 #include <casbook/lease_step.h>
 
 #include "gateway/commands/key_form.h"
+#include "gateway/commands/lock_entries.h"
 
 namespace casbook::gateway {
 
@@ -41,6 +42,9 @@ class KeyStep {
   void set_deadline(std::string_view key, std::chrono::milliseconds ttl);
   void set_count(std::string_view key, int64_t count);
   void release(std::string_view key);
+  // The entries are the count together with its IDs. Precondition: the key is held and has a count.
+  Result<LockEntries> read_entries(std::string_view key);
+  void set_entries(std::string_view key, const LockEntries& entries);
 
   // Returns the first error that the step on leases does not know of.
   const Result<void>& outcome() const { return outcome_; }

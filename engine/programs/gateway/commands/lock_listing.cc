@@ -44,7 +44,7 @@ std::optional<ListedHolder> describe_holder(const LeaseInfo& lease, const LeaseV
   holder.key = std::move(decoded.key);
   holder.value = std::move(decoded.value);
   if (has_count(head.type))
-    holder.count = parse_integer<int64_t>(read_value(name_count(lease.name))).value_or(1);
+    holder.count = LockEntries::decode(read_value(name_count(lease.name))).count();
   return holder;
 }
 

@@ -11,17 +11,14 @@ namespace casbook::gateway {
 
 namespace {
 
-uint64_t owner_id_of(const LockClaim& claim) {
-  return base::hash_bytes(claim.owner.data(), claim.owner.size()) | 1;
-}
+// The owner IDs of one owner's shares differ only in these bits.
+constexpr uint64_t kShareEntryMask = (uint64_t{1} << 44) - 1;
 
-std::optional<Lease> find_share(const LockClaim& claim) {
-  const Call& call = claim.call;
-  for (const LeaseInfo& holder : call.file->book().lease_holders(call.client.lease_of(claim.key)))
-    if (holder.shared && holder.detached && holder.owner_id == owner_id_of(claim) &&
-        holder.remaining.count() > 0)
-      return holder.lease;
-  return std::nullopt;
+uint64_t owner_id_of(const LockClaim& claim) {
+  const uint64_t owner = base::hash_bytes(claim.owner.data(), claim.owner.size());
+  if (claim.entry.empty()) return owner | 1;
+  const uint64_t entry = base::hash_bytes(claim.entry.data(), claim.entry.size(), owner);
+  return (owner ^ (entry & kShareEntryMask)) | 1;
 }
 
 // The value only describes the holder in listings, so a long one is cut short.
@@ -32,14 +29,34 @@ api::AcquireCall plan_share(const LockClaim& claim) {
       is_own_lease_name(name) && fits_plainly(claim.key, KeyType::string, claim.owner)
           ? std::string(claim.owner)
           : encode_key(name, KeyType::string, claim.owner);
-  return {.names = {lease},
-          .options = {.ttl = claim.ttl.value_or(kNoEnd),
-                      .owner_id = owner_id_of(claim),
-                      .detached = true,
-                      .operation_id = base::random_word(),
-                      .permits = claim.permits,
-                      .value = std::string(cut_part(value, lease, 0)),
-                      .user_tag = lock_tag_of(claim.call.user())}};
+  return {
+      .names = {lease},
+      .options = {.ttl = claim.ttl.value_or(kNoEnd),
+                  .owner_id = owner_id_of(claim),
+                  .detached = true,
+                  .operation_id = claim.entry.empty() ? base::random_word() : owner_id_of(claim),
+                  .permits = claim.permits,
+                  .value = std::string(cut_part(value, lease, 0)),
+                  .user_tag = lock_tag_of(claim.call.user())}};
+}
+
+struct OwnShares {
+  std::optional<Lease> claimed;  // the share that the request names
+  uint32_t other_entries = 0;    // in the owner's other shares
+};
+
+OwnShares find_shares(const LockClaim& claim) {
+  const api::AcquireCall own = plan_share(claim);
+  OwnShares shares;
+  for (const LeaseInfo& holder : claim.call.file->book().lease_holders(own.names[0])) {
+    if (!holder.shared || !holder.detached || holder.remaining.count() <= 0) continue;
+    const uint64_t difference = holder.owner_id ^ own.options.owner_id;
+    if (difference == 0)
+      shares.claimed = holder.lease;
+    else if (difference <= kShareEntryMask && holder.value == own.options.value)
+      shares.other_entries += holder.count;
+  }
+  return shares;
 }
 
 Result<void> write_share(Reply& reply, const Result<Grant>& grant) {
@@ -52,9 +69,10 @@ bool has_lost_share(const Error& error) {
          error.code == Code::lease_expired;
 }
 
-Result<void> write_release(Reply& reply, const Result<Released>& released) {
-  if (released) return answered(reply.integer(released->count));
-  return has_lost_share(released.error()) ? answered(reply.nil()) : released.error();
+Result<void> write_release(Reply& reply, const Result<Released>& released, uint32_t other_entries) {
+  if (released) return answered(reply.integer(int64_t{released->count} + other_entries));
+  if (!has_lost_share(released.error())) return released.error();
+  return answered(other_entries != 0 ? reply.integer(other_entries) : reply.nil());
 }
 
 // A revocation can leave less time than was asked for. Half of it allows for a slow reply.
@@ -67,11 +85,10 @@ Result<void> write_renewal(Reply& reply, const Result<Grant>& grant,
   return answered(reply.integer(is_renewed));
 }
 
-// Returns nothing if the owner has no share.
-Result<std::optional<Lease>> enter_for_share(const LockClaim& claim) {
+Result<OwnShares> enter_for_share(const LockClaim& claim) {
   if (auto entered = claim.call.enter_to_change(Effect::changes_leases); !entered)
     return entered.error();
-  return find_share(claim);
+  return find_shares(claim);
 }
 
 }  // namespace
@@ -86,8 +103,8 @@ Result<void> try_share(const LockClaim& claim, bool is_first) {
           "between groups");
     const auto own = enter_for_share(claim);
     if (!own) return own.error();
-    if (!is_first && !*own) return answered(call.reply.nil());
-    if (!*own && call.user().quotas.locks != 0)
+    if (!is_first && !own->claimed && own->other_entries == 0) return answered(call.reply.nil());
+    if (!own->claimed && call.user().quotas.locks != 0)
       if (auto claimed = claim_room(call, Holding::locks, 1); !claimed)
         return confirm_over_quota(call, Holding::locks, claimed.error());
     const api::AcquireCall request = plan_share(claim);
@@ -108,13 +125,17 @@ Result<void> release_share(const LockClaim& claim) {
   Call& call = claim.call;
   const auto own = enter_for_share(claim);
   if (!own) return own.error();
-  const std::optional<Lease>& share = *own;
-  if (!share) return answered(call.reply.nil());
+  const std::optional<Lease>& share = own->claimed;
+  // Without an ID it cannot release the other shares, so its client must not repeat it for them.
+  const uint32_t others = share || !claim.entry.empty() ? own->other_entries : 0;
+  if (!share) return write_release(call.reply, Code::lease_missing, others);
   call.service.lines.call_first(call.client.lease_of(claim.key));
-  if (!call.is_forwarded) return write_release(call.reply, call.file->session().release(*share));
+  if (!call.is_forwarded)
+    return write_release(call.reply, call.file->session().release(*share), others);
   const auto sent = forward_payments(call, api::ReleaseCall{*share, base::random_word()}, 1);
-  answer_when_forwarded(
-      call, [sent](Reply& reply) { return write_release(reply, sent->answer<Released>()); });
+  answer_when_forwarded(call, [sent, others](Reply& reply) {
+    return write_release(reply, sent->answer<Released>(), others);
+  });
   return {};
 }
 
@@ -122,7 +143,7 @@ Result<void> renew_share(const LockClaim& claim) {
   Call& call = claim.call;
   const auto own = enter_for_share(claim);
   if (!own) return own.error();
-  const std::optional<Lease>& share = *own;
+  const std::optional<Lease>& share = own->claimed;
   if (!share) return answered(call.reply.integer(0));
   const std::chrono::milliseconds ttl = claim.ttl.value_or(kNoEnd);
   if (!call.is_forwarded)

@@ -1,5 +1,6 @@
 // The shared locks and permits of CASBOOK.LOCK. Each holder has a share of the engine's shared
-// lease, which is detached, and which the owner's hash identifies.
+// lease, which is detached, and which the owner's hash identifies. An entry with an ID has a share
+// of its own, because a share can remember only its last request.
 #pragma once
 
 #include "gateway/commands/call.h"
@@ -13,6 +14,7 @@ struct LockClaim {
   std::optional<std::chrono::milliseconds> ttl{};
   std::chrono::milliseconds wait{};
   uint32_t permits = 1;
+  std::string_view entry{};  // empty if the request has no entry ID
 };
 
 // These answer as the commands do. Precondition: the user has the right over the key.

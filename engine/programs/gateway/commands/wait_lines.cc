@@ -33,11 +33,12 @@ void WaitLines::call_first(const std::string& lease) {
     line->second.front().is_called = true;
 }
 
-size_t WaitLines::cancel(const std::string& lease, std::string_view owner) {
+size_t WaitLines::cancel(const std::string& lease, std::string_view owner, std::string_view entry) {
   const auto line = lines_.find(lease);
   if (line == lines_.end()) return 0;
   size_t count = 0;
   for (Wait& wait : line->second) {
+    if (!entry.empty() && wait.entry != entry) continue;
     if (wait.owner != owner || std::exchange(wait.is_cancelled, true)) continue;
     wait.is_called = true;
     ++count;

@@ -14,6 +14,7 @@ namespace casbook::gateway {
 struct Wait {
   std::string lease;
   std::string owner;
+  std::string entry;
   uint64_t until_ms = 0;
   bool is_called = false;  // it should look now
   bool is_cancelled = false;
@@ -30,8 +31,8 @@ class WaitLines {
   bool has_earlier(const std::string& lease, const Wait* wait) const;
 
   void call_first(const std::string& lease);
-  // Returns how many waits of that owner it has cancelled.
-  size_t cancel(const std::string& lease, std::string_view owner);
+  // Returns how many waits of that owner it has cancelled. An empty `entry` stands for all.
+  size_t cancel(const std::string& lease, std::string_view owner, std::string_view entry);
 
  private:
   std::map<std::string, std::list<Wait>> lines_;  // none is empty

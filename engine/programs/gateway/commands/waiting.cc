@@ -44,7 +44,7 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
   if (request.time.count() == 0) return {};
   if (!wait) {
     const auto time_ms = static_cast<uint64_t>(std::min(request.time, kLeaseTtlMax).count());
-    wait = call.service.lines.join({request.lease, request.owner, now_ms + time_ms});
+    wait = call.service.lines.join({request.lease, request.owner, request.entry, now_ms + time_ms});
   }
   if (now_ms >= wait->until_ms) return {};
   return sleep_until(call, std::min(wait->until_ms, now_ms + kFirstWaiterLookMs));

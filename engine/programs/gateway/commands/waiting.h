@@ -12,6 +12,7 @@ struct WaitRequest {
   std::string owner{};  // by which it can be cancelled
   std::chrono::milliseconds time{};
   Reply& (Reply::*write_nothing)() = &Reply::nil;
+  std::string entry{};  // of CASBOOK.LOCK
 };
 
 // Parses "ms" or "forever".

@@ -87,6 +87,40 @@ class Losses(RestoreCase):
         self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("241.00/0.00", "9.00/0.00"))
         self.assertTrue(self.rows("audit")[0]["ok"])
 
+    def test_a_reconciliation_lists_the_payments_that_it_knows_only_in_part(self):
+        fields(self.ask(payment("sale", "10", BANK)))
+        fields(self.ask(f"CASBOOK.HOLD auth EUR DEBIT {ALICE} 6 TTL forever"))
+        other = "{alice}other"
+        self.one.casbook(f"account open b {other} --ledger EUR")
+        backup = self.back_up(self.one)
+        partial = [f"CASBOOK.REFUND back EUR OF sale ACCOUNT {ALICE}",
+                   f"CASBOOK.PAY split EUR DEBIT {ALICE} 4 DEBIT {other} 9 CREDIT {BOB} 13",
+                   f"CASBOOK.CAPTURE take EUR OF auth DEBIT {ALICE} 6 CREDIT {BOB} 6",
+                   f"CASBOOK.PAY fee EUR DEBIT {ALICE} 5 CREDIT {BOB} 4 CREDIT {other} 1"]
+        plain = [payment("plain", "1", ALICE, BOB) + " CODE 7 REFERENCE rent USERDATA 1 2",
+                 f"CASBOOK.PAY turned EUR CREDIT {BOB} 2 DEBIT {ALICE} 2"]
+        for request in partial + plain:
+            fields(self.ask(request))
+        before = [self.funds(each) for each in (ALICE, other, BOB, BANK)]
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        line = f"reconcile 1 {self.one.gateway.endpoint}"
+        self.assertIn("not_admitted", self.groups(line + " --check", 1))
+        report = json.loads(self.groups(line + " --json", None))
+        self.assertEqual([[each["payment"] for each in report[key]] for key in ("repairs", "unbooked")],
+                         [["plain", "turned"], ["back", "split", "take", "fee"]])
+        self.assert_mute(self.one)
+        self.assertRegex(self.groups(line + " --accept-differences"), "none +back .* it is a refund")
+        self.assertEqual((self.funds(ALICE), self.funds(other)), ("101.00/6.00", "0.00/0.00"))
+        # These are the steps of the manual.
+        self.assertEqual([fields(self.ask(request))["replayed"] for request in partial + plain], [0] * 4 + [1] * 2)
+        self.two.casbook("account open b {bob}correction --ledger EUR")
+        for each in report["unbooked"]:
+            fields(self.ask(payment("correct-" + each["payment"], each["amount"], each["payee"], "{bob}correction")))
+        self.assertEqual([self.funds(each) for each in (ALICE, other, BOB, BANK)], before)
+        self.assert_refused(self.ask(partial[0].replace("back", "again")), "refund_exceeded")
+        self.assert_refused(self.ask(partial[2].replace("take", "again")), "hold_ended")
+
     def test_a_reconciliation_that_lacks_an_account_goes_on_when_it_is_opened(self):
         backup = self.back_up(self.one)
         self.one.casbook("account open b {alice}new --ledger EUR")

@@ -126,7 +126,15 @@ class Admission {
     add(problems_.obstacles, problems_.redirected_payments);
     if (!repairs_ || !repairs_->incomplete.empty())
       add(problems_.differences, problems_.lost_messages);
+    note_unbooked();
     return {};
+  }
+
+  void note_unbooked() {
+    if (!repairs_ || repairs_->unbooked.empty()) return;
+    problems_.differences.push_back(
+        "the other groups know only a part of " + std::to_string(repairs_->unbooked.size()) +
+        " of the lost payments, so those are not booked. Resending one credits its payee twice");
   }
 
   // Only a run that was interrupted admits some books of a cut without the others. It has given all
@@ -210,6 +218,7 @@ class Admission {
                                        context_.timeout);
     if (!plan) return plan.error();
     repairs_ = std::move(*plan);
+    note_unbooked();
     for (const uint32_t group : repairs_->incomplete)
       cli::print_error("warning: the history of group " + std::to_string(group) +
                        " has a gap since the backup, so the list may lack payments");
@@ -243,7 +252,7 @@ class Admission {
                       {"obstacles", problems_.obstacles},
                       {"differences", problems_.differences}};
     if (repairs_)
-      print_with_repairs(summary, repairs_->repairs, context_.as_json);
+      print_with_repairs(summary, *repairs_, context_.as_json);
     else
       cli::print_object(summary, context_.as_json);
     if (fits) return cli::ExitCode::done;

@@ -7,13 +7,11 @@ namespace {
 using Kind = sharding::Repair::Kind;
 
 // The other group has recorded only its own posting.
-const char* remark_on(const sharding::Repair& repair) {
-  const book::Credit& credit = repair.half.credit;
-  if (repair.kind != Kind::debit) return "";
-  if (credit.refunded) return "a refund: it does not count against its payment";
-  if (credit.payer_debit < credit.amount)
-    return "it had several payers, and this one is charged for all of them";
-  return credit.payer_debit != credit.amount ? "its other postings are lost" : "";
+const char* explain_unbooked(const book::Credit& credit) {
+  if (credit.refunded) return "it is a refund";
+  if (credit.payer_debit < credit.amount) return "it had several payers";
+  if (credit.payer_debit > credit.amount) return "it had further postings";
+  return "it is a capture, or had further postings";
 }
 
 cli::Json describe_repair(const sharding::Repair& repair) {
@@ -31,17 +29,24 @@ cli::Json describe_repair(const sharding::Repair& repair) {
                {"payee", credit.payee.text()},
                {"amount", format_amount(credit.amount, std::min(credit.scale, kScaleMax))},
                {"ledger", credit.ledger},
-               {"remark", remark_on(repair)}});
+               {"remark", ""}});
   return line;
 }
 
 }  // namespace
 
-void print_with_repairs(cli::Json summary, std::span<const sharding::Repair> repairs,
-                        bool as_json) {
+void print_with_repairs(cli::Json summary, const sharding::RepairPlan& plan, bool as_json) {
   cli::Json lines = cli::Json::array();
-  for (const sharding::Repair& repair : repairs) lines.push_back(describe_repair(repair));
+  for (const sharding::Repair& repair : plan.repairs) lines.push_back(describe_repair(repair));
+  cli::Json unbooked = cli::Json::array();
+  for (const sharding::Repair& repair : plan.unbooked) {
+    unbooked.push_back(describe_repair(repair));
+    unbooked.back()["action"] = "none";
+    unbooked.back()["remark"] = explain_unbooked(repair.half.credit);
+  }
   summary["repairs"] = as_json ? lines : cli::Json(lines.size());
+  summary["unbooked"] = as_json ? unbooked : cli::Json(unbooked.size());
+  lines.insert(lines.end(), unbooked.begin(), unbooked.end());
   cli::print_object(summary, as_json);
   if (as_json || lines.empty()) return;
   cli::print("\n");

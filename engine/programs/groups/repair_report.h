@@ -1,4 +1,4 @@
-// Prints what a reconciliation books.
+// Prints what a reconciliation books, and what it cannot book.
 #pragma once
 
 #include "protocol/reconciliation.h"
@@ -6,6 +6,6 @@
 
 namespace casbook::groups {
 
-void print_with_repairs(cli::Json summary, std::span<const sharding::Repair> repairs, bool as_json);
+void print_with_repairs(cli::Json summary, const sharding::RepairPlan& plan, bool as_json);
 
 }  // namespace casbook::groups

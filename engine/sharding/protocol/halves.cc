@@ -1,6 +1,8 @@
 #include "protocol/halves.h"
 
 #include "book/accounts/reading.h"
+#include "book/postings.h"
+#include "crossing/order.h"
 
 namespace casbook::sharding {
 
@@ -63,6 +65,19 @@ std::optional<Half> read_half(const api::Core& core, const log::Record& record,
              .payer_debit = about.payer_debit}};
   if (payment.kind == PaymentKind::refund) half.credit.refunded = payment.related.value;
   return half;
+}
+
+bool determines_other_half(const Half& half) {
+  if (!half.is_credit) return true;
+  const book::Credit& credit = half.credit;
+  if (!credit.payer) return false;
+  const AccountId payer{*credit.payer};
+  const AccountId payee{credit.payee};
+  const Payment plain = book::payment_of(credit, {}, {});
+  const Posting credit_first[] = {plain.postings()[1], plain.postings()[0]};
+  return credit.content == Order{plain, {payer, payee}}.content() ||
+         credit.content ==
+             Order{book::with_postings(plain, credit_first), {payee, payer}}.content();
 }
 
 Result<Halves> ask_for_halves(Link& link, uint64_t cluster, uint32_t group, ListHalves request,

@@ -10,6 +10,10 @@ namespace casbook::sharding {
 std::optional<Half> read_half(const api::Core& core, const log::Record& record,
                               const ListHalves& request);
 
+// Returns whether the half tells all that the other group has booked. A debit always does. A credit
+// does only if the content hash proves a plain payment from its payer to its payee.
+bool determines_other_half(const Half& half);
+
 // Asks a group for all pages of a list.
 Result<Halves> ask_for_halves(Link& link, uint64_t cluster, uint32_t group, ListHalves request,
                               std::chrono::milliseconds timeout);

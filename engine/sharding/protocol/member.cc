@@ -4,6 +4,7 @@
 #include "log/incarnations.h"
 #include "protocol/admission.h"
 #include "protocol/book_audit.h"
+#include "protocol/halves.h"
 #include "protocol/receiver.h"
 
 namespace casbook::sharding {
@@ -124,6 +125,9 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
 Result<void> mend(PinnedSession& session, const Mend& request) {
   if (!is_group(request.peer) || !std::ranges::all_of(request.halves, is_sound, &Half::credit))
     return base::bad_argument("malformed list of payments to reconcile");
+  if (!std::ranges::all_of(request.halves, determines_other_half))
+    return base::bad_argument(
+        "a payment to reconcile is known only in part. Upgrade the casbook command");
   if (book::check_admitted(session.core().store))
     return base::bad_argument("only a book that has not been admitted can be reconciled");
   const book::PeerIdentity peer = identify(session, request.peer);

@@ -70,7 +70,8 @@ class RepairPlanner {
         plan_.repairs.push_back({Repair::Kind::capture, group_, peer, credit, *open});
       captured_.insert(open->attempt);
     } else if (credit.credit.attempt > own_.shared_position) {
-      plan_.repairs.push_back({Repair::Kind::debit, group_, peer, credit});
+      auto& list = determines_other_half(credit) ? plan_.repairs : plan_.unbooked;
+      list.push_back({Repair::Kind::debit, group_, peer, credit});
     }
   }
 

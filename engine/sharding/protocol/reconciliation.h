@@ -21,6 +21,7 @@ struct Repair {
 
 struct RepairPlan {
   std::vector<Repair> repairs;
+  std::vector<Repair> unbooked;   // lost debits of payments that are known only in part
   std::set<uint32_t> incomplete;  // the groups whose history has a gap in the time that matters
 };
 

@@ -1,6 +1,7 @@
 #include "history/timeline.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <thread>
 
 #include "base/error.h"
@@ -60,6 +61,10 @@ Result<void> Timeline::list() {
   auto stored = Stored::open(directory_, end_);
   if (!stored) return stored.error();
   stored_ = std::move(*stored);
+  // A container may have an empty directory at that path, which is not a book without records.
+  if (std::error_code unreadable;
+      stored_->journal_id() == 0 && std::filesystem::is_empty(directory_, unreadable))
+    return base::error_of(Code::io_error, "this process sees no journal in " + directory_);
   if (stored_->journal_id() != 0 && stored_->journal_id() != log::journal_of(store).id)
     return base::error_of(Code::foreign_journal, directory_);
   if (auto own = stored_->expect_history_of(store, end_); !own) return own;

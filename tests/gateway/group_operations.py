@@ -59,6 +59,12 @@ class Backups(RestoreCase):
         self.assert_mute(self.one)
 
 
+class ArchivingHost(Host):
+    def __init__(self, case):
+        super().__init__(case)
+        self.configure_table("journal", archive=True)
+
+
 class Losses(RestoreCase):
     def lose_after_backup(self):
         """Group 1 is restored to when the payments "open" and "refused" were waiting for group 2."""
@@ -86,6 +92,42 @@ class Losses(RestoreCase):
         self.assertEqual([fields(self.ask(request))["replayed"] for request in requests], [1] * len(requests))
         self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("241.00/0.00", "9.00/0.00"))
         self.assertTrue(self.rows("audit")[0]["ok"])
+
+    def test_a_reconciliation_that_lacks_an_account_goes_on_when_it_is_opened(self):
+        backup = self.back_up(self.one)
+        self.one.casbook("account open b {alice}new --ledger EUR")
+        for request in payment("a", "3", ALICE, BOB), payment("b", "4"), payment("c", "5", payee="{alice}new"):
+            fields(self.ask(request))
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        line = f"reconcile 1 {self.one.gateway.endpoint}"
+        self.assertIn('the payee of payment "c"', self.groups(line, 1))
+        self.one.casbook("account open b {alice}new --ledger EUR")
+        self.assertEqual([each["payment"] for each in self.rows(line)[0]["repairs"]], ["c"])
+        self.assertEqual((self.funds(ALICE), self.funds("{alice}new")), ("101.00/0.00", "5.00/0.00"))
+        self.assertTrue(self.rows("audit")[0]["ok"])
+
+    def test_a_gap_in_one_group_hides_no_payment_of_another(self):
+        fields(self.ask(payment("inside", "1", BANK, BOB)))
+        backup = self.back_up(self.one)
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        self.groups(f"reconcile 1 {self.one.gateway.endpoint}")
+        self.assert_refused(self.ask(f"CASBOOK.REFUND back EUR OF funds ACCOUNT {ALICE}"), "past_missing")
+        show = f"payment show redis://{self.two.gateway.endpoint}"
+        self.assertEqual([self.two.ask_one(f"{show} {id}")["outcome"] for id in ("inside", "other")],
+                         ["executed", "past_missing"])
+
+    def test_a_stranded_payment_is_ended_as_the_payees_history_has_it(self):
+        self.lose_after_backup()
+        self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
+        self.assertEqual([self.rows(f"end {name}")[0]["outcome"] for name in ("open", "refused")], ["executed", "payee_missing"])
+        self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("93.00/0.00", "9.00/0.00"))
+        self.assertIn("no group has an unfinished payment", self.groups("end open", 1))
+
+
+class PartialLosses(RestoreCase):
+    host_class = ArchivingHost
 
     def test_a_reconciliation_lists_the_payments_that_it_knows_only_in_part(self):
         fields(self.ask(payment("sale", "10", BANK)))
@@ -120,27 +162,6 @@ class Losses(RestoreCase):
         self.assertEqual([self.funds(each) for each in (ALICE, other, BOB, BANK)], before)
         self.assert_refused(self.ask(partial[0].replace("back", "again")), "refund_exceeded")
         self.assert_refused(self.ask(partial[2].replace("take", "again")), "hold_ended")
-
-    def test_a_reconciliation_that_lacks_an_account_goes_on_when_it_is_opened(self):
-        backup = self.back_up(self.one)
-        self.one.casbook("account open b {alice}new --ledger EUR")
-        for request in payment("a", "3", ALICE, BOB), payment("b", "4"), payment("c", "5", payee="{alice}new"):
-            fields(self.ask(request))
-        self.stop(self.one)
-        self.one = self.restore(backup)
-        line = f"reconcile 1 {self.one.gateway.endpoint}"
-        self.assertIn('the payee of payment "c"', self.groups(line, 1))
-        self.one.casbook("account open b {alice}new --ledger EUR")
-        self.assertEqual([each["payment"] for each in self.rows(line)[0]["repairs"]], ["c"])
-        self.assertEqual((self.funds(ALICE), self.funds("{alice}new")), ("101.00/0.00", "5.00/0.00"))
-        self.assertTrue(self.rows("audit")[0]["ok"])
-
-    def test_a_stranded_payment_is_ended_as_the_payees_history_has_it(self):
-        self.lose_after_backup()
-        self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
-        self.assertEqual([self.rows(f"end {name}")[0]["outcome"] for name in ("open", "refused")], ["executed", "payee_missing"])
-        self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("93.00/0.00", "9.00/0.00"))
-        self.assertIn("no group has an unfinished payment", self.groups("end open", 1))
 
 
 class TinyHost(Host):

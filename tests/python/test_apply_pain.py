@@ -163,12 +163,14 @@ class CorrectionsWithKeys(Corrections):
 
     def test_a_correction_does_not_pay_what_the_rejects_paid_under_a_new_id(self):
         self.host.run("account set till carol --max-available 5")
-        self.apply_first(self.pain(ALICE, CAROL))
+        self.apply(self.pain(ALICE, CAROL))
+        self.age_book_with_history()
         self.host.run("account set till carol --max-available 50")
         header, row = self.rejects.read_text().splitlines()
         cells = row.split(",")
         cells[1] = "01J8ZQ5V3KXW4M7N2P9RSTBCDE"  # a ULID
         self.assertEqual(self.apply(f"{header}\n{','.join(cells)}\n").counts(), (1, 0))
+        self.age_book()
         self.expect_paid(self.pain(CAROL, ALICE), 0, 2)
         self.assertEqual(self.received(), {"alice": 100, "carol": 7})
 
@@ -198,6 +200,12 @@ class HashedIdsAfterAResize(HashedIds):
 
     def age_book_with_history(self):
         """A book without a journal has no history after a resize."""
+
+    def test_without_the_history_the_message_is_applied_instead_of_its_rejects(self):
+        self.apply_first(self.pain(ALICE, BAD))
+        self.open("nobody")
+        self.assertEqual(self.apply_path(self.rejects).summary["outcome"], "past_missing")
+        self.expect_paid(self.pain(ALICE, BAD), 1, 1)
 
 
 class PaidByRelease02(Corrections):

@@ -158,7 +158,7 @@ class RepeatedIds(Scene):
             self.assertIn('paid another transfer as "M/B/1"', host.run(f"apply till {path} --paid-before {policy}", 2).stderr)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "100.00")
 
-    def test_apply_warns_of_a_gap_in_the_archive(self):
+    def test_apply_refuses_if_the_archive_has_a_gap_or_cannot_be_read(self):
         host = self.serve()
         host.run(SALE + "1")
         pay_until_forgotten(host, "sale")
@@ -169,7 +169,14 @@ class RepeatedIds(Scene):
             host.start()
         self.assertNotIn("gap", host.run(check).stderr)
         min((host.journal / "archive").glob("records-*")).unlink()
-        self.assertIn("has a gap", host.run(check).stderr)
+        url = "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address
+        for line in check, check.replace("till", url, 1):
+            self.assertRegex(host.run(line, 1).stderr, "past_missing.*has a gap")
+        self.assertIn("past_missing", host.run("payment show till sale", 1).stderr)
+        host.daemon.stop()
+        host.journal.rename(host.journal.with_name("moved"))
+        self.assertIn("could not be searched", host.run(check, 3).stderr)
+        host.run(check + " --paid-before pay")
 
     def test_a_new_leader_finds_them_through_its_own_index(self):
         group = Group(RoomyHost(self, node) for node in (1, 2, 3))

@@ -143,7 +143,9 @@ Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account ac
 
 bool needs_history(const Core& core, const PaymentId& id, const Error& refusal) {
   if (refusal.code == Code::forked) return false;
-  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun) return true;
+  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun ||
+      refusal.code == Code::past_missing)
+    return true;
   if (refusal.code != Code::bad_argument) return false;
   const auto known = book::look_up(core.store, core.tables, core.ids, id);
   return known && may_be_late_duplicate(*known);

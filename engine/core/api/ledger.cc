@@ -1,6 +1,8 @@
 // Holds, refunds and linked payments, as Session and Book promise them.
 #include "api/forward/session_forwarding.h"
 #include "api/history.h"
+#include "api/lookup.h"
+#include "api/payment_uses.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunded_sums.h"
 
@@ -12,12 +14,11 @@ namespace {
 Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, Error refusal,
                                    Until until) {
   if (!api::needs_history(core, id, refusal)) return refusal;
-  auto found = api::find_payment(core, id, {}, until.timeout);
-  if (found && found->record_held) return found;
-  if (found || found.error().code == Code::payment_missing) return refusal;
+  const api::Lookup found(api::find_payment(core, id, {}, until.timeout));
+  if (found.is_found() && found->record_held) return *found;
+  if (!found.is_unknown()) return refusal;
   // Where the search has failed, payment_missing would deny a payment that may well exist.
-  const Code cause = found.error().code;
-  if (cause != Code::not_served && cause != Code::past_missing) refusal.code = Code::overrun;
+  refusal.code = found.is_in_gap() ? Code::past_missing : Code::overrun;
   refusal.detail += refusal.detail.empty() ? "" : ". ";
   refusal.detail += "The history could not be searched: " + found.error().message();
   return refusal;
@@ -99,8 +100,9 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
     const auto core = core_for_history(until);
     if (!core) break;
     const PaymentId& id = request.payments[p].id();
-    if (const auto found = api::find_payment(*core, id, receipt.position, until.timeout))
-      receipt.moved = book::moved_by(*found);
+    const api::Lookup found(api::find_payment(*core, id, receipt.position, until.timeout));
+    if (found.has_failed()) return api::amount_unknown(found.error());
+    if (found.is_found()) receipt.moved = book::moved_by(*found);
   }
   return {};
 }

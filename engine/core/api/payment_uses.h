@@ -48,12 +48,22 @@ inline bool may_be_late_duplicate(const PaymentInfo& use) {
   return !use.executed && use.refusal != Code::outcome_unknown && use.id.value.own_time_ms() < 0;
 }
 
+// Returns the answer to the retry of a balancing payment whose record could not be read. It is not
+// the cause itself, which a caller could take for a refusal of the payment.
+inline Error amount_unknown(const Error& cause) {
+  return {.code = Code::outcome_unknown,
+          .replayed = true,
+          .detail = "the payment was executed before, but its amount could not be read: " +
+                    cause.message()};
+}
+
 // A refund's content has the ID of its original, but not the position. So a request that names a
 // position would be answered with the replay of a refund of another payment with that ID.
 inline Result<Receipt> expect_refund_of(const Book& book, const PaymentInfo& original,
                                         Result<Receipt> answer) {
   if (!answer || !answer->replayed) return answer;
   const auto sums = book.refunded(original);
+  if (!sums && sums.error().code != Code::payment_too_old) return sums.error();
   if (!sums || std::ranges::any_of(*sums, [](Amount sum) { return sum != 0; })) return answer;
   return base::error_of(Code::payment_conflict,
                         "this ID has refunded another payment than the one at position " +

@@ -7,7 +7,8 @@ namespace casbook::cli {
 
 Error asked_to_write(const Book& book, const Error& error) {
   if (error.code != Code::ledger_missing && error.code != Code::account_missing &&
-      error.code != Code::hold_missing && error.code != Code::payment_missing)
+      error.code != Code::hold_missing && error.code != Code::payment_missing &&
+      error.code != Code::past_missing)
     return error;
   const ClusterStatus cluster = book.status().cluster;
   if (!cluster.clustered || cluster.leads || cluster.forwards) return error;

@@ -88,7 +88,7 @@ class BookClient {
 
   // Returns the ID's answer within the window, possibly without its record. Of a payment that the
   // user may not read, it has only the ID.
-  virtual Result<PaymentInfo> lookup(const PaymentId& id) = 0;
+  virtual api::Lookup<PaymentInfo> lookup(const PaymentId& id) = 0;
   // These two work as in lookup::PaymentFinder.
   virtual Result<lookup::FoundPayment> find_at(const PaymentId& id, Position position) = 0;
   virtual Result<lookup::FoundPayment> find_in_window(const PaymentId& id) = 0;
@@ -99,7 +99,7 @@ class BookClient {
                                       const StatementSink& sink) = 0;
 
   // Returns the first failure to get an answer, for callers that take any error of find_account()
-  // or lookup() for "no".
+  // for "no".
   virtual Result<void> check_answered() const = 0;
   // Returns what to tell of an error that keeps the command from changing the book.
   virtual Error explain_unwritable(const Error& error) const = 0;

@@ -131,7 +131,9 @@ Result<std::vector<LeaseInfo>> LocalBook::leases() { return book_.leases(); }
 
 Result<Settings> LocalBook::settings() { return book_.settings(); }
 
-Result<PaymentInfo> LocalBook::lookup(const PaymentId& id) { return book_.lookup(id); }
+api::Lookup<PaymentInfo> LocalBook::lookup(const PaymentId& id) {
+  return api::Lookup(book_.lookup(id));
+}
 
 Result<lookup::FoundPayment> LocalBook::find_at(const PaymentId& id, Position position) {
   return finder_.find_at(id, position);

@@ -24,7 +24,7 @@ class LocalBook final : public BookClient {
   Result<std::vector<HoldInfo>> holds(std::optional<Account> account) override;
   Result<std::vector<LeaseInfo>> leases() override;
   Result<Settings> settings() override;
-  Result<PaymentInfo> lookup(const PaymentId& id) override;
+  api::Lookup<PaymentInfo> lookup(const PaymentId& id) override;
   Result<lookup::FoundPayment> find_at(const PaymentId& id, Position position) override;
   Result<lookup::FoundPayment> find_in_window(const PaymentId& id) override;
   Result<lookup::PaymentReport> report_payment(const PaymentId& id, Position position,

@@ -62,12 +62,33 @@ Error Sender::explain(Error error, const Payment& payment) {
                             [this](const PaymentId& id) { return finder_.find_in_window(id); });
 }
 
+namespace {
+
+// The library fails if the daemon cannot supply the amount of a replayed payment. Without a timeout
+// it returns the bare receipt, which the command completes from the journal.
+template <class Submit>
+auto submit_for_receipt(Until until, Submit submit) {
+  auto answer = submit(until);
+  if (answer || answer.error().code != Code::outcome_unknown || !answer.error().replayed)
+    return answer;
+  auto bare = submit(Until{until.level, {}});
+  return bare ? bare : answer;
+}
+
+}  // namespace
+
+Result<void> Sender::expect_retry(const Request& request, const Error& why_not_found) const {
+  const api::Lookup own(book_.lookup(request.payment.id()));
+  if (own.is_found()) return {};
+  return own.is_unknown() ? own.error() : why_not_found;
+}
+
 Result<Receipt> Sender::refund(const Request& request) {
   Refund asked{.of = request.related, .amount = request.amount};
   if (request.related_at != Position{}) {
     const auto found = finder_.find_at(request.related, request.related_at);
-    // A retry gets its first answer also when the original's record is gone.
-    if (!found && !book_.lookup(request.payment.id())) return found.error();
+    if (!found)
+      if (auto retried = expect_retry(request, found.error()); !retried) return retried.error();
     if (!found) return session_.refund(asked, request.payment, until_);
     asked.original = found->payment;
     return api::expect_refund_of(book_, found->payment,
@@ -90,7 +111,9 @@ Result<Receipt> Sender::void_hold(const PaymentId& id) {
 Result<Receipt> Sender::dispatch(const Request& request) {
   if (!request.has_own_id()) return void_hold(request.payment.id());
   if (request.kind == PaymentKind::refund) return refund(request);
-  return session_.submit({request.payment, request.terms()}, until_);
+  return submit_for_receipt(until_, [&](Until until) {
+    return session_.submit({request.payment, request.terms()}, until);
+  });
 }
 
 Request with_guard(const Book& book, Request request) {
@@ -111,17 +134,19 @@ Request with_remote_accounts(const Book& book, Request request) {
   return request;
 }
 
-void Sender::complete_receipt(const Request& request, Receipt& receipt) {
-  if (request.balanced == BalancedSide::none || receipt.moved) return;
-  if (const auto found = finder_.find_at(request.payment.id(), receipt.position))
-    receipt.moved = book::moved_by(found->payment);
+Result<void> Sender::complete_receipt(const Request& request, Receipt& receipt) {
+  if (request.balanced == BalancedSide::none || receipt.moved) return {};
+  const api::Lookup found(finder_.find_at(request.payment.id(), receipt.position));
+  if (found.has_failed()) return api::amount_unknown(found.error());
+  if (found.is_found()) receipt.moved = book::moved_by(found->payment);
+  return {};
 }
 
 Result<Receipt> Sender::send(const Request& request) {
   auto receipt =
       request.absent.empty() ? dispatch(request) : dispatch(with_remote_accounts(book_, request));
   if (!receipt) return explain(receipt.error(), request.payment);
-  complete_receipt(request, *receipt);
+  if (auto completed = complete_receipt(request, *receipt); !completed) return completed.error();
   return receipt;
 }
 
@@ -129,8 +154,8 @@ Result<PaymentRequest> Sender::prepare_member(const Request& request) {
   PaymentRequest member(with_remote_accounts(book_, request).payment, request.terms());
   if (request.related_at == Position{}) return member;
   const auto found = finder_.find_at(request.related, request.related_at);
-  // A retry gets its first answer also when the original's record is gone.
-  if (!found && !book_.lookup(request.payment.id())) return found.error();
+  if (!found)
+    if (auto retried = expect_retry(request, found.error()); !retried) return retried.error();
   if (found) member.terms.original = found->payment;
   return member;
 }
@@ -138,14 +163,16 @@ Result<PaymentRequest> Sender::prepare_member(const Request& request) {
 Result<std::vector<Receipt>> Sender::submit_list(std::span<PaymentRequest> members) {
   // Progress: each further round has the original of one more refund.
   for (;;) {
-    auto receipts = session_.submit_linked(members, until_);
+    auto receipts = submit_for_receipt(
+        until_, [&](Until until) { return session_.submit_linked(members, until); });
     if (receipts) return receipts;
     PaymentTerms& terms = members[receipts.error().payment.value_or(0)].terms;
     if (terms.kind != PaymentKind::refund || terms.original ||
         !api::needs_history(book_, terms.related, receipts.error()))
       return receipts;
     const auto found = finder_.find(terms.related);
-    if (!found || !found->payment.record_held) return receipts;
+    if (!found) return at_member(found.error(), receipts.error().payment.value_or(0));
+    if (!found->payment.record_held) return receipts;
     terms.original = found->payment;
   }
 }
@@ -162,7 +189,8 @@ Result<std::vector<Receipt>> Sender::send_linked(std::span<const Request> reques
   if (!receipts)
     return explain(receipts.error(), members[receipts.error().payment.value_or(0)].payment);
   for (size_t i = 0; i < requests.size(); ++i) {
-    complete_receipt(requests[i], (*receipts)[i]);
+    if (auto completed = complete_receipt(requests[i], (*receipts)[i]); !completed)
+      return completed.error();
     const std::optional<PaymentInfo>& original = members[i].terms.original;
     if (requests[i].related_at == Position{} || !original) continue;
     if (auto same = api::expect_refund_of(book_, *original, (*receipts)[i]); !same)

@@ -100,12 +100,14 @@ class Sender {
  private:
   Result<Receipt> dispatch(const Request& request);
   Result<Receipt> refund(const Request& request);
+  // Returns `why_not_found` unless the request is a retry, which needs no original.
+  Result<void> expect_retry(const Request& request, const Error& why_not_found) const;
   Result<Receipt> void_hold(const PaymentId& id);
   // Returns the request as the book takes it, with the original that it has chosen by position.
   Result<PaymentRequest> prepare_member(const Request& request);
   Result<std::vector<Receipt>> submit_list(std::span<PaymentRequest> members);
   // The replay of a balancing payment gets its amount from the journal if the ring has lost it.
-  void complete_receipt(const Request& request, Receipt& receipt);
+  Result<void> complete_receipt(const Request& request, Receipt& receipt);
 
   const Book& book_;
   Session& session_;

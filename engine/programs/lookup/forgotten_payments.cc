@@ -37,7 +37,7 @@ Result<void> ForgottenPayments::open() {
 bool ForgottenPayments::has_gap() const {
   CASBOOK_ASSERT(impl_->index.has_value());
   const past::Timeline& timeline = impl_->timeline;
-  return has_forgotten() && !timeline.has({1, timeline.end().lsn()}) &&
+  return has_forgotten() && !timeline.has({1, Position{impl_->horizon}.lsn()}) &&
          !timeline.directory().empty() && past::is_archive_active(timeline.directory());
 }
 
@@ -46,7 +46,7 @@ bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {
   // An ID that has left the window may be evicted at any moment. A refusal may belong to a late
   // duplicate, and the user would then send the row again under a new ID.
   const auto answer = impl_->timeline.core().ids.find(id);
-  if (book::is_unreadable(answer)) return false;  // The book refuses it too.
+  if (book::is_unreadable(answer)) return has_forgotten();
   return !answer || answer->position <= impl_->horizon ||
          (answer->code != 0 && answer->code != book::kCrossing);
 }

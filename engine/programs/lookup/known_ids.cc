@@ -5,6 +5,7 @@
 #include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
+#include "history/archive.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
 
@@ -63,30 +64,38 @@ Result<void> KnownIds::scan(const std::function<void(const KnownId&)>& visit) co
   return visited ? Result<void>() : visited.error();
 }
 
-Result<void> KnownIds::read_payments(Position from,
-                                     const std::function<bool(const PaymentInfo&)>& visit) const {
+Result<SkippedGap> KnownIds::read_payments(
+    Position from, const std::function<bool(const PaymentInfo&)>& visit) const {
   bool goes_on = true;
   const auto take = [&](const log::Record& record) {
     for (const PaymentInfo& payment : book::read_payments(core_->tables, record))
       if (payment.executed) goes_on &= visit(payment);
     return goes_on;
   };
-  const uint64_t floor = log::log_floor(core_->store);
   const uint64_t end = log::log_end(core_->store);
-  past::Timeline timeline(core_);
-  if (from != Position{} && from.lsn() < floor && timeline.open()) {
-    for (const past::Range& run : std::vector(timeline.runs())) {
-      const past::Range range{std::max(run.first, from.lsn()), std::min(run.last, end - 1)};
-      auto read = timeline.read(range, take);
-      if (!read && read.error().code != Code::past_missing) return read;
-      if (!goes_on) break;
-    }
-    return {};
-  }
+  const bool is_ring_only = from == Position{};
+  uint64_t lsn = is_ring_only ? log::log_floor(core_->store) : from.lsn();
   const auto record = std::make_unique<log::Record>();
-  for (uint64_t lsn = std::max(floor, from.lsn()); lsn < end && goes_on; ++lsn)
-    if (log::fetch(core_->store, lsn, *record) == log::Fetch::got) take(*record);
-  return {};
+  for (; lsn < end && goes_on; ++lsn) {
+    if (log::fetch(core_->store, lsn, *record) == log::Fetch::got)
+      take(*record);
+    else if (!is_ring_only)
+      break;
+  }
+  if (lsn >= end || !goes_on) return SkippedGap{};
+  past::Timeline timeline(core_);
+  if (auto opened = timeline.open(); !opened) return opened.error();
+  SkippedGap gap{.is_in_archive = !timeline.directory().empty() &&
+                                  past::is_archive_active(timeline.directory())};
+  for (const past::Range& run : std::vector(timeline.runs())) {
+    if (run.first > lsn) gap.last_lsn = run.first - 1;
+    const past::Range range{std::max(run.first, lsn), std::min(run.last, end - 1)};
+    const auto read = timeline.read(range, take);
+    if (!read && read.error().code != Code::past_missing) return read.error();
+    if (!read) gap.last_lsn = range.last;
+    if (!goes_on) break;
+  }
+  return gap;
 }
 
 }  // namespace casbook::lookup

@@ -22,6 +22,12 @@ struct KnownId {
   bool is_in_window = false;
 };
 
+// The last records that a reading of payments needed, and that this host lacks.
+struct SkippedGap {
+  uint64_t last_lsn = 0;       // 0 if nothing was skipped
+  bool is_in_archive = false;  // otherwise the book is not configured to keep its records
+};
+
 class KnownIds {
  public:
   explicit KnownIds(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
@@ -34,10 +40,10 @@ class KnownIds {
   // Errors: backpressure if a run cannot be read.
   Result<void> scan(const std::function<void(const KnownId&)>& visit) const;
   // Visits the executed payments from `from` on whose records this host has, or only those in the
-  // ring if `from` is {} or the journal may not be read. It ends after the record in which
-  // `visit` returns false. Errors: damaged, and read errors.
-  Result<void> read_payments(Position from,
-                             const std::function<bool(const PaymentInfo&)>& visit) const;
+  // ring if `from` is {}. It ends after the record in which `visit` returns false.
+  // Errors: those of opening and reading the history.
+  Result<SkippedGap> read_payments(Position from,
+                                   const std::function<bool(const PaymentInfo&)>& visit) const;
 
  private:
   std::shared_ptr<api::Core> core_;

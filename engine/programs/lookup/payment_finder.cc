@@ -1,5 +1,6 @@
 #include "lookup/payment_finder.h"
 
+#include "api/book_impl.h"
 #include "api/payment_uses.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -30,10 +31,23 @@ Result<LogRecord> PaymentFinder::fetch(Position position) {
   return record;
 }
 
+Result<FoundPayment> PaymentFinder::ask_daemon(const PaymentId& id, Position position,
+                                               const Error& own_failure) {
+  const api::Lookup found(book_.find_payment(id, position));
+  if (found.has_failed()) return own_failure;
+  if (!found.is_found()) return found.error();
+  return FoundPayment{.payment = *found,
+                      .why_no_record = found->record_held ? "" : code_text(Code::past_missing)};
+}
+
 Result<FoundPayment> PaymentFinder::find_in_window(const PaymentId& id) {
   const auto known = book_.lookup(id);
   if (!known) return known.error();
   const auto record = fetch(known->position);
+  if (!record && !past_)
+    if (auto asked = ask_daemon(id, known->position, record.error());
+        asked && asked->payment.position == known->position)
+      return asked;
   if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
   const auto use = api::find_use(*record, id);
   return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
@@ -44,22 +58,24 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
   if (known || known.error().code != Code::payment_missing) return known;
   Error missing = known.error();
   missing.detail = "payment " + base::quoted(id.value.text());
-  if (auto opened = open_past(); !opened) {
-    missing.detail += ". The journal was not searched: " + opened.error().message();
-    return missing;
-  }
+  if (auto opened = open_past(); !opened) return ask_daemon(id, {}, opened.error());
   const auto found = past_->find_last(
       id, [&](const LogRecord& record) { return api::find_use(record, id).has_value(); });
   if (found && *found) return FoundPayment{*api::find_use(**found, id), (*found)->guards};
-  if (!found && found.error().code != Code::past_missing) return found.error();
-  if (const std::string gaps = describe_gaps(*past_); !gaps.empty())
-    missing.detail += " may be in a gap of the history: " + gaps;
-  return missing;
+  if (found) return missing;
+  Error unknown = found.error();
+  if (unknown.code == Code::past_missing)
+    unknown.detail = missing.detail + " may be in a gap of the history: " + describe_gaps(*past_);
+  return unknown;
 }
 
 Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
   auto last = find_last_use(id);
-  if (!last || !api::may_be_late_duplicate(last->payment) || !open_past()) return last;
+  if (!last || !api::may_be_late_duplicate(last->payment)) return last;
+  if (auto opened = open_past(); !opened) {
+    const bool has_forgotten = BookAccess::core_of(book_)->ids.age().peek_horizon() != 0;
+    return has_forgotten ? ask_daemon(id, {}, opened.error()) : last;
+  }
   const auto paid =
       past_->find_last(id, [&](const LogRecord& record) { return api::has_paid(record, id); });
   if (!paid && paid.error().code != Code::past_missing) return paid.error();
@@ -72,6 +88,7 @@ Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
 Result<FoundPayment> PaymentFinder::find_at(const PaymentId& id, Position position) {
   if (position == Position{}) return find(id);
   const auto record = fetch(position);
+  if (!record && !past_) return ask_daemon(id, position, record.error());
   const auto use = api::expect_use(record, id, position);
   if (!use) return use.error();
   return FoundPayment{*use, record->guards};
@@ -88,6 +105,7 @@ Result<PaymentReport> PaymentFinder::report(const PaymentId& id, Position positi
   if (!payment.record_held || !payment.executed || payment.kind > PaymentKind::capture)
     return report;
   const auto refunded = book_.refunded(payment);
+  if (!refunded && refunded.error().code != Code::payment_too_old) return refunded.error();
   report.refunded = refunded ? std::optional(*refunded) : std::nullopt;
   return report;
 }

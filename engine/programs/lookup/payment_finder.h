@@ -1,6 +1,7 @@
 // A payment by its id, also when the ring and the window of ids have moved on.
 #pragma once
 
+#include "api/lookup.h"
 #include "history/past.h"
 
 namespace casbook::lookup {
@@ -23,7 +24,7 @@ struct PaymentReport {
   std::optional<std::array<Amount, kPaymentPostingsMax>> refunded{std::in_place};
 };
 
-// Opens the journal when the ring does not do. One thread.
+// Opens the journal when the ring does not do, and asks the daemon if that fails. One thread.
 class PaymentFinder {
  public:
   PaymentFinder(const Book& book, std::string name, std::string directory)
@@ -31,7 +32,7 @@ class PaymentFinder {
 
   // Returns the last use of the id. If that is a refusal, an earlier payment under the id is
   // preferred. A refusal, or an id that has left the window, costs a search of the history.
-  // Errors: payment_missing, with what could not be searched; damaged.
+  // Errors: payment_missing; past_missing if it may be in a gap; those of reading the history.
   Result<FoundPayment> find(const PaymentId& id);
   // Returns the use at that position, or does the same as find() if the position is {}.
   Result<FoundPayment> find_at(const PaymentId& id, Position position);
@@ -45,6 +46,8 @@ class PaymentFinder {
   std::optional<std::string> find_lease_name(const Lease& guard);
   Result<void> open_past();
   Result<FoundPayment> find_last_use(const PaymentId& id);
+  // Returns `own_failure` if the daemon cannot search either.
+  Result<FoundPayment> ask_daemon(const PaymentId& id, Position position, const Error& own_failure);
   Result<LogRecord> fetch(Position position);
 
   const Book& book_;

@@ -4,6 +4,7 @@
 
 #include "api/book_impl.h"
 #include "api/log_impl.h"
+#include "api/lookup.h"
 #include "api/payment_uses.h"
 #include "base/error.h"
 #include "book/accounts/slot_table.h"
@@ -199,6 +200,9 @@ Result<std::optional<LogRecord>> Past::find_last(
                                                     base::quoted(id.value.text()) +
                                                     " did not finish. Retry with a longer timeout");
   }
+  if (!found && unbroken().after != 0)
+    return base::error_of(Code::past_missing,
+                          "payment " + base::quoted(id.value.text()) + " may be in a gap");
   return found;
 }
 
@@ -210,14 +214,15 @@ Result<PaymentInfo> Past::find_payment(const PaymentId& id,
       return must_have_paid ? api::has_paid(record, id) : api::find_use(record, id).has_value();
     };
     const auto record = find_last(id, is_wanted, must_stop);
-    if (!record && record.error().code != Code::past_missing) return record.error();
-    if (!record || !*record) return base::error_of(Code::payment_missing, name);
+    if (!record) return record.error();
+    if (!*record) return base::error_of(Code::payment_missing, name);
     return *api::find_use(**record, id);
   };
   auto last = search(false);
   if (!last || !api::may_be_late_duplicate(*last)) return last;
-  auto paid = search(true);
-  return !paid && paid.error().code == Code::payment_missing ? last : paid;
+  const api::Lookup paid(search(true));
+  if (paid.has_failed()) return paid.error();
+  return paid.is_found() ? *paid : *last;
 }
 
 }  // namespace casbook::past

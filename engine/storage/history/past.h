@@ -74,7 +74,7 @@ class Past {
   Result<void> read_movements(const AccountBalance& opening, Period period,
                               const std::function<bool(const Movement&)>& sink);
   // Returns the newest record that `is_wanted`, among those that name the ID and possibly others.
-  // Returns nothing if this host has no such record. Errors also: wait_timeout if it must stop.
+  // Returns nothing only if the history has no gap. Errors also: wait_timeout if it must stop.
   Result<std::optional<LogRecord>> find_last(const PaymentId& id,
                                              const std::function<bool(const LogRecord&)>& is_wanted,
                                              const std::function<bool()>& must_stop = {});

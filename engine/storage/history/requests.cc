@@ -24,10 +24,6 @@ Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
   const auto use = has_position
                        ? api::expect_use(past.fetch(request.position), *id, request.position)
                        : past.find_payment(*id, must_stop);
-  const bool may_be_in_gap = !use && !has_position && use.error().code == Code::payment_missing &&
-                             past.unbroken().after != 0;
-  if (may_be_in_gap)
-    return base::error_of(Code::past_missing, use.error().detail + " may be in a gap");
   if (!use) return use.error();
   HistoryReply reply;
   const uint64_t lsn = use->position.lsn();

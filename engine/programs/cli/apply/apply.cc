@@ -225,7 +225,7 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   if (is_listed && is_check) print_error(rejects.path() + " lists the rows that would not be paid");
   if (is_listed && !is_check)
     print_error(rejects.path() + " lists the rows that were not paid" +
-                (summary.unanswered > 0 ? " or whose outcome is unknown" : ""));
+                (summary.has_unknown_rows ? " or whose outcome is unknown" : ""));
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
                 "are kept in " + path +
@@ -316,6 +316,14 @@ Result<std::string> finish_level(const ApplyTarget& target, const std::optional<
   return std::string("memory");
 }
 
+// Returns whether answers at this result of finish_level() are as safe as the book can make them.
+bool is_best_level(const ApplyTarget& target, const std::string& level) {
+  if (level == "none" || level == name_of_level(Level::durable)) return true;
+  if (target.remote()) return level == target.remote()->best_level();
+  const auto book = Book::observe(target.book(), target.directory());
+  return book && level == name_of_level(book->best_level());
+}
+
 // Returns nothing for a gateway, which does the waiting itself.
 Result<std::optional<LevelWait>> begin_level(const ApplyArguments& arguments,
                                              const Common& common) {
@@ -371,7 +379,9 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     object["accounts_opened"] = opened->size();
     object["first_opened"] = first_accounts_json(*opened);
   }
-  const auto reported = status_report ? status_report->write(static_cast<bool>(level)) : Result<void>();
+  const auto reported = status_report
+                            ? status_report->write(target, level && is_best_level(target, *level))
+                            : Result<void>();
   if (!reported) print_error(reported.error().detail + ". Apply the same file again to get it");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_workers(crew, *summary, leader);

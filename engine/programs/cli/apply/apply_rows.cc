@@ -101,6 +101,12 @@ Result<void> RowJudge::check_fields(const CsvRecord& record) {
                             std::to_string(record.fields.size() - header_.supplied));
 }
 
+std::optional<PaymentInfo> RowJudge::find_answer(const PaymentId& id) {
+  const auto answer = book_.lookup(id);
+  if (answer.is_unknown()) lookups_ = answer.error();
+  return answer.is_found() ? std::optional(*answer) : std::nullopt;
+}
+
 // A payment that the book has under another reading of the same bytes must not be paid again.
 void RowJudge::take_stored_readings(PlannedRow& row) {
   if (!plan_.form.code_page || !header_.has(&OrderText::amount)) return;
@@ -109,7 +115,7 @@ void RowJudge::take_stored_readings(PlannedRow& row) {
     const auto is_stored = [&](const std::string& text) {
       const auto id = ExternalId::parse(text);
       if (!id) return false;
-      return part == &OrderText::payment_id ? static_cast<bool>(book_.lookup({*id}))
+      return part == &OrderText::payment_id ? find_answer({*id}).has_value()
                                             : static_cast<bool>(book_.find_account({*id}));
     };
     std::string& field = row.fields[header_.find(part)];
@@ -148,6 +154,7 @@ void RowJudge::settle_amount(PlannedRow& row) {
 
 // Between commas a point is a decimal point, unless another amount of the file says otherwise.
 Result<void> RowJudge::check_file() const {
+  if (!lookups_) return lookups_;
   const bool is_point = plan_.form.decimal_mark == '.';
   const std::string& contrary = is_point ? first_with_comma_ : first_with_point_;
   if (!first_decided_.empty() && !contrary.empty())
@@ -202,9 +209,9 @@ Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
 }
 
 // The id of a transfer of a pain.001 may have been another transfer's: see pain_matching.h.
-bool RowJudge::is_paid(const Order& order) const {
+bool RowJudge::is_paid(const Order& order) {
   if (!plan_.form.batches.empty() || header_.has_transfer_keys()) return false;
-  const auto known = book_.lookup(order.id);
+  const auto known = find_answer(order.id);
   return known && known->executed && order.has_own_id();
 }
 

@@ -36,7 +36,9 @@ class RowJudge {
   char find_known_mark() const;
   RowEnd judge_end(const CsvRecord& record);
   bool has_right_width(const CsvRecord& record);
-  bool is_paid(const Order& order) const;
+  // Returns nothing for an unused ID, and after a failure, which check_file() then returns.
+  std::optional<PaymentInfo> find_answer(const PaymentId& id);
+  bool is_paid(const Order& order);
   Result<void> read_amount(const OrderText& text, PlannedRow& row);
   Result<std::string> read_time(OrderPart part, PlannedRow& row) const;
 
@@ -47,6 +49,7 @@ class RowJudge {
   DueRows due_rows_;
   LastRow last_row_;
   std::optional<BatchIds> batch_ids_;
+  Result<void> lookups_;
   bool has_seen_row_ = false;
   size_t first_width_ = 0;
   // Each of these describes the first such amount with its line, or is empty.

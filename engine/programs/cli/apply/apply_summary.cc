@@ -43,6 +43,13 @@ class RefusalReader {
 
 }  // namespace
 
+bool is_verdict_on_row(Code code) {
+  // The book checks accounts, holds and amounts only after it has looked the ID up.
+  if (code >= Code::account_missing && code <= Code::linked_refused) return true;
+  return code == Code::bad_argument || code == Code::ledger_missing ||
+         code == Code::payment_conflict || code == Code::payment_missing;
+}
+
 Error why_unpaid(const Step& step, const PlannedRow& row, const Error& refusal) {
   return step.worker == Step::kRejected ? Error{.code = row.reject, .detail = row.detail} : refusal;
 }
@@ -64,6 +71,7 @@ void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& w
   (is_reject                           ? rejected
    : why.code == Code::outcome_unknown ? unanswered
                                        : refused) += step.rows.size();
+  has_unknown_rows |= !is_reject && !is_verdict_on_row(why.code);
   for (const PlannedRow& row : step.rows) {
     const Error error = why_unpaid(step, row, why);
     ++reasons[code_name(error.code)];

@@ -16,6 +16,10 @@ struct ApplyBoard;
 // Gets each step that moves no money, with its place among the plan's steps. It may be empty.
 using UnpaidSink = std::function<void(uint64_t place, const Step& step, const Error& why)>;
 
+// Returns whether the code is a verdict on the row. After any other, the row may have been paid by
+// an earlier run, or is paid when the same file is applied again.
+bool is_verdict_on_row(Code code);
+
 // Returns why a row moved no money. A reject has its own reason.
 Error why_unpaid(const Step& step, const PlannedRow& row, const Error& refusal);
 std::string describe_unpaid(uint64_t line, const Error& why);
@@ -28,6 +32,7 @@ struct ApplySummary {
   Position position;        // the latest answer of the book
   std::map<std::string, uint64_t> reasons;  // of all but executed and replayed, by code
   std::vector<std::string> first_reasons;   // for the screen
+  bool has_unknown_rows = false;            // the book did not say whether they are paid
 
   // Counts the rows of a step that moved no money, and lists them. A reject has its own `why`.
   void add_unpaid(const Plan& plan, const Step& step, const Error& why, RejectsFile& rejects);

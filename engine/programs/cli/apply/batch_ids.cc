@@ -142,8 +142,11 @@ Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, KnownIds
   });
   if (!scanned) return scanned.error();
   ids.prefetch(unseen_retries);
-  for (const PaymentId& retry : unseen_retries)
-    if (ids.find_position(retry) != Position{}) missing.push_back(retry);
+  for (const PaymentId& retry : unseen_retries) {
+    const auto position = ids.find_position(retry);
+    if (!position) return position.error();
+    if (*position != Position{}) missing.push_back(retry);
+  }
   if (missing.empty()) return {};
   return base::bad_argument(
       "--batch: another file was applied as the batch " + base::quoted(batch) + ". Its payment " +

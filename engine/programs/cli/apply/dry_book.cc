@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "api/lookup.h"
 #include "book/pay/pay.h"
 
 namespace casbook::cli {
@@ -132,7 +133,7 @@ Result<PaymentInfo> DryBook::read_original(const Refund& refund) {
     return **own;
   }
   auto original = source_.find_original(refund);
-  if (*own && !original && original.error().code == Code::payment_missing)
+  if (*own && !original && !api::Lookup(original).has_failed())
     return book::check_refundable(**own).error();
   return original;
 }

@@ -52,7 +52,12 @@ class HoldRowCheck {
   }
 
   std::optional<Owner> find_owner(const PaymentId& hold) {
-    if (const auto known = book_.hold(hold)) {
+    const api::Lookup known(book_.hold(hold));
+    // The book judges the row of a hold that is another group's or another user's.
+    if (known.is_unknown() && known.error().code != Code::slot_moved &&
+        known.error().code != Code::no_permission)
+      failure_ = known.error();
+    if (known.is_found()) {
       const Names::Known account = book_.names().of(known->account);
       return Owner{hash_account_text(account.id),
                    plan_.find_ledger(account.ledger).value_or(UINT32_MAX)};

@@ -26,12 +26,8 @@ Result<std::vector<IdUse>> find_id_uses(const ApplyTarget& target, BookClient& b
   }
   for (const PaymentId& id : ids) {
     const auto answer = book.lookup(id);
-    if (answer)
-      uses.push_back(use_of_answer(*answer));
-    else if (answer.error().code == Code::payment_missing)
-      uses.push_back(IdUse::unused);
-    else
-      return answer.error();
+    if (answer.is_unknown()) return answer.error();
+    uses.push_back(answer.is_found() ? use_of_answer(*answer) : IdUse::unused);
   }
   return uses;
 }

@@ -12,9 +12,10 @@ class LocalKnownIds final : public KnownIds {
 
   void prefetch(std::span<const PaymentId>) override {}
 
-  Position find_position(const PaymentId& id) override {
-    const auto known = book_.lookup(id);
-    return known ? known->position : Position{};
+  Result<Position> find_position(const PaymentId& id) override {
+    const api::Lookup known(book_.lookup(id));
+    if (known.is_unknown()) return known.error();
+    return known.is_found() ? known->position : Position{};
   }
 
   std::vector<uint64_t> hash_contents(const Payment& payment) override {
@@ -31,8 +32,8 @@ class LocalKnownIds final : public KnownIds {
     return scanned ? Result(oldest) : scanned.error();
   }
 
-  Result<void> read_payments(Position from, const std::unordered_set<uint64_t>&,
-                             const std::function<void(const PaymentInfo&)>& visit) override {
+  Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>&,
+                                   const std::function<void(const PaymentInfo&)>& visit) override {
     return ids_.read_payments(from, [&](const PaymentInfo& payment) {
       visit(payment);
       return true;

@@ -9,6 +9,7 @@
 namespace casbook::cli {
 
 using lookup::KnownId;
+using lookup::SkippedGap;
 
 // What a scan must not miss, besides the IDs that were looked up or read before.
 struct WantedIds {
@@ -24,16 +25,17 @@ class KnownIds {
 
   // Announces calls of find_position(), so that they need no round trip each.
   virtual void prefetch(std::span<const PaymentId> ids) = 0;
-  // Returns {} for an unused ID, and after a failure, which BookClient::check_answered() reports.
-  virtual Position find_position(const PaymentId& id) = 0;
+  // Returns {} for an unused ID.
+  virtual Result<Position> find_position(const PaymentId& id) = 0;
   // These three work as in lookup::KnownIds, but may leave out what is not wanted.
   virtual std::vector<uint64_t> hash_contents(const Payment& payment) = 0;
   // Returns the position of the oldest of all IDs, or {} if there is none or none is wanted.
   virtual Result<Position> scan(const WantedIds& wanted,
                                 const std::function<void(const KnownId&)>& visit) = 0;
   // Wanted payments have one of `tags` as the first word of their user data.
-  virtual Result<void> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
-                                     const std::function<void(const PaymentInfo&)>& visit) = 0;
+  virtual Result<SkippedGap> read_payments(
+      Position from, const std::unordered_set<uint64_t>& tags,
+      const std::function<void(const PaymentInfo&)>& visit) = 0;
 };
 
 // Precondition: the user may read everything, and the deployment is not sharded.

@@ -171,7 +171,7 @@ Result<void> check_paid_before(Plan& plan, const ApplyTarget& target, PaidBefore
   const auto book = target.observe();
   if (!book) return book.error();
   if (policy == PaidBefore::pay) return {};
-  const auto history = PaidHistory::open(target, **book, plan.warnings);
+  const auto history = PaidHistory::open(target, **book);
   return history ? PaidBeforeCheck(plan, *history).run(policy) : Result<void>();
 }
 

@@ -8,23 +8,19 @@ namespace casbook::cli {
 
 namespace {
 
-constexpr const char* kGapWarning =
-    "the history on this host has a gap, and rows that were paid in that gap are not recognised. "
-    "casbook journal verify lists the gaps";
-constexpr const char* kNoHistoryWarning =
-    "rows that were paid before the window are not recognised, because the history cannot be "
-    "read: ";
+Error refuse_archive_gap() {
+  return base::error_of(Code::past_missing,
+                        "the archive on this host has a gap, which casbook journal verify shows");
+}
 
 class LocalPaidHistory final : public PaidHistory {
  public:
   explicit LocalPaidHistory(const Book& book) : book_(book), payments_(BookAccess::core_of(book)) {}
 
-  bool try_open(std::vector<std::string>& warnings) {
-    const auto opened = payments_.open();
-    if (opened && payments_.has_gap()) warnings.emplace_back(kGapWarning);
-    if (!opened && payments_.has_forgotten())
-      warnings.push_back(kNoHistoryWarning + opened.error().message());
-    return static_cast<bool>(opened);
+  bool try_open() {
+    searchable_ = payments_.open();
+    if (searchable_ && payments_.has_gap()) searchable_ = refuse_archive_gap();
+    return searchable_ || payments_.has_forgotten();
   }
 
   bool may_be_forgotten(const PaymentId& id) override { return payments_.may_be_forgotten(id); }
@@ -37,7 +33,8 @@ class LocalPaidHistory final : public PaidHistory {
     return ++count_ % kIdsInSearch != 0;
   }
   Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) override {
-    return payments_.search(visit);
+    if (count_ == 0) return {};
+    return searchable_ ? payments_.search(visit) : searchable_;
   }
 
  private:
@@ -45,14 +42,14 @@ class LocalPaidHistory final : public PaidHistory {
 
   const Book& book_;
   lookup::ForgottenPayments payments_;
+  Result<void> searchable_;
   size_t count_ = 0;
 };
 
 // The gateway leaves out the IDs that are still in the window.
 class RemotePaidHistory final : public PaidHistory {
  public:
-  RemotePaidHistory(RemoteBook& book, std::vector<std::string>& warnings)
-      : book_(book), warnings_(warnings) {}
+  explicit RemotePaidHistory(RemoteBook& book) : book_(book) {}
 
   bool may_be_forgotten(const PaymentId& id) override { return id.value.own_time_ms() < 0; }
   AccountId name_account(Account account) override { return book_.directory().entry(account).id; }
@@ -88,11 +85,7 @@ class RemotePaidHistory final : public PaidHistory {
 
   Found read_found(const ReplyPart& reply) {
     Found found;
-    const std::string& history = reply["history"].text();
-    if (history != "whole" && !std::exchange(has_warned_, true))
-      warnings_.push_back(history == "gap"
-                              ? kGapWarning
-                              : kNoHistoryWarning + std::string("the book has no journal"));
+    if (reply["history"].text() == "gap") found.comparable = refuse_archive_gap();
     if (!reply["hidden"].items().empty())
       found.comparable =
           refuse_uncomparable(Code::no_permission, reply["hidden"].at(0).id<PaymentId>(),
@@ -111,18 +104,15 @@ class RemotePaidHistory final : public PaidHistory {
   }
 
   RemoteBook& book_;
-  std::vector<std::string>& warnings_;
   std::vector<std::string> ids_;
-  bool has_warned_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<PaidHistory> PaidHistory::open(const ApplyTarget& target, BookClient& book,
-                                               std::vector<std::string>& warnings) {
-  if (target.remote()) return std::make_unique<RemotePaidHistory>(*target.remote(), warnings);
+std::unique_ptr<PaidHistory> PaidHistory::open(const ApplyTarget& target, BookClient& book) {
+  if (target.remote()) return std::make_unique<RemotePaidHistory>(*target.remote());
   auto history = std::make_unique<LocalPaidHistory>(*book.local());
-  return history->try_open(warnings) ? std::move(history) : nullptr;
+  return history->try_open() ? std::move(history) : nullptr;
 }
 
 }  // namespace casbook::cli

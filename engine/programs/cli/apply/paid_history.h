@@ -7,9 +7,8 @@ namespace casbook::cli {
 
 class PaidHistory {
  public:
-  // Returns null if there is no history to search. Adds what the search cannot see to `warnings`.
-  static std::unique_ptr<PaidHistory> open(const ApplyTarget& target, BookClient& book,
-                                           std::vector<std::string>& warnings);
+  // Returns null if the history cannot be read and no ID has left the window.
+  static std::unique_ptr<PaidHistory> open(const ApplyTarget& target, BookClient& book);
   virtual ~PaidHistory() = default;
 
   // Returns false only if the book cannot execute the ID a second time.
@@ -19,6 +18,7 @@ class PaidHistory {
   // Adds an ID to the next search, and returns whether that has space for more.
   virtual bool add(const PaymentId& id) = 0;
   // Visits the executed payments of those IDs, and possibly others, until `visit` returns false.
+  // Errors: past_missing if the archive has a gap that may hide one; those of reading.
   virtual Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) = 0;
 };
 

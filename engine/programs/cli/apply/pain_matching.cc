@@ -49,6 +49,15 @@ std::optional<Payment> payment_of_row(const Plan& plan, BookClient& book, const 
       .credit(find(*order->credit), order->amount);
 }
 
+Error refuse_without_history(const Error& cause, const char* alternative) {
+  return base::error_of(
+      cause.code,
+      (cause.detail.empty() ? "the history has a gap" : cause.detail) +
+          ". Only the history shows whether these transfers were paid in a changed form. This run "
+          "paid nothing. Apply the file where the whole history can be read, or " +
+          alternative);
+}
+
 class TransferMatcher {
  public:
   TransferMatcher(Plan& plan, BookClient& book, KnownIds& ids)
@@ -63,6 +72,7 @@ class TransferMatcher {
     if (auto read = read_transfers(); !read) return read;
     if (auto collected = collect_answers_with_tags(); !collected) return collected;
     if (auto answered = book_.check_answered(); !answered) return answered;
+    if (!lookups_) return lookups_;
     for (const bool is_executed : {true, false})
       for (const bool is_keyed : {true, false}) {
         match_at_own_position(is_executed, is_keyed);
@@ -71,7 +81,9 @@ class TransferMatcher {
     if (auto complete = expect_no_payment_left(); !complete) return complete;
     if (!is_new_message)
       if (auto certain = expect_no_older_twin(); !certain) return certain;
-    return assign_ids();
+    if (auto known = expect_history_if_paying(); !known) return known;
+    if (auto assigned = assign_ids(); !assigned) return assigned;
+    return lookups_;
   }
 
  private:
@@ -94,9 +106,13 @@ class TransferMatcher {
     bool is_of_message = false, is_matched = false;
   };
 
-  Position find_position(const std::string& id) const {
+  // Returns {} for an unused ID, and after a failure, which run() then returns.
+  Position find_position(const std::string& id) {
     const auto parsed = PaymentId::parse(id);
-    return parsed ? ids_.find_position(*parsed) : Position{};
+    if (!parsed || !lookups_) return {};
+    const auto position = ids_.find_position(*parsed);
+    if (!position) lookups_ = position.error();
+    return position ? *position : Position{};
   }
 
   uint64_t count_probes_past_batch() const {
@@ -176,7 +192,7 @@ class TransferMatcher {
 
   // An id that is a hash does not show its message. So this tries the ids of the file's batches,
   // and continues past the end of each, where an earlier version may have had more transfers.
-  std::vector<Position> probe_hashed_ids() const {
+  std::vector<Position> probe_hashed_ids() {
     const uint64_t unused_max = count_probes_past_batch();
     std::vector<Position> positions;
     for (const PainBatch& batch : batches_)
@@ -204,11 +220,20 @@ class TransferMatcher {
           !std::ranges::binary_search(known, payment.position))
         tagged.insert(payment.position);
     };
-    if (auto read = ids_.read_payments(known.empty() ? Position{} : known.front(),
-                                       plan_.message_tags, take);
-        !read)
-      return read;
+    history_ =
+        ids_.read_payments(known.empty() ? Position{} : known.front(), plan_.message_tags, take);
     return tagged.empty() ? Result<void>() : collect_answers(tagged);
+  }
+
+  // A book that keeps no archive has only its IDs to go by.
+  Result<void> expect_history_if_paying() {
+    const bool may_pay = std::ranges::any_of(transfers_, [this](const Transfer& transfer) {
+      return transfer.answer == kNoAnswer || !answers_[transfer.answer].is_executed;
+    });
+    if (!may_pay || (history_ && (history_->last_lsn == 0 || !history_->is_in_archive))) return {};
+    return refuse_without_history(
+        history_ ? Error{.code = Code::past_missing} : history_.error(),
+        "put the transfers that you know to be unpaid into a message with a new MsgId");
   }
 
   // Keeps the answers that belong to the file's messages, or have the content of a transfer.
@@ -397,6 +422,8 @@ class TransferMatcher {
   const std::vector<PainBatch>& batches_;
   BookClient& book_;
   KnownIds& ids_;
+  Result<void> lookups_;
+  Result<SkippedGap> history_ = SkippedGap{};
   std::vector<Transfer> transfers_;          // in file order
   std::vector<RowContent> keyed_, unkeyed_;  // sorted; with and without the transfer key
   std::vector<Answer> answers_;              // sorted by order_of()
@@ -409,18 +436,50 @@ class TransferMatcher {
 // A correction may change the amount or the text of a transfer, but it keeps key and payee.
 using KeyAndPayee = std::pair<std::array<uint64_t, 2>, uint32_t>;
 
+// Finds the LSN from which a correction may have paid a row of a rejects file. That is the first
+// payment of the row's message or, if its ID does not show the message, the answer to the row
+// itself.
+class CorrectionStart {
+ public:
+  void add_row(const PaymentId& id, Position answer) {
+    const std::string text = id.value.text();
+    if (const auto message = message_of_transfer_id(text))
+      messages_.emplace(*message);
+    else
+      lsn_ = std::min(lsn_, answer.lsn());
+  }
+  void add_payment(const KnownId& known) {
+    if (known.position.lsn() >= lsn_ || known.id.value.kind() != ExternalId::Kind::text) return;
+    const std::string text = known.id.value.text();
+    if (messages_.contains(message_of_transfer_id(strip_retry_suffix(text)).value_or("")))
+      lsn_ = known.position.lsn();
+  }
+  std::vector<std::string> list_messages() const { return {messages_.begin(), messages_.end()}; }
+  bool is_hidden_by(const SkippedGap& gap) const {
+    return gap.last_lsn != 0 && gap.last_lsn >= lsn_;
+  }
+
+ private:
+  std::set<std::string, std::less<>> messages_;
+  uint64_t lsn_ = UINT64_MAX;
+};
+
 // Adds to `paid_as` the steps whose transfer was paid from `from` on, perhaps in a changed form.
 Result<void> find_changed_payments(const std::multimap<KeyAndPayee, uint32_t>& steps, KnownIds& ids,
-                                   Position from,
+                                   Position from, const CorrectionStart& start,
                                    std::unordered_map<uint32_t, PaymentId>& paid_as) {
   if (steps.empty()) return {};
   std::unordered_set<uint64_t> tags;
   for (const auto& [key, step] : steps) tags.insert(key.first[0]);
-  return ids.read_payments(from, tags, [&](const PaymentInfo& payment) {
+  const auto gap = ids.read_payments(from, tags, [&](const PaymentInfo& payment) {
     if (payment.posting_count != 2) return;
     auto [step, end] = steps.equal_range({payment.user_data, payment.postings[1].account.index});
     for (; step != end; ++step) paid_as.try_emplace(step->second, payment.id);
   });
+  const auto is_paid = [&](const auto& step) { return paid_as.contains(step.second); };
+  if ((gap && !start.is_hidden_by(*gap)) || std::ranges::all_of(steps, is_paid)) return {};
+  return refuse_without_history(gap ? Error{.code = Code::past_missing} : gap.error(),
+                                "apply the latest version of the pain.001 instead");
 }
 
 }  // namespace
@@ -436,17 +495,21 @@ Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
   std::map<std::pair<uint64_t, Position>, uint32_t>
       unkeyed;  // of the others, with the id's position
   std::multimap<KeyAndPayee, uint32_t> unsent;
+  CorrectionStart start;
   uint32_t index = 0;
   auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
     const uint32_t row = index++;
     auto payment = payment_of_row(plan, book, step.rows[0]);
     if (!payment || payment->user_data()[1] == 0) return {};
-    const Position known = ids.find_position(payment->id());
+    const auto position = ids.find_position(payment->id());
+    if (!position) return position.error();
+    const Position known = *position;
     if (known == Position{} || retries_refused) {
       for (const uint64_t hash : ids.hash_contents(*payment)) keyed.push_back({hash, row});
       if (const auto& other = step.rows[0].other_form)
         for (const uint64_t hash : ids.hash_contents(in_other_form(*payment, *other)))
           keyed.push_back({hash, row});
+      start.add_row(payment->id(), known);
       unsent.insert({{payment->user_data(), payment->postings()[1].account.index}, row});
     }
     if (known != Position{})
@@ -458,16 +521,18 @@ Result<void> reject_paid_transfers(Plan& plan, BookClient& book, KnownIds& ids,
   std::ranges::sort(keyed);
   std::unordered_map<uint32_t, PaymentId> paid_as;
   std::unordered_set<uint32_t> answered_without_key;  // by release 0.2
-  WantedIds wanted;
+  WantedIds wanted{.message_ids = start.list_messages()};
   for (const RowContent& row : keyed) wanted.contents.push_back(row.content);
   const auto oldest = ids.scan(wanted, [&](const KnownId& known) {
     if (const auto own = unkeyed.find({known.content, known.position}); own != unkeyed.end())
       answered_without_key.insert(own->second);
     if (!known.is_executed) return;
+    start.add_payment(known);
     for (const RowContent& step : find_rows(keyed, known.content)) paid_as[step.row] = known.id;
   });
   if (!oldest) return oldest.error();
-  if (auto found = find_changed_payments(unsent, ids, *oldest, paid_as); !found) return found;
+  if (auto found = find_changed_payments(unsent, ids, *oldest, start, paid_as); !found)
+    return found;
   index = 0;
   return rewrite_steps(plan, [&](Step& step) {
     if (answered_without_key.contains(index))

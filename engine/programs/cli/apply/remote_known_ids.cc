@@ -24,6 +24,7 @@ class RemoteKnownIds final : public KnownIds {
 
   void prefetch(std::span<const PaymentId> ids) override {
     const auto answers = book_.find_answers(ids);
+    if (!answers) failure_ = answers.error();
     for (size_t i = 0; answers && i < ids.size(); ++i) {
       std::optional<KnownId>& known = looked_up_[ids[i].value.canonical().text()];
       if (const auto& answer = (*answers)[i])
@@ -36,11 +37,12 @@ class RemoteKnownIds final : public KnownIds {
     }
   }
 
-  Position find_position(const PaymentId& id) override {
+  Result<Position> find_position(const PaymentId& id) override {
     const std::string key = id.value.canonical().text();
     if (!looked_up_.contains(key)) prefetch({&id, 1});
-    const auto known = looked_up_.find(key);
-    return known != looked_up_.end() && known->second ? known->second->position : Position{};
+    if (!failure_) return failure_.error();
+    const std::optional<KnownId>& known = looked_up_.at(key);
+    return known ? known->position : Position{};
   }
 
   std::vector<uint64_t> hash_contents(const Payment& payment) override {
@@ -68,14 +70,15 @@ class RemoteKnownIds final : public KnownIds {
     return oldest;
   }
 
-  Result<void> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
-                             const std::function<void(const PaymentInfo&)>& visit) override {
+  Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
+                                   const std::function<void(const PaymentInfo&)>& visit) override {
     std::vector<std::string> words;
     words.reserve(tags.size());
     for (const uint64_t tag : tags) words.push_back(std::to_string(tag));
+    SkippedGap gap;
     for (const std::string& list : book_.join_lists(words))
-      if (auto read = read_tagged_pages(list, from, visit); !read) return read;
-    return {};
+      if (auto read = read_tagged_pages(list, from, gap, visit); !read) return read.error();
+    return gap;
   }
 
  private:
@@ -100,7 +103,7 @@ class RemoteKnownIds final : public KnownIds {
     return oldest;
   }
 
-  Result<void> read_tagged_pages(const std::string& tags, Position cursor,
+  Result<void> read_tagged_pages(const std::string& tags, Position cursor, SkippedGap& gap,
                                  const std::function<void(const PaymentInfo&)>& visit) {
     do {
       std::vector<PaymentInfo> payments;
@@ -110,6 +113,9 @@ class RemoteKnownIds final : public KnownIds {
       const auto next = read_reply(reply, [&](ReplyPart page) {
         for (const ReplyPart& part : page["payments"].items())
           payments.push_back(book_.directory().read_payment_details(part));
+        // A gateway of release 0.3 does not report gaps.
+        if (page.has("gap_lsn") && page["gap_lsn"].number() > gap.last_lsn)
+          gap = {page["gap_lsn"].number(), page["gap_in_archive"].flag()};
         return read_next_position(page, cursor);
       });
       if (!next) return next.error();
@@ -125,6 +131,7 @@ class RemoteKnownIds final : public KnownIds {
   }
 
   RemoteBook& book_;
+  Result<void> failure_;                                               // of a prefetch
   std::unordered_map<std::string, std::optional<KnownId>> looked_up_;  // by canonical ID
   std::map<std::pair<Position, std::string>, KnownId> found_;
 };

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/visible_text.h"
+#include "cli/apply/id_uses.h"
 #include "cli/apply/paid_before.h"
 #include "shared/time_text.h"
 
@@ -43,13 +44,6 @@ const char* find_iso_reason(Code code) {
     default:
       return "NARR";
   }
-}
-
-// After these, the transfer may have been paid, or is paid when the same file is applied again.
-bool is_undecided_transfer(Code code) {
-  return code == Code::outcome_unknown || code == Code::not_leader ||
-         code == Code::payment_from_future || code == Code::backpressure ||
-         code == Code::payment_window_full || code == Code::slot_moved;
 }
 
 const char* summarise_statuses(const std::array<uint64_t, 3>& counts) {
@@ -104,15 +98,34 @@ Result<void> StatusReport::open() {
 
 UnpaidSink StatusReport::collect_unpaid() {
   return [this](uint64_t place, const Step& step, const Error& why) {
-    if (!is_paid_before(step)) unpaid_.emplace(place, why);
+    if (is_paid_before(step)) return;
+    unpaid_.emplace(place, why);
+    if (is_verdict_on_row(why.code)) rejected_.insert(place);
+    if (why.code != Code::no_permission) return;
+    if (const auto id = PaymentId::parse(step.rows[0].text(plan_.form.header).payment_id))
+      denied_.emplace(place, *id);
   };
+}
+
+// A gateway checks the permission before the ID, so another user may have paid these transfers.
+// They stay pending unless the book confirms that their IDs are unused.
+void StatusReport::look_up_denied(const ApplyTarget& target) {
+  if (denied_.empty() || !target.remote()) return;
+  std::vector<PaymentId> ids;
+  ids.reserve(denied_.size());
+  for (const auto& [place, id] : denied_) ids.push_back(id);
+  const auto uses = find_id_uses(target, *target.remote(), ids);
+  if (!uses) return;
+  auto use = uses->begin();
+  for (const auto& [place, id] : denied_)
+    if (*use++ == IdUse::unused) rejected_.insert(place);
 }
 
 StatusReport::Status StatusReport::find_status(uint64_t place) const {
   const auto unpaid = unpaid_.find(place);
   if (!is_settled_) return Status::pending;
   if (unpaid == unpaid_.end()) return Status::paid;
-  return is_undecided_transfer(unpaid->second.code) ? Status::pending : Status::rejected;
+  return rejected_.contains(place) ? Status::rejected : Status::pending;
 }
 
 // Returns the counts of each batch.
@@ -182,9 +195,10 @@ Result<void> StatusReport::write_transfer(uint64_t place, const PlannedRow& row,
   return {};
 }
 
-Result<void> StatusReport::write(bool is_settled) {
+Result<void> StatusReport::write(const ApplyTarget& target, bool is_settled) {
   CASBOOK_ASSERT(file_.is_open());
   is_settled_ = is_settled;
+  look_up_denied(target);
   const auto counts = count_statuses();
   if (!counts) return counts.error();
   StatusCounts all{};

@@ -3,8 +3,10 @@
 
 #include <fstream>
 #include <map>
+#include <set>
 
 #include "cli/apply/apply_summary.h"
+#include "cli/apply/apply_target.h"
 
 namespace casbook::cli {
 
@@ -21,13 +23,14 @@ class StatusReport {
   Result<void> open();
   // Returns the sink for sum_up(). It must not outlive the report.
   UnpaidSink collect_unpaid();
-  // `is_settled` is false if a recovery may have undone payments. Errors: io_error.
-  Result<void> write(bool is_settled);
+  // `is_settled` is false if a recovery can undo the answers, or may have. Errors: io_error.
+  Result<void> write(const ApplyTarget& target, bool is_settled);
 
  private:
   enum class Status { paid, pending, rejected };
   using StatusCounts = std::array<uint64_t, 3>;  // by Status
 
+  void look_up_denied(const ApplyTarget& target);
   Status find_status(uint64_t place) const;
   Result<std::vector<StatusCounts>> count_statuses() const;
   void write_head(const StatusCounts& counts);
@@ -39,6 +42,8 @@ class StatusReport {
   const std::string path_;
   std::ofstream file_;
   std::map<uint64_t, Error> unpaid_;  // by the place of the step
+  std::set<uint64_t> rejected_;       // the places of the steps that are known not to be paid
+  std::map<uint64_t, PaymentId> denied_;  // the steps that the user may not pay
   bool is_settled_ = true;
 };
 

@@ -9,13 +9,16 @@ namespace {
 
 // Returns the hold's account, and what a capture without an amount takes. For a retry, that is what
 // the first attempt has found. The book may have dropped the hold by then.
-Result<Posting> find_held(Draft& draft) {
+Result<Posting> find_held(Draft& draft, bool takes_all = false) {
   BookClient& book = draft.book;
   const auto hold = book.hold(draft.request.related);
-  const bool is_retry = static_cast<bool>(book.lookup(draft.request.payment.id()));
-  if (const auto first =
-          is_retry ? book.find_in_window(draft.request.payment.id()) : Code::payment_missing;
-      first && first->payment.related == draft.request.related) {
+  const auto earlier = book.lookup(draft.request.payment.id());
+  if (earlier.is_unknown()) return earlier.error();
+  const bool is_retry = earlier.is_found();
+  const auto first =
+      is_retry ? book.find_in_window(draft.request.payment.id()) : Code::payment_missing;
+  draft.is_amount_guessed = takes_all && is_retry && !(first && first->payment.record_held);
+  if (first && first->payment.related == draft.request.related) {
     const PaymentInfo& made = first->payment;
     if (made.executed && made.kind == PaymentKind::capture && made.hold.account != Account{})
       return Posting{made.hold.account, Side::debit, -made.hold.held_change};
@@ -25,6 +28,7 @@ Result<Posting> find_held(Draft& draft) {
     return Posting{hold->account, Side::debit, hold->held() > 0 ? hold->held() : hold->amount};
   if (!is_retry) return hold.error();
   const auto placed = book.find_at(draft.request.related, {});
+  if (api::Lookup(placed).is_unknown()) return placed.error();
   if (!placed || !placed->payment.record_held) return hold.error();
   return placed->payment.postings[0];
 }
@@ -60,7 +64,7 @@ Result<void> complete_capture(Draft& draft) {
     return base::bad_argument("--partial: expected --amount too");
   if (takes_all && draft.follows_step_of_its_hold)
     return base::bad_argument("--amount is required after another step of the same hold");
-  const auto held = find_held(draft);
+  const auto held = find_held(draft, takes_all);
   if (auto answered = draft.book.check_answered(); !answered) return answered;
   if (!held) return held.error();
   const Names::Known payer = draft.book.names().of(held->account);

@@ -61,8 +61,9 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
       std::ranges::count(ledgers, ledgers[0].scale, &LedgerInfo::scale) == std::ssize(ledgers))
     return ledgers[0].scale;
   const PaymentId& own = draft.request.payment.id();
-  const bool is_retry = static_cast<bool>(draft.book.lookup(own));
-  if (auto answered = draft.book.check_answered(); !answered) return answered.error();
+  const auto earlier = draft.book.lookup(own);
+  if (earlier.is_unknown()) return earlier.error();
+  const bool is_retry = earlier.is_found();
   const auto found = is_retry ? draft.book.find_in_window(own) : find_refunded(draft);
   if (!found && found.error().code == Code::no_permission && !draft.arguments.ledger.empty())
     if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
@@ -76,18 +77,27 @@ Result<uint32_t> find_refund_scale(Draft& draft) {
       "record of the first attempt is no longer available");
 }
 
+// A retry needs no original, and a user may refund a payment that it may not read.
+Result<void> check_refund_ledger(Draft& draft) {
+  const api::Lookup found(find_refunded(draft));
+  if (found.has_failed() && found.error().code != Code::no_permission &&
+      !draft.book.lookup(draft.request.payment.id()).is_found())
+    return found.error();
+  if (!found.is_found() || !found->payment.record_held) return {};
+  const PayArguments& arguments = draft.arguments;
+  const std::string paid_in = draft.book.names().of(found->payment.postings[0].account).ledger;
+  if (paid_in == arguments.ledger) return {};
+  return base::error_of(Code::ledger_mismatch,
+                        "--ledger is " + arguments.ledger + ", but payment " +
+                            base::quoted(arguments.related) + " was in " + paid_in);
+}
+
 Result<void> complete_refund(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
   if (!arguments.debits.empty() || arguments.amount.empty())
     return draft.post_all(arguments.amount);
   if (!arguments.ledger.empty())
-    if (const auto found = find_refunded(draft); found && found->payment.record_held)
-      if (const std::string paid_in =
-              draft.book.names().of(found->payment.postings[0].account).ledger;
-          paid_in != arguments.ledger)
-        return base::error_of(Code::ledger_mismatch,
-                              "--ledger is " + arguments.ledger + ", but payment " +
-                                  base::quoted(arguments.related) + " was in " + paid_in);
+    if (auto checked = check_refund_ledger(draft); !checked) return checked;
   if (auto answered = draft.book.check_answered(); !answered) return answered;
   const auto scale = find_refund_scale(draft);
   const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();

@@ -251,6 +251,12 @@ Result<void> Draft::post_all(const std::string& amount) {
 
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error) {
   BookClient& book = draft.book;
+  if (draft.is_amount_guessed && error.code == Code::payment_conflict)
+    return refuse(common,
+                  base::error_of(Code::past_missing,
+                                 "this ID was used before, and the record with its amount is "
+                                 "unavailable. Retry with the --amount of the first attempt"),
+                  subject_of(draft, error));
   return refuse_at_level(common, book,
                          book.explain_unwritable(name_cause(draft, soften_conflict(draft, error))),
                          subject_of(draft, error));

@@ -39,6 +39,8 @@ struct Draft {
   // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
   std::string ledger = arguments.ledger;
   bool follows_step_of_its_hold = false;  // in a linked list
+  // The request retries a capture whose record is unavailable, so a conflict proves nothing.
+  bool is_amount_guessed = false;
 
   // Adds a posting in `ledger`, or in the account's own.
   Result<void> post(Side side, const std::string& account, const std::string& amount);

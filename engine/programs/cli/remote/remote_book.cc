@@ -89,8 +89,8 @@ Result<std::shared_ptr<RemoteBook>> RemoteBook::open(const std::string& url, Acc
 
 Result<void> RemoteBook::describe_book() {
   const auto read = read_reply(client_.call({{"CASBOOK.BOOK"}}), [this](ReplyPart reply) {
-    reached_level_ =
-        level_.is_given() ? name_of_level(level_.required().level) : reply["level"].text(16);
+    best_level_ = reply["level"].text(16);
+    reached_level_ = level_.is_given() ? name_of_level(level_.required().level) : best_level_;
     if (!client_.expected_book()) client_.expect_book(reply["book"].number());
     is_sharded_ = reply["sharded"].flag();
     reads_all_ = reply["reads_all"].flag();

@@ -36,7 +36,7 @@ class RemoteBook final : public BookClient {
   Result<std::vector<HoldInfo>> holds(std::optional<Account> account) override;
   Result<std::vector<LeaseInfo>> leases() override;
   Result<Settings> settings() override;
-  Result<PaymentInfo> lookup(const PaymentId& id) override;
+  api::Lookup<PaymentInfo> lookup(const PaymentId& id) override;
   Result<lookup::FoundPayment> find_at(const PaymentId& id, Position position) override;
   Result<lookup::FoundPayment> find_in_window(const PaymentId& id) override;
   Result<lookup::PaymentReport> report_payment(const PaymentId& id, Position position,
@@ -62,6 +62,7 @@ class RemoteBook final : public BookClient {
   GatewayClient& client() { return client_; }
   AccountDirectory& directory() { return directory_; }
   bool is_sharded() const { return is_sharded_; }
+  const std::string& best_level() const { return best_level_; }
   bool reads_all() const { return reads_all_; }
   // Makes lookups fail while a group is down, because its history may show that a row was paid.
   void require_all_groups() { needs_all_groups_ = true; }
@@ -109,6 +110,7 @@ class RemoteBook final : public BookClient {
   auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, IsCopy is_copy) {
     using Value = decltype(read_reply(Code{}, read));
     const auto is_own = [&](const Value& value) { return value && !is_copy(*value); };
+    const auto is_in_gap = [](const Value& value) { return api::Lookup(value).is_in_gap(); };
     std::vector<Value> found;
     for (const bool is_optional : {is_sharded_ && !needs_all_groups_, false}) {
       request.is_optional = is_optional;
@@ -117,7 +119,7 @@ class RemoteBook final : public BookClient {
       for (const auto& reply : replies) {
         if (is_optional && is_unavailable(reply)) continue;
         Value value = note_failure(read_reply(reply, read));
-        if (!value && value.error().code != if_missing) return value;
+        if (!value && value.error().code != if_missing && !is_in_gap(value)) return value;
         found.push_back(std::move(value));
       }
       if (found.size() == replies.size() || std::ranges::any_of(found, is_own)) break;
@@ -127,6 +129,7 @@ class RemoteBook final : public BookClient {
     auto chosen = std::ranges::find_if(found, is_own);
     if (chosen == found.end())
       chosen = std::ranges::find_if(found, [](const auto& value) { return !!value; });
+    if (chosen == found.end()) chosen = std::ranges::find_if(found, is_in_gap);
     return chosen == found.end() ? found.front() : *chosen;
   }
   static bool is_unavailable(const Result<RespValue>& reply) {
@@ -171,6 +174,7 @@ class RemoteBook final : public BookClient {
 
   // From CASBOOK.BOOK.
   std::vector<LedgerInfo> ledgers_;
+  std::string best_level_;
   std::string reached_level_;
   bool is_sharded_ = false;
   bool reads_all_ = false;

@@ -116,11 +116,11 @@ Result<std::vector<std::optional<RemoteAnswer>>> RemoteBook::find_answers(
   return answers;
 }
 
-Result<PaymentInfo> RemoteBook::lookup(const PaymentId& id) {
+api::Lookup<PaymentInfo> RemoteBook::lookup(const PaymentId& id) {
+  using Answer = api::Lookup<PaymentInfo>;
   const auto answers = find_answers({&id, 1});
-  if (!answers) return answers.error();
-  if (!answers->front()) return Code::payment_missing;
-  return answers->front()->payment;
+  if (!answers) return Answer(answers.error());
+  return answers->front() ? Answer(answers->front()->payment) : Answer(Code::payment_missing);
 }
 
 Result<lookup::PaymentReport> RemoteBook::report_payment(const PaymentId& id, Position position,

@@ -133,6 +133,7 @@ Result<RemoteBook::Anchor> RemoteBook::find_hold_anchor(const Request& request) 
   const auto held = hold(request.related);
   if (held) return Anchor{*ledger, held->account};
   const auto first = find_in_window(request.payment.id());
+  if (api::Lookup(first).is_unknown()) return first.error();
   if (!first || !first->payment.record_held) return held.error();
   return Anchor{*ledger, first->payment.postings[0].account};
 }
@@ -236,7 +237,7 @@ Error RemoteBook::explain_refusal(Error error, std::span<const Request> requests
 void RemoteBook::date_refusal(Error& error, const PaymentId& id) {
   if (!error.recorded && error.code != Code::payment_conflict) return;
   const auto first = lookup(id);
-  if (!first || (error.recorded && first->position.value != error.position)) return;
+  if (!first.is_found() || (error.recorded && first->position.value != error.position)) return;
   error.position = first->position.value;
   error.time_ms = first->time_ms;
 }

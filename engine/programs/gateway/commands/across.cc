@@ -115,7 +115,7 @@ struct OriginalSearch {
 
   Result<sharding::FoundPayment> operator()() const {
     auto own = find_recorded_payment(config, request, timeout);
-    if (!own || !own->found.empty()) return own;
+    if (own ? !own->found.empty() : own.error().code != Code::past_missing) return own;
     const book::SlotTable table(core->store);
     PeerLink link(peer_state.with([](auto& state) { return state.access; }),
                   [&table](uint32_t group) { return table.hosts(group).hosts; });
@@ -125,6 +125,10 @@ struct OriginalSearch {
       auto theirs = peer_state.is_down(group) ? group_unavailable(group)
                                               : link.ask(*core, group, request, timeout);
       if (theirs && !theirs->found.empty() && theirs->found[0].group == group) return theirs;
+      if (!theirs && theirs.error().code == Code::past_missing) {
+        own = base::error_of(Code::past_missing, theirs.error().detail);
+        continue;
+      }
       if (theirs || failure) continue;
       const bool is_final = theirs.error().code == Code::payment_too_old;
       failure = is_final ? theirs.error()

@@ -243,8 +243,13 @@ Result<void> run_ids(Call& call) {
   return {};
 }
 
-Result<std::vector<PaymentInfo>> read_tagged(const std::shared_ptr<api::Core>& core,
-                                             std::string_view list, Position from) {
+struct TaggedPage {
+  std::vector<PaymentInfo> payments;
+  lookup::SkippedGap gap;
+};
+
+Result<TaggedPage> read_tagged(const std::shared_ptr<api::Core>& core, std::string_view list,
+                               Position from) {
   const auto tags = parse_number_list("tags", list);
   if (!tags) return tags.error();
   std::vector<PaymentInfo> payments;
@@ -253,7 +258,7 @@ Result<std::vector<PaymentInfo>> read_tagged(const std::shared_ptr<api::Core>& c
     return payments.size() < kTaggedInPageMax;
   });
   if (!read) return read.error();
-  return payments;
+  return TaggedPage{std::move(payments), *read};
 }
 
 Result<void> run_tagged(Call& call) {
@@ -261,15 +266,18 @@ Result<void> run_tagged(Call& call) {
   const auto allowed = expect_unrestricted_read(call.user());
   if (auto begun = begin_reading_here(query, 2, level_options_and(kCursorOption), allowed); !begun)
     return begun;
-  const auto payments = offload_with_user(
+  const auto page = offload_with_user(
       call, call.service.search_jobs,
       [list = std::string(call.words[1]), from = query.since.value_or(Position{})](
           const auto& core, const User&) { return read_tagged(core, list, from); });
-  if (!payments) return payments.error();
-  const bool is_full = payments->size() >= kTaggedInPageMax;
-  call.reply.map(2).text("next").position({is_full ? payments->back().position.value + 1 : 0});
+  if (!page) return page.error();
+  const bool is_full = page->payments.size() >= kTaggedInPageMax;
+  call.reply.map(4).text("next").position({is_full ? page->payments.back().position.value + 1 : 0});
   call.reply.text("payments");
-  return write_payment_details(call, *payments);
+  if (auto written = write_payment_details(call, page->payments); !written) return written;
+  call.reply.text("gap_lsn").text(std::to_string(page->gap.last_lsn));
+  return answered(call.reply.text("gap_in_archive")
+                      .integer(page->gap.last_lsn != 0 && page->gap.is_in_archive));
 }
 
 Result<void> run_applying(Call& call) {

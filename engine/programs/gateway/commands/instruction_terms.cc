@@ -44,18 +44,18 @@ Result<void> check_refund(const Instruction& sent, CheckedTerms& into) {
   if (!book::is_given(sent.related))
     return base::bad_argument("OF: expected the ID of the payment to refund");
   if (auto parsed = parse_own_amount(sent, into.terms); !parsed) return parsed;
+  const api::Lookup own(call.file->book().lookup(sent.payment.id()));
+  if (own.is_unknown()) return own.error();
   // The permissions for its postings are checked, so a retry needs no search.
-  const bool is_retry =
-      !sent.legs.empty() && !call.slot && call.file->book().lookup(sent.payment.id());
+  const bool is_retry = !sent.legs.empty() && !call.slot && own.is_found();
   const auto original = sent.position ? find_payment_at(call, sent.related, *sent.position)
                         : is_retry    ? Result<PaymentInfo>(Code::payment_missing)
                                       : find_payment(call, sent.related, Reach::journal);
-  if (!original && original.error().code != Code::payment_missing &&
-      original.error().code != Code::past_missing)
-    return original.error();
+  // A retry can do without the original, unless the search is unfinished or it names a position.
+  if (api::Lookup(original).has_failed() && (!call.file || sent.position)) return original.error();
   const bool is_foreign = original && !may_ask_for_refund(call, *original);
   // A retry gets its first answer, even if another user's payment has the original's ID by now.
-  if (is_foreign && !call.file->book().lookup(sent.payment.id()))
+  if (is_foreign && own.is_absent())
     return original->record_held
                ? call.user().lacks(Right::pay)
                : base::error_of(Code::overrun, "the record of the payment to refund");
@@ -68,7 +68,7 @@ Result<void> check_refund(const Instruction& sent, CheckedTerms& into) {
     into.terms.original = *original;
   }
   // Without the original there is only the first answer to give again.
-  if (!original && !call.file->book().lookup(sent.payment.id())) return original.error();
+  if (!original && own.is_absent()) return original.error();
   return {};
 }
 
@@ -106,8 +106,8 @@ Result<void> check_balancing(Instruction& sent) {
       return call.user().lacks(right, leg->account.value.text());
   const auto ledger = find_ledger(call, leg->ledger);
   if (!ledger) return ledger.error();
-  const auto earlier = find_payment(call, sent.payment.id(), Reach::window);
-  if (call.is_postponed) return earlier.error();
+  const auto earlier = find_payment(call, sent.payment.id(), Reach::amount);
+  if (api::Lookup(earlier).is_unknown()) return earlier.error();
   auto details = std::make_shared<ReceiptDetails>(call, sent.payment.id(), sent.wants_balances);
   details->want_amount((*ledger)->scale, earlier);
   sent.details = std::move(details);
@@ -160,7 +160,10 @@ Result<void> check_hold_quota(Call& call, std::span<const Instruction> instructi
   const auto count = std::ranges::count(instructions, PaymentKind::hold, &Instruction::kind);
   const auto claimed = claim_room(call, Holding::holds, static_cast<uint32_t>(count));
   const Book& book = call.file->book();
-  if (claimed || book.lookup(first->payment.id()) || book.hold(first->payment.id())) return {};
+  if (claimed || book.hold(first->payment.id())) return {};
+  const api::Lookup earlier(book.lookup(first->payment.id()));
+  if (earlier.is_unknown()) return earlier.error();
+  if (earlier.is_found()) return {};
   return confirm_over_quota(call, Holding::holds, claimed.error());
 }
 

@@ -1,5 +1,6 @@
 // CASBOOK.PAYLINKED ledger {KIND id option...}... option...
 #include "gateway/commands/linked_command.h"
+#include "api/lookup.h"
 
 #include "api/payment_uses.h"
 #include "api/session_impl.h"
@@ -138,7 +139,9 @@ Result<void> resolve_list(LinkedList& list) {
   const bool is_across_slots = call.slot && !is_within_slot(list);
   if (is_across_slots) {
     first.objection = cross_slot_refusal();
-    if (!call.file->book().lookup(first.payment.id())) return *first.objection;
+    const api::Lookup earlier(call.file->book().lookup(first.payment.id()));
+    if (earlier.is_unknown()) return earlier.error();
+    if (earlier.is_absent()) return *first.objection;
   }
   for (Instruction& member : list.members) {
     member.wants_balances = list.wants_balances;

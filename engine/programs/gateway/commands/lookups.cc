@@ -10,29 +10,44 @@ namespace casbook::gateway {
 
 namespace {
 
-struct JournalSearch {
-  std::string book, directory;
-  PaymentId id;
-  Result<PaymentInfo> in_window;
-  int64_t until_ns;
-  bool prefers_paid;
+// Reads the history, or asks the daemon if the gateway cannot open it. It runs as a job.
+class JournalSearch {
+ public:
+  JournalSearch(const Call& call, const PaymentId& id)
+      : book_(call.file->share_book()),
+        name_(call.service.config.book),
+        directory_(call.service.config.directory),
+        id_(id),
+        until_ns_(base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs) {}
 
-  Result<PaymentInfo> operator()() const {
-    auto past = past::Past::open(book, directory);
-    if (!past) return in_window;
-    if (in_window && !(prefers_paid && api::may_be_late_duplicate(*in_window)))
-      return complete(*past, *in_window);
-    auto found = past->find_payment(id, [this] { return base::monotonic_ns() > until_ns; });
-    if (found && (!in_window || found->executed)) return found;
-    if (!found && found.error().code != Code::payment_missing) return found;
-    return in_window ? complete(*past, *in_window) : in_window;
+  // Without a position, it returns what Past::find_payment() does.
+  Result<PaymentInfo> find(std::optional<Position> position) const {
+    auto past = past::Past::open(name_, directory_);
+    if (past && position) return api::expect_use(past->fetch(*position), id_, *position);
+    if (past) return past->find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
+    const std::chrono::milliseconds left((until_ns_ - base::monotonic_ns()) / base::kNsPerMs);
+    return book_->find_payment(id_, position.value_or(Position{}), left);
   }
 
-  Result<PaymentInfo> complete(past::Past& past, const PaymentInfo& known) const {
-    const auto use = api::expect_use(past.fetch(known.position), id, known.position);
+  Result<PaymentInfo> complete(const PaymentInfo& known, Reach reach) const {
+    if (reach == Reach::journal && api::may_be_late_duplicate(known)) {
+      const api::Lookup earlier(find(std::nullopt));
+      if (earlier.has_failed()) return earlier.error();
+      if (earlier.is_found() && earlier->executed) return *earlier;
+    }
+    const api::Lookup use(find(known.position));
+    if (use.has_failed() && reach == Reach::amount && known.executed)
+      return api::amount_unknown(use.error());
     // The record of a payment that is still crossing is that of its hold.
-    return use && use->executed == known.executed ? *use : known;
+    return use.is_found() && use->executed == known.executed ? *use : known;
   }
+
+ private:
+  std::shared_ptr<const Book> book_;
+  std::string name_;
+  std::string directory_;
+  PaymentId id_;
+  int64_t until_ns_;
 };
 
 Result<PaymentInfo> name_if_missing(Result<PaymentInfo> found, const PaymentId& id) {
@@ -102,31 +117,26 @@ Error postpone_for_opening(Call& call, std::string_view account) {
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
   const api::Core& core = call.file->core();
   // The payer of what is refunded may be of any slot.
-  auto known = call.slot && reach == Reach::window
+  auto known = call.slot && reach != Reach::journal
                    ? book::look_up(core.store, core.tables, core.ids, id, call.slot)
                    : call.file->book().lookup(id);
   const bool is_older =
       known ? (!known->record_held && known->position.value != 0) ||
                   (reach == Reach::journal && api::may_be_late_duplicate(*known))
             : reach == Reach::journal && known.error().code == Code::payment_missing;
-  if (!is_older || call.file->best_level() == Level::memory) return name_if_missing(known, id);
-  Service& service = call.service;
-  const int64_t until_ns = base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs;
-  const auto found = search_journal(call, id, known ? known->position : Position{},
-                                    JournalSearch{service.config.book, service.config.directory, id,
-                                                  known, until_ns, reach == Reach::journal});
-  return name_if_missing(found, id);
+  if (!is_older || (known && call.file->best_level() == Level::memory))
+    return name_if_missing(known, id);
+  const auto search = [journal = JournalSearch(call, id), known, reach] {
+    return known ? journal.complete(*known, reach) : journal.find(std::nullopt);
+  };
+  return name_if_missing(search_journal(call, id, known ? known->position : Position{}, search),
+                         id);
 }
 
 Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position) {
-  Service& service = call.service;
-  const auto fetch = [book = service.config.book, directory = service.config.directory, id,
-                      position]() -> Result<PaymentInfo> {
-    auto past = past::Past::open(book, directory);
-    if (!past) return past.error();
-    return api::expect_use(past->fetch(position), id, position);
-  };
-  return search_journal(call, id, position, fetch);
+  return search_journal(call, id, position, [journal = JournalSearch(call, id), position] {
+    return journal.find(position);
+  });
 }
 
 }  // namespace casbook::gateway

@@ -1,6 +1,7 @@
 // CASBOOK.PAY, .HOLD, .CAPTURE, .CHANGEHOLD, .REFUND and .VOID.
 //
 // The right `pay` is needed over each account that money is taken from.
+#include "api/lookup.h"
 #include "api/payment_uses.h"
 #include "gateway/commands/across.h"
 #include "gateway/commands/forwarding.h"
@@ -40,15 +41,17 @@ constexpr auto pay_options_and(More... more) {
 bool is_bare_void(const Instruction& sent) { return !book::has_own_id(sent.kind, sent.related); }
 
 // Returns whether the request's id got its answer before this book joined a sharded deployment.
-bool was_answered_before_joining(const Instruction& sent) {
+Result<bool> was_answered_before_joining(const Instruction& sent) {
   const Book& book = sent.call.file->book();
   const uint64_t joined = book::SlotTable(sent.call.file->core().store).head().placed;
   if (is_bare_void(sent)) {
-    const auto hold = book.hold(sent.payment.id());
-    return hold && hold->state != HoldState::open && hold->ended.value <= joined;
+    const api::Lookup hold(book.hold(sent.payment.id()));
+    if (hold.is_unknown() && hold.error().code != Code::slot_moved) return hold.error();
+    return hold.is_found() && hold->state != HoldState::open && hold->ended.value <= joined;
   }
-  const auto first = book.lookup(sent.payment.id());
-  return first && first->position.value != 0 && first->position.value <= joined;
+  const api::Lookup first(book.lookup(sent.payment.id()));
+  if (first.is_unknown()) return first.error();
+  return first.is_found() && first->position.value != 0 && first->position.value <= joined;
 }
 
 Result<void> resolve(Instruction& sent) {
@@ -56,8 +59,12 @@ Result<void> resolve(Instruction& sent) {
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
   auto routed = route_by(call, sent.payer());
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
-  if (!routed && !was_answered_before_joining(sent)) return routed;
-  if (!routed) sent.objection = routed.error();
+  if (!routed) {
+    const Result<bool> is_older = was_answered_before_joining(sent);
+    if (!is_older) return is_older.error();
+    if (!*is_older) return routed;
+    sent.objection = routed.error();
+  }
   return complete_payment(sent);
 }
 
@@ -137,11 +144,15 @@ Result<Receipt> send(Instruction& sent) {
 // The map may change between the look at it and the commit, which then does nothing.
 Result<void> send_in_cluster(Instruction& sent) {
   Call& call = sent.call;
-  if (sent.kind == PaymentKind::refund && !is_refund_within_group(sent) &&
-      !was_answered_before_joining(sent))
+  const bool is_refund_across = sent.kind == PaymentKind::refund && !is_refund_within_group(sent);
+  const bool is_across = has_leg_elsewhere(sent);
+  const Result<bool> is_older =
+      is_refund_across || is_across ? was_answered_before_joining(sent) : Result(false);
+  if (!is_older) return is_older.error();
+  if (is_refund_across && !*is_older)
     if (auto answered = try_refund_across(sent)) return *answered;
   // An ID from before the book joined is known by this book's handles, also of moved accounts.
-  if (!has_leg_elsewhere(sent) || was_answered_before_joining(sent)) {
+  if (!is_across || *is_older) {
     const Result<Receipt> receipt = send(sent);
     const Code code = receipt ? Code{} : receipt.error().code;
     // Only the account's id can tell whether this is the retry of a payment to a missing account.

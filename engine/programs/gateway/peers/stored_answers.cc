@@ -72,8 +72,8 @@ Result<sharding::FoundPayment> find_recorded_payment(const GatewayConfig& config
   };
   const auto record =
       past->find_last(id, is_wanted, [&] { return std::chrono::steady_clock::now() > deadline; });
-  if (!record && record.error().code != Code::past_missing) return record.error();
-  if (!record || !*record) return sharding::FoundPayment{};
+  if (!record) return record.error();
+  if (!*record) return sharding::FoundPayment{};
   const PaymentInfo payment = *api::find_use(**record, id);
   std::optional<book::CrossingNote> note;
   const uint64_t lsn = payment.position.lsn();

@@ -95,11 +95,14 @@ add_bench_test(bench_replicated --tiny)
 
 # The samples behind the report of scripts/bench.
 file(GLOB speed_sources CONFIGURE_DEPENDS speed/*.cc)
+list(FILTER speed_sources EXCLUDE REGEX "/(caller|gateway_client)\\.cc$")
 list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon's library
 add_served_bench(bench_speed ${speed_sources} ${hosts_sources}
   replicated/served_cluster.cc durable/disk.cc peers/robust_mutex.cc peers/mapped_money.cc)
 target_include_directories(bench_speed PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-add_dependencies(bench_speed casbook_gateway)
+add_bench(bench_caller
+  speed/caller.cc speed/gateway_client.cc speed/batch_payer.cc speed/payment_maker.cc)
+add_dependencies(bench_caller casbook_cli casbook_gateway)
 
 # --- what people use instead -----------------------------------------------------------------------
 

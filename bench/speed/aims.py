@@ -24,6 +24,11 @@ def make_rate_ratio(part: str, subject: str, base_subject: str) -> Figure:
     return Figure(part, subject, "rate", (base_subject, "rate"))
 
 
+def make_tigerbeetle_ratio(subject: str, name: str) -> Figure:
+    """Returns the ratio of a figure to TigerBeetle's rate on as many hosts."""
+    return Figure("tigerbeetle", subject, name, (subject.partition(",")[0] + ", TigerBeetle", "rate"))
+
+
 SUSTAINED = ("sustained", "without the archive")
 AIMS = [
     Aim("One host for a minute, to `pay_batch` in memory", make_own_ratio(*SUSTAINED, "rate", "memory_rate"), 0.7),
@@ -39,10 +44,8 @@ AIMS = [
     *(Aim(f"Gateway to a Redis script, {clients}", make_own_ratio("redis", clients, "rate", "redis_rate"), limit)
       for clients, limit in (("1 client", 1.0), ("50 clients", 1.25))),
     Aim("`pay_batch` in memory to the robust mutex", make_rate_ratio("mutex", "pay_batch", "robust mutex"), 1.65),
-    *(Aim(f"To TigerBeetle, {hosts}, {way}",
-          make_rate_ratio("tigerbeetle", f"{hosts}, {way}", f"{hosts}, TigerBeetle"), limit)
-      for hosts, way, limit in (("one host", "gateway", 2), ("one host", "library", 5),
-                                ("three hosts", "gateway", 2), ("three hosts", "library", 4))),
+    *(Aim(f"Settled rate to TigerBeetle's, {subject}", make_tigerbeetle_ratio(subject, "settled_rate"), limit)
+      for subject, limit in (("one host, gateway", 3), ("three hosts, gateway", 1.5))),
     Aim("A follower's catch-up to the cluster's writes",
         make_own_ratio("catch-up", "restarted follower", "apply_rate", "write_rate"), 1),
     *(Aim(f"`{command}` with 100 times the history", Figure("history", "old book", name, ("young book", name)), 2, True)

@@ -27,8 +27,6 @@ constexpr Part kParts[] = {
     {"hosts", measure_hosts},
     {"one-caller", measure_one_caller},
     {"mutex", measure_mutex},
-    {"best-case", [](const Scale& scale) { measure_best_case(scale, 1); }},
-    {"cluster-best-case", [](const Scale& scale) { measure_best_case(scale, 3); }},
     {"catch-up", measure_catch_up},
     {"history", measure_history},
     {"old-ids", measure_old_ids},

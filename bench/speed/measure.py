@@ -17,13 +17,12 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
+from bench.speed.comparison import ROWS
 from bench.speed.draw import draw_chart
 from bench.speed.parts import PARTS, Setting, Unavailable
 from bench.speed.report import CHART, format_report
-from bench.speed.results import PartResult, Results, load_results, save_results
+from bench.speed.results import FAILED, PartResult, Results, load_results, save_results
 from harness.polling import Failure
-
-FAILED = "failed"
 
 
 def describe_commit() -> str:
@@ -67,22 +66,30 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path, help="the build folder of the preset bench")
     parser.add_argument("--only", action="append", choices=PARTS, help="keeps the earlier results of other parts")
+    parser.add_argument("--row", action="append", choices=ROWS, help="the same for a row of the part tigerbeetle")
     parser.add_argument("--out", type=Path, default=ROOT / "build/bench-results")
     parser.add_argument("--tiny", action="store_true", help="only shows that everything works")
     options = parser.parse_args()
     build = options.build.resolve()
-    setting = Setting(build, Path(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench"), options.tiny)
+    disk = Path(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench")
+    setting = Setting(build, disk, options.tiny, options.row or ROWS)
     options.out.mkdir(parents=True, exist_ok=True)
     earlier = options.out / "speed.json"
-    results = load_results(earlier) if options.only and earlier.exists() else {}
-    names = options.only or list(PARTS)
+    chosen = options.only or []
+    if options.row and "tigerbeetle" not in chosen:
+        chosen.append("tigerbeetle")
+    results = load_results(earlier) if chosen and earlier.exists() else {}
+    names = chosen or list(PARTS)
     for name in names:
         print(f"scripts/bench: measuring {name}", file=sys.stderr)
-        results[name] = measure_part(name, setting)
+        result = measure_part(name, setting)
+        if options.row and name == "tigerbeetle" and name in results:
+            result.keep_other_subjects(results[name])
+        results[name] = result
         write_files(results, options.out)
     print(format_report(results))
     print(f"scripts/bench: wrote speed.md, speed.json and {CHART} to {options.out}", file=sys.stderr)
-    return 1 if any(results[name].absence == FAILED for name in names) else 0
+    return 1 if any(results[name].has_failed() for name in names) else 0
 
 
 if __name__ == "__main__":

@@ -11,8 +11,6 @@ void measure_shapes(const Scale& scale, uint32_t host_count);
 void measure_hosts(const Scale& scale);
 void measure_one_caller(const Scale& scale);
 void measure_mutex(const Scale& scale);
-// Takes one turn only, so that the turns of another system can come between those of casbook.
-void measure_best_case(const Scale& scale, uint32_t host_count);
 void measure_catch_up(const Scale& scale);
 void measure_history(const Scale& scale);
 void measure_old_ids(const Scale& scale);

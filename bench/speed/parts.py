@@ -1,12 +1,11 @@
 """Runs the programs of each part of the report, and collects their samples."""
 import dataclasses
 import json
-import shutil
 import sys
 from pathlib import Path
 from typing import Callable
 
-from bench.speed import tigerbeetle
+from bench.speed import comparison
 from bench.speed.results import PartResult
 from harness.polling import Failure
 from harness.process import run
@@ -25,6 +24,7 @@ class Setting:
     build: Path
     disk: Path  # the folder for journals and data files
     is_tiny: bool
+    rows: list[str]  # of the comparison with TigerBeetle
 
     def run(self, *words: object) -> str:
         """Runs a benchmark, and returns its output."""
@@ -91,26 +91,9 @@ def measure_cluster(setting: Setting, result: PartResult) -> None:
                             "worst_us": parse_cell(find_row(table, "leader killed", 1)[2])})
 
 
-def take_tigerbeetle_turn(setting: Setting, result: PartResult, hosts: str, replica_count: int) -> None:
-    subject = f"{hosts}, TigerBeetle"
-    if shutil.which(tigerbeetle.PROGRAM) is None:
-        result.missing[subject] = "unavailable"
-        result.note("The program `tigerbeetle` was not on the PATH, so only casbook was measured.")
-        return
-    transfer_count = 10_000 if setting.is_tiny else 2_000_000 if replica_count == 1 else 1_000_000
-    result.add(subject, {"rate": tigerbeetle.measure_rate(setting.disk, replica_count, transfer_count)})
-    command = " ".join(tigerbeetle.make_benchmark_command(transfer_count, "ADDRESSES"))
-    result.note(f"`tigerbeetle version` printed `{tigerbeetle.read_version()}`. Each replica was made with "
-                "`tigerbeetle format --cluster=0 --replica=I --replica-count=N FILE`, and ran as "
-                "`tigerbeetle start --addresses=ADDRESSES FILE` on 127.0.0.1.")
-    result.note(f"The command for {hosts} was `{command}`.")
-
-
 def measure_tigerbeetle(setting: Setting, result: PartResult) -> None:
-    for hosts, replica_count, name in (("one host", 1, "best-case"), ("three hosts", 3, "cluster-best-case")):
-        for _ in range(1 if setting.is_tiny else 3):
-            take_samples(setting, result, name)
-            take_tigerbeetle_turn(setting, result, hosts, replica_count)
+    load = comparison.TINY_LOAD if setting.is_tiny else comparison.Load()
+    comparison.measure_rows(setting.build, setting.disk, setting.rows, load, result)
 
 
 Measure = Callable[[Setting, PartResult], None]

@@ -14,6 +14,7 @@ namespace {
 
 using IdText = std::array<char, 48>;
 
+constexpr uint64_t kCachedAccountsMax = 10'000;
 constexpr std::string_view kHex = "0123456789abcdef";
 constexpr std::string_view kCrockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 // Two letters appear twice, so that six bits choose a character.
@@ -33,14 +34,17 @@ char* write_digits(char* out, uint64_t value, std::string_view alphabet) {
   return out + kDigits;
 }
 
-char* write_uuid(char* out, Random& random) {
-  const uint64_t high = random.next();
-  const uint64_t low = random.next();
+char* write_uuid(char* out, uint64_t high, std::string_view version, uint64_t low) {
   out = write_digits<8>(out, high >> 32, kHex);
   out = write_digits<4>(write_text(out, "-"), high >> 16, kHex);
-  out = write_digits<3>(write_text(out, "-4"), high, kHex);
+  out = write_digits<3>(write_text(out, version), high, kHex);
   out = write_digits<3>(write_text(out, "-8"), low >> 48, kHex);
   return write_digits<12>(write_text(out, "-"), low, kHex);
+}
+
+char* write_uuid(char* out, Random& random) {
+  const uint64_t high = random.next();
+  return write_uuid(out, high, "-4", random.next());
 }
 
 char* write_provider_id(char* out, Random& random) {
@@ -60,6 +64,7 @@ Result<PaymentId> parse_new_id(IdStyle style, Random& random, uint64_t now_ms) {
   IdText text;
   char* end = text.data();
   if (style == IdStyle::uuid_text) end = write_uuid(end, random);
+  if (style == IdStyle::uuid7_text) end = write_uuid7(end, random, now_ms);
   if (style == IdStyle::provider_text) end = write_provider_id(end, random);
   if (style == IdStyle::ulid_text) end = write_ulid(end, random, now_ms);
   if (style == IdStyle::order_text) end = write_uuid(write_text(end, "order:"), random);
@@ -75,9 +80,14 @@ uint64_t read_wall_clock_ms() {
 }  // namespace
 
 bool is_accepted(IdStyle style) {
-  if (style <= IdStyle::sequence) return true;
+  if (style <= IdStyle::uuid7) return true;
   Random random(1);
   return static_cast<bool>(parse_new_id(style, random, read_wall_clock_ms()));
+}
+
+char* write_uuid7(char* out, Random& random, uint64_t now_ms) {
+  const uint64_t high = now_ms << 16 | random.next() >> 48;
+  return write_uuid(out, high, "-7", random.next());
 }
 
 uint64_t take_series() {
@@ -87,7 +97,11 @@ uint64_t take_series() {
 
 PaymentMaker::PaymentMaker(const std::vector<Account>& accounts, PaymentShape shape,
                            uint64_t series)
-    : account_count_(accounts.size()), shape_(shape), series_(series), random_(series) {
+    : accounts_(accounts),
+      account_count_(accounts.size()),
+      shape_(shape),
+      series_(series),
+      random_(series) {
   CASBOOK_ASSERT(accounts.size() >= 3);
   first_account_ = accounts.front();
   for (uint64_t i = 0; i < account_count_; ++i) {
@@ -97,6 +111,7 @@ PaymentMaker::PaymentMaker(const std::vector<Account>& accounts, PaymentShape sh
 }
 
 Account PaymentMaker::make_account(uint64_t offset) const {
+  if (account_count_ <= kCachedAccountsMax) return accounts_[offset];
   return {first_account_.index + static_cast<uint32_t>(offset), first_account_.ledger};
 }
 
@@ -106,7 +121,6 @@ PaymentId PaymentMaker::make_id(uint64_t now_ms) {
   if (shape_.id == IdStyle::uuid7)
     return {
         ExternalId::of_uuid(now_ms << 16 | 0x7000 | (series_ & 0xfff), uint64_t{2} << 62 | made_)};
-  if (shape_.id == IdStyle::sequence) return {ExternalId::of_number(series_, made_)};
   return must(parse_new_id(shape_.id, random_, now_ms));
 }
 

@@ -10,12 +10,12 @@
 
 namespace casbook::bench {
 
-// The first three forms are made from integers. The others are written as text and then parsed.
+// The first two forms are made from integers. The others are written as text and then parsed.
 enum class IdStyle : uint8_t {
   uuid,
   uuid7,
-  sequence,
   uuid_text,
+  uuid7_text,     // the time and random bits
   provider_text,  // "pi_" and 24 random characters
   ulid_text,
   order_text,  // "order:" and a UUID, 42 bytes
@@ -30,6 +30,9 @@ struct PaymentShape {
 // Returns whether the library takes IDs of this style.
 bool is_accepted(IdStyle style);
 
+// Writes the 36 characters of a UUIDv7, and returns their end.
+char* write_uuid7(char* out, Random& random, uint64_t now_ms);
+
 // Returns a number that no earlier call in this process has returned.
 uint64_t take_series();
 
@@ -37,6 +40,7 @@ uint64_t take_series();
 class PaymentMaker {
  public:
   // Precondition: there are at least three accounts, of one ledger and with consecutive indexes.
+  // They outlive the maker.
   PaymentMaker(const std::vector<Account>& accounts, PaymentShape shape, uint64_t series);
 
   // Overwrites each element with a new payment between two accounts that are chosen at random.
@@ -44,9 +48,10 @@ class PaymentMaker {
 
  private:
   PaymentId make_id(uint64_t now_ms);
-  // Computes the handle. Reading it from a large table would add the caller's own cache miss.
+  // Computes the handle if the table is so large that reading it would add a cache miss.
   Account make_account(uint64_t offset) const;
 
+  const std::span<const Account> accounts_;
   Account first_account_{};
   const uint64_t account_count_;
   const PaymentShape shape_;

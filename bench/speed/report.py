@@ -7,14 +7,10 @@ from bench.speed.results import Figure, Results
 from bench.speed.sections import SECTIONS, Section
 
 CHART = "speed.svg"
-INTRODUCTION = ("Payments have random UUIDs as IDs unless a section says otherwise. A figure is the median of its "
-                "turns, with the lowest and the highest in parentheses. A ratio is computed within each turn. "
+INTRODUCTION = ("Unless a section says otherwise, payments have random UUIDs as IDs, which expire after one second, "
+                "and the book has no archive. A figure is the median of its turns, with the lowest and the highest "
+                "in parentheses. A ratio is computed within each turn. "
                 "All processes share the cores and the disk of one machine. `bench/README.md` describes the methods.")
-SUMMARY = [
-    ("`durable`, one host", Figure("one-caller", "without spinning", "p50_us"), Figure("bursts", "durable", "rate")),
-    ("`durable`, three hosts", Figure("cluster", "durable", "p50_us"), Figure("cluster", "durable", "rate")),
-    ("`memory`, no daemon", Figure("mutex", "pay", "ns"), Figure("bursts", "memory", "rate")),
-]
 
 
 def format_number(value: float) -> str:
@@ -25,7 +21,7 @@ def format_number(value: float) -> str:
     return f"{round(value, decimals):,.{max(0, decimals)}f}"
 
 
-def format_figure(figure: Figure, results: Results, unit: str = "") -> str:
+def format_figure(figure: Figure, results: Results) -> str:
     values = figure.list_values(results)
     median = figure.find_median(results)
     if median is None:
@@ -33,8 +29,8 @@ def format_figure(figure: Figure, results: Results, unit: str = "") -> str:
     if figure.name == "caught_up":
         return f"{sum(values):.0f} of {len(values)} times"
     if min(values) == max(values):
-        return format_number(median) + unit
-    return f"{format_number(median)}{unit} ({format_number(min(values))} to {format_number(max(values))})"
+        return format_number(median)
+    return f"{format_number(median)} ({format_number(min(values))} to {format_number(max(values))})"
 
 
 def format_table(head: list[str], rows: Iterable[list[str]]) -> str:
@@ -48,12 +44,6 @@ def format_aim(aim: Aim, results: Results) -> list[str]:
     verdict = "" if median is None else "yes" if aim.is_met_by(median) else "**no**"
     limit = f"at {'most' if aim.is_upper_limit else 'least'} {aim.limit:g}"
     return [aim.title, format_figure(aim.figure, results), limit, verdict]
-
-
-def format_summary(results: Results) -> str:
-    rows = [[setup, format_figure(latency, results, " ns" if latency.name == "ns" else " µs"),
-             format_figure(rate, results, " a second")] for setup, latency, rate in SUMMARY]
-    return format_table(["Setup", "One caller, median latency", "4,096 payments in flight"], rows)
 
 
 def format_row(name: str, section: Section, subject: str, results: Results) -> list[str]:
@@ -76,7 +66,7 @@ def format_section(name: str, section: Section, results: Results) -> list[str]:
 
 def format_report(results: Results) -> str:
     aims = format_table(["Ratio", "Measured", "Aim", "Met"], [format_aim(aim, results) for aim in AIMS])
-    paragraphs = ["# Speed", INTRODUCTION, format_summary(results), "## Aims", aims]
+    paragraphs = ["# Speed", INTRODUCTION, "## Aims", aims]
     for name, section in SECTIONS.items():
         if name in results:
             paragraphs += format_section(name, section, results)

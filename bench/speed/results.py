@@ -5,6 +5,7 @@ import statistics
 from pathlib import Path
 
 Sample = dict[str, float]
+FAILED = "failed"
 
 
 @dataclasses.dataclass
@@ -26,6 +27,18 @@ class PartResult:
     def note(self, text: str) -> None:
         if text not in self.notes:
             self.notes.append(text)
+
+    def has_failed(self) -> bool:
+        return FAILED in (self.absence, *self.missing.values())
+
+    def keep_other_subjects(self, earlier: "PartResult") -> None:
+        """Takes over the samples of the subjects that were not tried again, with the earlier notes."""
+        kept = earlier.samples.keys() - self.samples.keys() - self.missing.keys()
+        if not kept:
+            return
+        self.samples |= {subject: earlier.samples[subject] for subject in sorted(kept)}
+        for text in (*earlier.notes, f"Some rows are from a run on {earlier.date}, with commit {earlier.commit}."):
+            self.note(text)
 
 
 Results = dict[str, PartResult]

@@ -2,7 +2,8 @@
 import dataclasses
 from typing import Callable
 
-from bench.speed.aims import make_own_ratio, make_rate_ratio
+from bench.speed.aims import make_own_ratio, make_rate_ratio, make_tigerbeetle_ratio
+from bench.speed.comparison import ROWS
 from bench.speed.results import Figure
 
 # Returns the figure of a cell, given the part and the subject of its row.
@@ -29,8 +30,8 @@ def compare_with(base_subject: str) -> Column:
     return lambda part, subject: make_rate_ratio(part, subject, base_subject)
 
 
-def compare_with_tigerbeetle(part: str, subject: str) -> Figure:
-    return make_rate_ratio(part, subject, subject.partition(",")[0] + ", TigerBeetle")
+def compare_with_tigerbeetle(name: str) -> Column:
+    return lambda _, subject: make_tigerbeetle_ratio(subject, name)
 
 
 RATE = {"Payments a second": show("rate")}
@@ -77,8 +78,8 @@ SECTIONS = {
          "p50 to the block's": divide("p50_us", "block_p50_us")}),
     "redis": Section(
         "The gateway and a Redis script",
-        "Each client waits for each durable payment. Redis runs with `appendfsync always`. The rates are the medians "
-        "of five turns.",
+        "Each client waits for each durable payment. Redis runs with `appendfsync always`. The book has the default "
+        "window of 24 hours. The rates are the medians of five turns.",
         ["1 client", "50 clients"],
         {**RATE, "Redis script": show("redis_rate"), "Ratio": divide("rate", "redis_rate")}),
     "mutex": Section(
@@ -89,12 +90,14 @@ SECTIONS = {
         {**RATE, "ns for each payment": show("ns"), "To the mutex": compare_with("robust mutex")}),
     "tigerbeetle": Section(
         "casbook and TigerBeetle",
-        "One client pays among 10,000 accounts with IDs in sequence, and has one durable batch of 8,189 in flight. "
-        "TigerBeetle's client uses TCP, so the gateway is the like-for-like row. TigerBeetle also indexes every "
-        "transfer and keeps every ID for ever. casbook keeps an ID for one second here, and the turn can end before "
-        "its first checkpoint. Its three hosts use unicast over a bridge.",
-        [f"{hosts}, {way}" for hosts in ("one host", "three hosts") for way in ("TigerBeetle", "gateway", "library")],
-        {**RATE, "To TigerBeetle": compare_with_tigerbeetle, "Client's share of a core": show("client_busy")}),
+        "The book is as `casbook init` configures it, with the window `forever` and an archive. One client pays "
+        "among 10,000 accounts for a minute, with UUIDv7 IDs and one durable batch of 8,189 in flight. The settled "
+        "rate also counts the time of the remaining background work. The latencies are those of single payments "
+        "after that. TigerBeetle's client uses TCP, so the gateway is the like-for-like row. Each row is one run.",
+        ROWS,
+        {**RATE, "To TigerBeetle": compare_with_tigerbeetle("rate"), "Remaining work, s": show("settle_seconds"),
+         "Settled rate": show("settled_rate"), "Settled to TigerBeetle": compare_with_tigerbeetle("settled_rate"),
+         **LATENCY}),
     "catch-up": Section(
         "Catch-up under load",
         "A follower is killed for three seconds while one caller pays at full speed. The time counts from its restart "

@@ -25,7 +25,7 @@ case $1 in
   version) echo stand-in ;;
   format) for file; do :; done; : >"$file" ;;
   start) echo 'listening on'; exec sleep 600 ;;
-  benchmark) echo 'load accepted = 1234 tx/s' ;;
+  benchmark) printf 'batch 1: 300 tx in 9 ms\\nbatch 2: 300 tx in 8 ms\\n'; exec sleep 600 ;;
 esac
 """
 # These rows depend on what the engine accepts.
@@ -63,7 +63,7 @@ class Measure(unittest.TestCase):
             for subject in section.subjects:
                 self.assert_has_value(first_column(name, subject), results)
         chart = xml.etree.ElementTree.parse(self.folder / "speed.svg")
-        self.assertIn("1,230", list(chart.getroot().itertext()))
+        self.assertIn("12,000", list(chart.getroot().itertext()))  # 600 transfers in 0.05 s
 
     def test_only_keeps_earlier_parts(self) -> None:
         earlier = self.measure("--only", "mutex")
@@ -73,9 +73,16 @@ class Measure(unittest.TestCase):
         for name in ("mutex", "one-caller"):
             self.assertIn(f"## {SECTIONS[name].title}", report)
 
+    def test_row_keeps_earlier_rows(self) -> None:
+        earlier = self.measure("--row", "one host, library")["tigerbeetle"].samples
+        samples = self.measure("--row", "one host, gateway")["tigerbeetle"].samples
+        (gateway,) = samples.pop("one host, gateway")
+        self.assertEqual(samples, earlier)
+        self.assertLess(gateway["settled_rate"], gateway["rate"])
+
     @unittest.skipIf(shutil.which("tigerbeetle"), "TigerBeetle is installed")
     def test_reports_casbook_alone_without_tigerbeetle(self) -> None:
-        part = self.measure("--only", "tigerbeetle")["tigerbeetle"]
+        part = self.measure("--row", "one host, TigerBeetle", "--row", "one host, gateway")["tigerbeetle"]
         self.assertIn("one host, gateway", part.samples)
         self.assertEqual(part.missing["one host, TigerBeetle"], "unavailable")
 

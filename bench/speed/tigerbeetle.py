@@ -1,6 +1,7 @@
 """Runs TigerBeetle's own benchmark against replicas on the loopback interface."""
 import re
 import socket
+import time
 from pathlib import Path
 
 from harness.polling import Failure
@@ -9,9 +10,7 @@ from harness.workspace import Workspace
 
 PROGRAM = "tigerbeetle"
 TIMEOUT_SECONDS = 300
-# Its best case: IDs in sequence, no history of balances, and no queries.
-WORKLOAD = ("--account-count=10000", "--transfer-batch-count=8189", "--clients=1", "--id-order=sequential",
-            "--no-history", "--query-count=0")
+BATCH_LINE = r"batch \d+: (\d+) tx in \d+ ms"
 
 
 def read_version() -> str:
@@ -26,13 +25,23 @@ def find_free_addresses(count: int) -> str:
     return addresses
 
 
-def make_benchmark_command(transfer_count: int, addresses: str) -> list[str]:
-    return [PROGRAM, "benchmark", *WORKLOAD, f"--transfer-count={transfer_count}", f"--addresses={addresses}"]
+def make_benchmark_command(account_count: int, batch: int) -> list[str]:
+    """Returns its best case, with IDs in sequence and no history of balances. It runs until it is killed."""
+    return [PROGRAM, "benchmark", f"--account-count={account_count}", f"--transfer-batch-count={batch}", "--clients=1",
+            "--id-order=sequential", "--no-history", "--transfer-count=1000000000", "--print-batch-timings"]
 
 
-def measure_rate(parent: Path, replica_count: int, transfer_count: int) -> float:
-    """Returns the transfers a second of new replicas. Their data files are made under `parent`, and removed."""
-    assert replica_count in (1, 3) and transfer_count > 0
+def count_transfers(client: Process) -> int:
+    return sum(map(int, re.findall(BATCH_LINE, client.said())))
+
+
+def measure_rate(parent: Path, replica_count: int, command: list[str], seconds: float) -> float:
+    """Returns the transfers a second of new replicas. Their data files are made under `parent`, and removed.
+
+    The benchmark has no option for a duration, so this counts the batches that it reports. The time starts when
+    it reports the first one, which is counted in its favour.
+    """
+    assert replica_count in (1, 3) and seconds > 0
     with Workspace(parent) as workspace:
         files = [workspace.folder / f"{replica}.tigerbeetle" for replica in range(replica_count)]
         for replica, file in enumerate(files):
@@ -42,11 +51,11 @@ def measure_rate(parent: Path, replica_count: int, transfer_count: int) -> float
         replicas = [Process(workspace, PROGRAM, "start", f"--addresses={addresses}", file) for file in files]
         for process in replicas:
             process.await_words("listening on")
-        output = run(*make_benchmark_command(transfer_count, addresses), timeout=TIMEOUT_SECONDS).stdout
-        for process in replicas:
+        client = Process(workspace, *command, f"--addresses={addresses}")
+        client.expect(BATCH_LINE)
+        time.sleep(seconds)
+        transfer_count = count_transfers(client)
+        for process in (*replicas, client):
             if process.poll() is not None:
-                raise Failure(f"a replica of TigerBeetle has ended: {process.said()}")
-    accepted = re.search(r"load accepted = (\d+) tx/s", output)
-    if accepted is None:
-        raise Failure(f"TigerBeetle printed no rate: {output}")
-    return float(accepted[1])
+                raise Failure(f"a process of TigerBeetle has ended: {process.said()}")
+    return transfer_count / seconds

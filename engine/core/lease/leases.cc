@@ -89,6 +89,7 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
   if (!is_known || !owners_.is_owner(slot, options) || slot.is_revoking())
     return refuse_held(request.key, slot, slot.deadline());
   if (!is_same_kind) return Code::lease_deadlock;
+  if (may_have_forgotten(slot, kAcquireOperation)) return Code::outcome_unknown;
   const int64_t deadline = std::max(slot.deadline(), deadline_after(at.now_ns, options.ttl));
   const uint64_t count = slot.count() + 1;
   if (count > kLeaseCountMax)
@@ -105,6 +106,11 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
     base::fault_point(FaultPoint::lease_after_acquire);
     return grant_of(slot.lease(), deadline, count, *position);
   });
+}
+
+bool Leases::may_have_forgotten(const Slot& slot, uint32_t operation_word) const {
+  return first_attempt_ &&
+         commit::peek_word(store_, slot.unit(), operation_word).version > first_attempt_->value;
 }
 
 // An owner that takes its lease again writes two words: holder and deadline.
@@ -225,6 +231,8 @@ Result<Released> Leases::release(log::LogWriter& writer, const Lease& lease, uin
       slot[kReleasedToken] == lease.token.value)
     return Released{static_cast<uint32_t>(slot[kReleasedCount]), false, true, {slot.version()}};
   if (!held) return held.error().code;
+  if (slot[kReleasedToken] == lease.token.value && may_have_forgotten(slot, kReleaseOperation))
+    return Code::outcome_unknown;
   at.now_ns = clock_.read_for(slot.deadline(), date_ms);
   const uint32_t count = slot.count() - 1;
   if (operation_id != 0) {

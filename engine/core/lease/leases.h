@@ -62,6 +62,9 @@ class Leases {
 
   const Table& table() const { return table_; }
   void act_as(const arena::HolderName& holder) { owners_.act_as(holder); }
+  // Marks the next calls as repetitions of attempts that began after `position`. A lease remembers
+  // only its last operation ID, so they fail with outcome_unknown if that was replaced since.
+  void set_first_attempt(std::optional<Position> position) { first_attempt_ = position; }
 
   // leases.cc
   Result<Grant> try_acquire(log::LogWriter& writer, std::string_view name,
@@ -117,6 +120,7 @@ class Leases {
   Result<Grant> grant_new_name(const Moment& at, const Request& request, const Slot& home);
   Result<Released> attempt_release(log::LogWriter& writer, const Lease& lease,
                                    uint64_t operation_id, int64_t date_ms);
+  bool may_have_forgotten(const Slot& slot, uint32_t operation_word) const;
   Code refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns = kNever);
   Result<void> read_held(const Moment& at, const Lease& lease, Slot& slot) const;
   // Returns the deadline.
@@ -152,6 +156,7 @@ class Leases {
   Lines lines_;
   Obstacle obstacle_;
   RecentClock clock_;
+  std::optional<Position> first_attempt_;
 };
 
 // Adds a text to a record's notes: its bytes, then its words. A record has a name, then a value.

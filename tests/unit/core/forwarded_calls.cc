@@ -223,6 +223,18 @@ TEST_F(RepeatedCall, OfAnAcquisitionOrReleaseGetsTheFirstAnswer) {
   EXPECT_EQ(state_of("key", next), LeaseState::held);
 }
 
+TEST_F(RepeatedCall, IsNotCountedTwiceIfTheSameOwnerActedInBetween) {
+  const Lease lease = must(run(acquisition("key", kOne, 1)))[0].lease;
+  begun_after_ = book_.position();
+  EXPECT_EQ(must(repeat(acquisition("key", kOne, 2)))[0].count, 2u);
+  must(run(acquisition("key", kOne, 3)));
+  EXPECT_EQ(code_of(repeat(acquisition("key", kOne, 2))), Code::outcome_unknown);
+  EXPECT_EQ(must(repeat(api::ReleaseCall{lease, 4})).count, 2u);
+  must(run(api::ReleaseCall{lease, 5}));
+  EXPECT_EQ(code_of(repeat(api::ReleaseCall{lease, 4})), Code::outcome_unknown);
+  EXPECT_EQ(state_of("key", lease), LeaseState::held);
+}
+
 TEST_F(RepeatedCall, OfSettingsSucceedsWhileItsChangesAreInForce) {
   const api::ConfigureCall call{{{"app.colour", "red"}}, book_.settings_position()};
   const Position first = must(run(call));

@@ -54,6 +54,8 @@ class CallExecution {
   explicit CallExecution(const CallContext& context)
       : context_(context), session_(context.session), impl_(SessionAccess::impl_of(session_)) {
     impl_.holder = arena::HolderName{};  // The previous call may have been another caller's.
+    impl_.place->leases.set_first_attempt(
+        may_have_run() ? std::optional(Position{context_.head.position}) : std::nullopt);
   }
 
   Result<PayCall::Answer> operator()(const PayCall& call) {

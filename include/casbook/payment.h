@@ -105,7 +105,7 @@ struct Receipt {
   uint32_t balance_count = 0;  // one per posting
   std::array<Amount, kPaymentPostingsMax> available{};  // after the payment, per posting
   // What a balancing payment has moved, which may be 0. It is absent for all other payments, and
-  // in a replay whose record could not be found.
+  // in a replay whose record is gone for good. A failed search for it gives outcome_unknown.
   std::optional<Amount> moved{};
 };
 

@@ -50,7 +50,12 @@ std::vector<LedgerInfo> LocalBook::ledgers() { return book_.ledgers(); }
 
 Result<LedgerInfo> LocalBook::find_ledger(std::string_view name) { return book_.find_ledger(name); }
 
-Result<Account> LocalBook::find_account(const AccountId& id) { return book_.find_account(id); }
+Result<Account> LocalBook::find_account(const AccountId& id) {
+  auto account = book_.find_account(id);
+  if (!account && account.error().code != Code::account_missing && failure_)
+    failure_ = account.error();
+  return account;
+}
 
 bool LocalBook::may_exist_unseen(const AccountId& id) {
   const auto route = book_.route(id);
@@ -185,7 +190,7 @@ Result<void> LocalBook::read_statement(const AccountId& id, const AskedPeriod& p
   return read ? read : lookup::explain_past(*past, read.error());
 }
 
-Result<void> LocalBook::check_answered() const { return {}; }
+Result<void> LocalBook::check_answered() const { return failure_; }
 
 Error LocalBook::explain_unwritable(const Error& error) const {
   return asked_to_write(book_, error);

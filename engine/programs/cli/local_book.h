@@ -60,6 +60,7 @@ class LocalBook final : public BookClient {
   lookup::PaymentFinder finder_{book_, name_, common_.directory};
   const LevelWait wait_{book_, name_, common_.directory, level_};
   std::optional<Session> session_;
+  Result<void> failure_;
 };
 
 }  // namespace casbook::cli

@@ -198,7 +198,7 @@ TEST_F(ForbiddenCalls, OthersThatOlderProfilesLackAreDoneWithout) {
                  EPERM);
   });
   ASSERT_TRUE(is_paid_through());
-  EXPECT_THAT(trouble("clock_state_unknown"), HasSubstr("clock_adjtime"));
+  EXPECT_TRUE(comes("clock_state_unknown", "clock_adjtime"));
   EXPECT_TRUE(attach().request_checkpoint(30s));
   EXPECT_EQ(daemon_->stop().exit_code, 0);
   expect_nothing_lost();

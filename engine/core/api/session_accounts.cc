@@ -3,6 +3,7 @@
 
 #include "api/forward/session_forwarding.h"
 #include "api/level_waiter.h"
+#include "log/log_reader.h"
 
 namespace casbook {
 

@@ -43,7 +43,7 @@ class IdAuditor {
   Result<IdAudit> run() {
     if (auto opened = open_book(); !opened) return opened.error();
     if (auto read = find_duplicates(); !read) return read.error();
-    // A read can list the history anew.
+    // A read can list the history again.
     for (const auto stretches = timeline_.runs(); const past::Range& stretch : stretches)
       if (auto read = compare(past::intersect(stretch, {1, timeline_.end().lsn()})); !read)
         return read.error();
@@ -165,8 +165,8 @@ class IdAuditor {
       if (execution.position() <= expired_) continue;
       ++audit_.compared;
       if (sum == sums_[execution.block()]) continue;
-      const auto in_table = std::ranges::equal_range(table_, execution.hash, {}, &Execution::hash);
-      Executions known(in_table.begin(), in_table.end());
+      Executions known(std::ranges::lower_bound(table_, execution.hash, {}, &Execution::hash),
+                       std::ranges::upper_bound(table_, execution.hash, {}, &Execution::hash));
       const auto keep = [&](const SpillEntry& entry) { add(known, entry); };
       for (const book::RunReader& run : runs_)
         if (auto found = run.find(execution.hash, keep); !found) return found;

@@ -6,6 +6,7 @@
 #include <casbook/book.h>
 
 #include "base/hash.h"
+#include "base/random_word.h"
 #include "book/spill/filter_file.h"
 #include "history/stored.h"
 #include "journal/block_file.h"

@@ -92,7 +92,7 @@ SECTIONS = {
         "casbook and TigerBeetle",
         "The book is as `casbook init` configures it, with the window `forever` and an archive. One client pays "
         "among 10,000 accounts for a minute, with UUIDv7 IDs and one durable batch of 8,189 in flight. The settled "
-        "rate also counts the time of the remaining background work. The latencies are those of single payments "
+        "rate also counts the time of the remaining background work. The latencies are for single payments "
         "after that. TigerBeetle's client uses TCP, so the gateway is the like-for-like row. Each row is one run.",
         ROWS,
         {**RATE, "To TigerBeetle": compare_with_tigerbeetle("rate"), "Remaining work, s": show("settle_seconds"),

@@ -12,7 +12,7 @@ HandleStamps::HandleStamps(const book::Accounts& accounts, uint64_t capacity)
 
 Error stale_handle_error() {
   return base::error_of(Code::account_missing,
-                        "the handle is of another book, or a failover, recovery or restore has "
+                        "the handle is from another book, or a failover, recovery or restore has "
                         "dropped its account. Find the account again by its ID");
 }
 

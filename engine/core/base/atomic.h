@@ -59,7 +59,7 @@ class AtomicU64 {
   uint64_t value_;
 };
 
-// An integer or pointer that only the threads of one process share. It is no part of the commit
+// An integer or pointer that only the threads of one process share. It is outside the commit
 // protocol, so the scheduler and the memory model of the tests do not see it.
 template <class T>
 class PrivateAtomic {

@@ -41,7 +41,7 @@ constexpr uint64_t kAllCalls = 0;
 // Little-endian, and part of the wire between hosts.
 struct CallHead {
   uint64_t number = 0;    // chosen by the caller
-  // Of a call, a position before its first attempt. Of an answer, the end of the leader's log.
+  // A call has a position before its first attempt, and an answer has the end of the leader's log.
   uint64_t position = 0;
   uint32_t caller = 0;    // set by the caller's daemon, as is the cost
   uint32_t body_bytes = 0;

@@ -41,7 +41,7 @@ class KnownIds {
   Result<void> scan(const std::function<void(const KnownId&)>& visit) const;
   // Visits the executed payments from `from` on whose records this host has, or only those in the
   // ring if `from` is {}. It ends after the record in which `visit` returns false.
-  // Errors: those of opening and reading the history.
+  // It fails if the history cannot be opened or read.
   Result<SkippedGap> read_payments(Position from,
                                    const std::function<bool(const PaymentInfo&)>& visit) const;
 

@@ -32,7 +32,7 @@ class PaymentFinder {
 
   // Returns the last use of the id. If that is a refusal, an earlier payment under the id is
   // preferred. A refusal, or an id that has left the window, costs a search of the history.
-  // Errors: payment_missing; past_missing if it may be in a gap; those of reading the history.
+  // Errors: payment_missing; past_missing if it may be in a gap; read errors.
   Result<FoundPayment> find(const PaymentId& id);
   // Returns the use at that position, or does the same as find() if the position is {}.
   Result<FoundPayment> find_at(const PaymentId& id, Position position);

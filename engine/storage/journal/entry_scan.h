@@ -18,7 +18,7 @@ struct FoundEntry {
 // intact. Errors: those of the storage.
 Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint64_t index);
 
-// Returns whether the oldest segment begins after that entry. Errors: those of the storage.
+// Returns whether the oldest segment begins after that entry. It passes storage errors on.
 Result<bool> is_entry_compacted(const Storage& storage, uint64_t index);
 
 struct LogRemains {

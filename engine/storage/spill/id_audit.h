@@ -4,7 +4,7 @@
 //    two executions of one ID meet there.
 // 2. Every execution in the history must be among them, or step 1 could have missed it.
 //
-// It writes nothing, and payments may go on. Its memory depends on the table, but hardly on the
+// It writes nothing, and stops no payment. Its memory depends on the table, but hardly on the
 // runs.
 #pragma once
 
@@ -18,7 +18,7 @@ struct IdAudit {
   std::vector<std::string> problems;  // the newest 100
 };
 
-// Errors: damaged, also if a run is missing; past_missing; those of the disk.
+// Errors: damaged, also if a run is missing; past_missing; disk errors.
 Result<IdAudit> audit_ids(const Book& book);
 
 }  // namespace casbook::spill

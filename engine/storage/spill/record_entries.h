@@ -10,7 +10,7 @@
 
 namespace casbook::spill {
 
-// Returns whether the entry is that of the ID, also in a form of release 0.1.
+// Returns whether the entry belongs to the ID, also in a form of release 0.1.
 bool is_entry_of(const book::SpillEntry& entry, const PaymentId& id);
 
 class RecordEntries {

@@ -17,7 +17,7 @@ class SimDamage {
  public:
   struct Counts {
     uint64_t entries = 0;
-    uint64_t last_entries = 0;  // those of them that look like a torn tail
+    uint64_t last_entries = 0;  // the damaged entries that look like a torn tail
     uint64_t segment_headers = 0;
     uint64_t checkpoints = 0;
     uint64_t small_files = 0;

@@ -27,7 +27,7 @@ std::optional<Error> find_dead_end(const Core& core) {
   return std::nullopt;
 }
 
-// After a restore or a forced recovery, the indexes in a call may be those of other accounts.
+// After a restore or a forced recovery, the indexes in a call may belong to other accounts.
 bool has_lost_durable(const Core& core, Position durable) {
   return durable != Position{} && log::Ancestry(core.store).has_dropped(durable);
 }

@@ -8,7 +8,7 @@ namespace casbook::api {
 
 // Returns a file in which each of the handles is stale exactly if it is stale on the leader. If the
 // present file cannot tell, this waits until the host has caught up.
-// Errors: those of ForwardedCall::outcome().
+// It fails as ForwardedCall::outcome() does.
 Result<std::shared_ptr<Core>> settle_handles(BookAccess::Impl& book,
                                              std::span<const Payment> payments,
                                              const CallOptions& options);

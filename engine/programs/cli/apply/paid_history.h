@@ -18,7 +18,7 @@ class PaidHistory {
   // Adds an ID to the next search, and returns whether that has space for more.
   virtual bool add(const PaymentId& id) = 0;
   // Visits the executed payments of those IDs, and possibly others, until `visit` returns false.
-  // Errors: past_missing if the archive has a gap that may hide one; those of reading.
+  // Errors: past_missing if the archive has a gap that may hide one; read errors.
   virtual Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) = 0;
 };
 

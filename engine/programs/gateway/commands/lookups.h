@@ -31,7 +31,7 @@ enum class Reach { window, amount, journal };
 // Returns the last use of a payment id, within the window or as far back as this host's journal and
 // archive go. A record that has left the ring is read from there, while the request is postponed;
 // `record_held` is false where they lack it. Reach::journal prefers an executed payment to a later
-// refusal. Errors: payment_missing; past_missing if it may be in a gap; those of reading.
+// refusal. Errors: payment_missing; past_missing if it may be in a gap; read errors.
 Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
 // Returns the use of the id at that position, which is read while the request is postponed.
 // Errors: payment_missing; past_missing; bad_argument for a position outside the log.

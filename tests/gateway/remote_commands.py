@@ -308,6 +308,7 @@ class Doubts(BookCase):
         self.assertEqual(self.available("alice"), "1.00")
 
     def test_a_resent_change_of_an_account_does_not_overwrite_a_later_one(self) -> None:
+        self.gateway = start_with_users(self.host, USERS, "--socket", "none")
         direct = url_of(self.gateway)
         for verb, command, opposite, field in (("unfreeze", b"CHANGEACCOUNT", "freeze", "frozen"),
                                                ("reopen", b"REOPENACCOUNT", "close", "closed")):
@@ -320,7 +321,9 @@ class Doubts(BookCase):
             self.assertFalse(ask("account show B alice", direct)[field])
 
     def test_a_change_is_sent_only_once_to_a_gateway_that_refuses_its_condition(self) -> None:
-        refusal, line = b"-ERR bad_argument retry=never - x\r\n", "account freeze B alice --timeout 30s"
+        self.gateway = start_with_users(self.host, USERS, "--socket", "none")
+        unknown_option = self.gateway.connect()("CASBOOK.CHANGEACCOUNT alice UNKNOWN 1")
+        refusal, line = f"-{unknown_option}\r\n".encode(), "account freeze B alice --timeout 30s"
         casbook(line, self.start_proxy(refusal, command=b"CHANGEACCOUNT"), 0)
         casbook(line, self.start_proxy(refusal, b"", command=b"CHANGEACCOUNT"), 4)
 

@@ -197,7 +197,7 @@ class UnreadableIds(Scene):
             for n in range(5 * TABLE):
                 patiently(lambda: book.pay(sale(n), level=Level.MEMORY if n % 200 else Level.BEST, timeout=30))
         host.daemon.stop()
-        host.resize_with_room("--drop-history")
+        host.run("resize till --accounts 3000 --drop-history")
         host.list_runs()[0].unlink()
         host.reboot().await_trouble("ids_unreadable")
         path = self.folder / "rows.csv"

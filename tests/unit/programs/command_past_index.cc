@@ -94,14 +94,17 @@ class CommandPastIndex : public testing::Test {
         timeline, {.new_records_min = 1, .new_records_max = run_records, .chunk_records = 32});
   }
   // Returns how many records are read to find the last use of the ID.
-  uint64_t count_reads_for(const std::string& id, bool is_there = true) {
+  uint64_t count_reads_for(const std::string& id, std::optional<Code> expected = {}) {
     past::Past reader = must(past::Past::open("b", place_.shm));
     uint64_t reads = 0;
-    const auto found = must(reader.find_last(payment_id(id), [&](const LogRecord& record) {
+    const auto found = reader.find_last(payment_id(id), [&](const LogRecord& record) {
       ++reads;
       return record.payment.id == payment_id(id);
-    }));
-    EXPECT_EQ(found.has_value(), is_there) << id;
+    });
+    if (found)
+      EXPECT_EQ(*found ? std::nullopt : std::optional(Code::payment_missing), expected) << id;
+    else
+      EXPECT_EQ(found.error().code, expected) << id;
     return reads;
   }
   std::string index() const { return past::index_path(place_.journal); }
@@ -147,7 +150,7 @@ TEST_F(CommandPastIndex, GivesTheAnswersOfAScanFromArchiveJournalAndRingAndAfter
   EXPECT_LE(list_runs().size(), 8u);
   EXPECT_EQ(count_reads_for("sale1"), 2u) << "the sale and its refund";
   EXPECT_EQ(count_reads_for("refused2"), 1u);
-  EXPECT_EQ(count_reads_for("never", false), 0u);
+  EXPECT_EQ(count_reads_for("never", Code::payment_missing), 0u);
 }
 
 TEST_F(CommandPastIndex, FindsEarlierBalancesInALargeRun) {
@@ -206,7 +209,7 @@ TEST_F(CommandPastIndex, FollowsArchiveFilesThatGoAndComeBack) {
   fs::rename(file, disk_.path() + "/file");
   expect_same_answers_as_a_scan();
   must(update_index());
-  EXPECT_EQ(count_reads_for("sale2", false), 0u);
+  EXPECT_EQ(count_reads_for("sale2", Code::past_missing), 0u);
   EXPECT_EQ(count_reads_for("sale1"), 2u);
   fs::rename(disk_.path() + "/file", file);
   expect_same_answers_as_a_scan();

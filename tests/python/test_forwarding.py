@@ -120,9 +120,13 @@ class Calls(AnyHostScene):
         until(lambda: lonely.ask("cluster status till")[0]["cluster"]["leader"] == 0)
         self.assert_code("not_leader", book.pay, sale("never"), timeout=0.2)
         self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
+        self.assert_code("not_leader", book.find_payment, "never", timeout=3)
+        self.assertEqual(lonely.ask("payment show till never", 1)[0]["outcome"], "not_leader")
         for host in absent:
             host.daemon.send_signal(signal.SIGCONT)
         until(lambda: book.staleness == 0)
+        self.assert_code("payment_missing", book.find_payment, "never", timeout=TIMEOUT)
+        until(lambda: lonely.ask("payment show till never", 1)[0]["outcome"] == "payment_missing")
         self.expect_balance_everywhere("alice", "0.00")
 
     def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):

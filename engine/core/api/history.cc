@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/book_impl.h"
+#include "api/forward/current_host.h"
 #include "api/history_client.h"
 #include "api/log_impl.h"
 #include "api/payment_uses.h"
@@ -206,9 +207,16 @@ Result<StatementPage> Book::statement(Account account, const StatementOptions& o
 
 Result<PaymentInfo> Book::find_payment(const PaymentId& id, Position at,
                                        std::chrono::milliseconds timeout) const {
-  const auto core = impl_->view();
-  if (core->is_forked()) return Code::forked;
-  return api::read_in(*core, api::find_payment(*core, id, at, timeout));
+  const auto search = [&]() -> Result<PaymentInfo> {
+    const auto core = impl_->view();
+    if (core->is_forked()) return Code::forked;
+    return api::read_in(*core, api::find_payment(*core, id, at, timeout));
+  };
+  auto found = search();
+  if (found || found.error().code != Code::payment_missing || !impl_->view()->store.is_replicated())
+    return found;
+  const auto current = api::confirm_current(*this, timeout);
+  return current ? search() : current.error();
 }
 
 }  // namespace casbook

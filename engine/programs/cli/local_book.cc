@@ -1,5 +1,6 @@
 #include "cli/local_book.h"
 
+#include "api/forward/current_host.h"
 #include "base/assert.h"
 #include "cli/answers.h"
 #include "cli/asked_to_write.h"
@@ -150,7 +151,13 @@ Result<lookup::FoundPayment> LocalBook::find_in_window(const PaymentId& id) {
 
 Result<lookup::PaymentReport> LocalBook::report_payment(const PaymentId& id, Position position,
                                                         bool is_recent) {
-  return finder_.report(id, position, is_recent);
+  auto report = finder_.report(id, position, is_recent);
+  if (report || report.error().code != Code::payment_missing || !book_.activity().cluster.clustered)
+    return report;
+  // A user who may only read cannot attach the book.
+  if (auto attached = Book::attach(name_, common_.directory)) book_ = std::move(*attached);
+  if (auto current = api::confirm_current(book_, level_.timeout); !current) return current.error();
+  return lookup::PaymentFinder(book_, name_, common_.directory).report(id, position, is_recent);
 }
 
 Result<void> LocalBook::search_payments(const PaymentQuery& query, const PaymentSink& sink) {

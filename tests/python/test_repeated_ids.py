@@ -178,6 +178,18 @@ class RepeatedIds(Scene):
         self.assertIn("could not be searched", host.run(check, 3).stderr)
         host.run(check + " --paid-before pay")
 
+    def test_apply_warns_if_a_book_without_an_archive_has_forgotten_payments(self):
+        host = ForgetfulHost(self)
+        host.configure("journal.archive = false")
+        open_accounts(host.start())
+        host.run(SALE + "1")
+        pay_until_forgotten(host, "sale")
+        path = self.write_file(("sale", 2))
+        self.assertNotIn("no archive", host.run(f"apply till {path} --check").stderr)
+        host.run("resize till --accounts 3000 --drop-history")
+        for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
+            self.assertEqual(host.run(f"apply {book} {path} --check").stderr.count("no archive"), 1)
+
     def test_a_new_leader_finds_them_through_its_own_index(self):
         group = Group(RoomyHost(self, node) for node in (1, 2, 3))
         group.configure()

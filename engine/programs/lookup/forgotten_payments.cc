@@ -34,11 +34,14 @@ Result<void> ForgottenPayments::open() {
   return opened;
 }
 
-bool ForgottenPayments::has_gap() const {
+bool ForgottenPayments::is_partial() const {
   CASBOOK_ASSERT(impl_->index.has_value());
-  const past::Timeline& timeline = impl_->timeline;
-  return has_forgotten() && !timeline.has({1, Position{impl_->horizon}.lsn()}) &&
-         !timeline.directory().empty() && past::is_archive_active(timeline.directory());
+  return has_forgotten() && !impl_->timeline.has({1, Position{impl_->horizon}.lsn()});
+}
+
+bool ForgottenPayments::has_gap() const {
+  const std::string& directory = impl_->timeline.directory();
+  return is_partial() && !directory.empty() && past::is_archive_active(directory);
 }
 
 bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {

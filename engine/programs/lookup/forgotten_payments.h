@@ -22,8 +22,10 @@ class ForgottenPayments {
   bool has_forgotten() const;
   // Fails if the journal cannot be read.
   Result<void> open();
-  // Returns whether the archive lacks records that may hold such payments.
-  // Precondition, as for search(): open() has succeeded.
+  // Returns whether the history lacks records that may hold such payments.
+  // Precondition, as for has_gap() and search(): open() has succeeded.
+  bool is_partial() const;
+  // Returns whether it lacks them although the archive is on.
   bool has_gap() const;
 
   // Returns whether the book might execute this ID although it has done so before.

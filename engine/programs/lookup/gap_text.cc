@@ -18,7 +18,7 @@ std::string describe_gaps(past::Past& past) {
            ". Run the command on another host, or copy the files of that host's archive "
            "(journal.archive) to this one";
   return text +
-         ". To keep all future records, set journal.archive = true or use casbook serve --archive";
+         ". Old records are kept only with journal.archive = true or casbook serve --archive";
 }
 
 Error explain_past(past::Past& past, Error error) {

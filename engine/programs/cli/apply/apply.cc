@@ -224,7 +224,7 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
   const bool is_check = object.contains("check");
   if (is_listed && is_check) print_error(rejects.path() + " lists the rows that would not be paid");
   if (is_listed && !is_check)
-    print_error(rejects.path() + " lists the rows that were not paid" +
+    print_error(rejects.path() + " lists the rows that this run did not pay" +
                 (summary.has_unknown_rows ? " or whose outcome is unknown" : ""));
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +

@@ -3,6 +3,7 @@
 #include "api/book_impl.h"
 #include "base/quote.h"
 #include "lookup/forgotten_payments.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 
@@ -11,6 +12,14 @@ namespace {
 Error refuse_archive_gap() {
   return base::error_of(Code::past_missing,
                         "the archive on this host has a gap, which casbook journal verify shows");
+}
+
+// A book without an archive forgets by its owner's choice. To refuse would refuse every new file.
+void warn_once_of_partial_history(bool& has_warned) {
+  if (std::exchange(has_warned, true)) return;
+  print_error(
+      "warning: the book has no archive and has forgotten old payments, so a row that was paid "
+      "before the window would be paid again");
 }
 
 class LocalPaidHistory final : public PaidHistory {
@@ -34,7 +43,9 @@ class LocalPaidHistory final : public PaidHistory {
   }
   Result<void> search(const std::function<bool(const PaymentInfo&)>& visit) override {
     if (count_ == 0) return {};
-    return searchable_ ? payments_.search(visit) : searchable_;
+    if (!searchable_) return searchable_;
+    if (payments_.is_partial()) warn_once_of_partial_history(has_warned_);
+    return payments_.search(visit);
   }
 
  private:
@@ -44,6 +55,7 @@ class LocalPaidHistory final : public PaidHistory {
   lookup::ForgottenPayments payments_;
   Result<void> searchable_;
   size_t count_ = 0;
+  bool has_warned_ = false;
 };
 
 // The gateway leaves out the IDs that are still in the window.
@@ -86,6 +98,7 @@ class RemotePaidHistory final : public PaidHistory {
   Found read_found(const ReplyPart& reply) {
     Found found;
     if (reply["history"].text() == "gap") found.comparable = refuse_archive_gap();
+    if (reply["history"].text() == "partial") warn_once_of_partial_history(has_warned_);
     if (!reply["hidden"].items().empty())
       found.comparable =
           refuse_uncomparable(Code::no_permission, reply["hidden"].at(0).id<PaymentId>(),
@@ -105,6 +118,7 @@ class RemotePaidHistory final : public PaidHistory {
 
   RemoteBook& book_;
   std::vector<std::string> ids_;
+  bool has_warned_ = false;
 };
 
 }  // namespace

@@ -158,7 +158,7 @@ void judge_logins(const BookStatus& status, const Common& common, Health& health
     if (gateway.get(daemon::kOpenTcpField) != 0)
       health.warnings.push_back("the gateway at " + gateway.name +
                                 " accepts TCP clients without a login, so every user of this host "
-                                "can use it. Set gateway.users, and give each user a password");
+                                "can use it. Give every user a password in the file gateway.users");
 }
 
 Health judge_health(const Book& book, const BookStatus& status, const Common& common) {

@@ -142,7 +142,8 @@ Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core
     forgotten.add(id);
     wanted.insert(id.value.canonical().text());
   }
-  PaidBeforeReport report{forgotten.has_gap() ? "gap" : "whole"};
+  PaidBeforeReport report{"whole"};
+  if (forgotten.is_partial()) report = {forgotten.has_gap() ? "gap" : "partial"};
   const auto searched = forgotten.search([&](const PaymentInfo& paid) {
     const std::string id = paid.id.value.canonical().text();
     if (!wanted.contains(id)) return true;

@@ -180,7 +180,7 @@ class RepeatedIds(Scene):
 
     def test_apply_warns_if_a_book_without_an_archive_has_forgotten_payments(self):
         host = ForgetfulHost(self)
-        host.configure("journal.archive = false")
+        host.config.write_text(host.config.read_text().replace("archive = true", "archive = false"))
         open_accounts(host.start())
         host.run(SALE + "1")
         pay_until_forgotten(host, "sale")

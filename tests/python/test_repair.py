@@ -151,7 +151,8 @@ class AtTheStart(Damage):
             group.run(f"resize till --accounts {accounts}")
             self.pay(group, 2)
             self.await_all_paid(*group)
-        victim = group.follower()
+        # A host that orders a resize begins a new segment, and deletes the first one soon after this checkpoint.
+        victim = min(group, key=lambda host: host.daemon.count("event=resize_ordered"))
         victim.run("checkpoint till")
         victim.daemon.end()
         victim.clear_shm()

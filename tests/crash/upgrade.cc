@@ -156,7 +156,7 @@ TEST_F(Upgrade, BringsWhatTheFormerFormatRefusesByName) {
         code_of(session.pay(payment(book, "third").reference("invoice 17"))),
         code_of(session.refund({payment_id("first")}, Payment(payment_id("back")))),
         code_of(session.hold(Payment(payment_id("kept")).debit(tokyo, 1), kHoldForever)),
-        code_of(session.change_account(tokyo, {.frozen = Frozen::both})),
+        code_of(session.change_account(tokyo, {.frozen = Frozen::both}, {Level::memory})),
         code_of(session.try_acquire("shared", {.permits = 2})),
         code_of(session.try_acquire("valued", {.value = "job 12"}))};
   };

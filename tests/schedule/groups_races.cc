@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 struct Call {
   const char* name;
-  Code (*make)(GroupBooks&);
+  Code (*make)(GroupBooks&, const Payment&);
   const char* effect;  // on what look() says
 };
 
@@ -29,30 +29,36 @@ Session& home(GroupBooks& books) { return books.home_of("{a}").session; }
 
 constexpr const char* kUntouched = "90/10 0/0";
 const Call kCalls[] = {
-    {"pay", [](GroupBooks& b) { return code_of(b[1].session.pay(to_second(b, "p"))); },
+    {"pay",
+     [](GroupBooks& b, const Payment& payment) { return code_of(b[1].session.pay(payment)); },
      "83/10 7/0"},
     {"capture",
-     [](GroupBooks& b) {
-       return code_of(b[1].session.capture(payment_id("h"), to_second(b, "p")));
+     [](GroupBooks& b, const Payment& payment) {
+       return code_of(b[1].session.capture(payment_id("h"), payment));
      },
      "93/0 7/0"},
-    {"void", [](GroupBooks& b) { return code_of(b[1].session.void_hold(payment_id("h"))); },
+    {"void",
+     [](GroupBooks& b, const Payment&) { return code_of(b[1].session.void_hold(payment_id("h"))); },
      "100/0 0/0"},
     {"freeze",
-     [](GroupBooks& b) {
-       return code_of(b[1].session.change_account(b.handle_of("{a}1"), {.frozen = Frozen::both}));
+     [](GroupBooks& b, const Payment& payment) {
+       return code_of(
+           b[1].session.change_account(payment.postings()[0].account, {.frozen = Frozen::both}));
      },
      "90/10 0/0 frozen"},
     {"open",
-     [](GroupBooks& b) { return code_of(b[1].session.open_account(account_id("{a}3"), {"EUR"})); },
+     [](GroupBooks& b, const Payment&) {
+       return code_of(b[1].session.open_account(account_id("{a}3"), {"EUR"}));
+     },
      "90/10 0/0 opened"},
     {"lock",
-     [](GroupBooks& b) {
+     [](GroupBooks& b, const Payment&) {
        return code_of(
            b[1].session.change_leases([](LeaseStep& step) { step.grant("{a}", "me", 1h); }));
      },
      "90/10 0/0 locked"},
-    {"credit", [](GroupBooks& b) { return (void)b.deliver(), kDone; }, "90/10 5/0"}};
+    {"credit", [](GroupBooks& b, const Payment&) { return (void)b.deliver(), kDone; },
+     "90/10 5/0"}};
 
 std::string look(GroupBooks& books) {
   const Book& book = books.home_of("{a}").book;
@@ -62,7 +68,6 @@ std::string look(GroupBooks& books) {
          (book.lease("{a}") ? " locked" : "") + books.find_problems();
 }
 
-// The accounts have the same handles in both books, so a call may look them up in either.
 void set_up(GroupBooks& books, bool crosses) {
   books.found();
   books.open("{a}1"), books.open("{a}2"), books.open("bank", {});
@@ -80,10 +85,12 @@ std::string race(Random random, base::Mutant mutant) {
   const Call& call = kCalls[mutant == base::Mutant::none ? random.below(std::size(kCalls)) : 0];
   const bool crosses = &call == std::end(kCalls) - 1;
   set_up(books, crosses);
+  // A handle is valid only in its own book, so it is taken before the move.
+  const Payment payment = to_second(own, "p");
   base::probes.mutant = mutant;
   Code told = kDone;
   Schedule schedule;
-  schedule.spawn(0, [&] { told = call.make(own); });
+  schedule.spawn(0, [&] { told = call.make(own, payment); });
   Process& caller = *schedule.processes()[0];
   const auto run_some = [&] {
     for (uint64_t n = random.below(crosses ? 3000 : 500); n-- > 0 && caller.can_run();)

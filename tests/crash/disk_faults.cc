@@ -103,7 +103,8 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
                 paid.error().code == Code::backpressure)
         << paid.error().message();
     waiting = teller.book().position();
-    return true;
+    // A busy machine can also delay a payment or fill the ring, but then the daemon catches up.
+    return !teller.book().wait(waiting, Level::durable, 3s);
   }));
   const Ended late =
       Started(command_path(), {"--dir", served.place().shm, "pay", "b", "--id", "late", "--debit",

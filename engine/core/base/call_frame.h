@@ -30,8 +30,8 @@ enum class CallKind : uint8_t {
 
 // The flags of a call, which its answer repeats if they still matter.
 constexpr uint8_t kCallNeedsConfirmation =
-    1;                                  // a majority must confirm the leader after it has run
-constexpr uint8_t kCallMayHaveRun = 2;  // an earlier attempt got no answer
+    1;                                     // a majority must confirm the leader after it has run
+constexpr uint8_t kCallMayHaveRun = 2;     // an earlier attempt got no answer
 constexpr uint8_t kCallIsConditional = 4;  // even a first attempt yields to later changes
 
 // In a cancellation, these stand for all callers of a link and for all calls of a caller.
@@ -40,10 +40,10 @@ constexpr uint64_t kAllCalls = 0;
 
 // Little-endian, and part of the wire between hosts.
 struct CallHead {
-  uint64_t number = 0;    // chosen by the caller
+  uint64_t number = 0;  // chosen by the caller
   // A call has a position before its first attempt, and an answer has the end of the leader's log.
   uint64_t position = 0;
-  uint32_t caller = 0;    // set by the caller's daemon, as is the cost
+  uint32_t caller = 0;  // set by the caller's daemon, as is the cost
   uint32_t body_bytes = 0;
   // Of a call, the time since its first attempt. Of an answer, the time that it waited for a lease.
   uint32_t elapsed_ms = 0;

@@ -27,7 +27,7 @@ struct LogRemains {
   uint64_t last_index = 0;
   uint64_t last_term = 0;
   bool may_have_later_term = false;  // an entry whose header is damaged may have begun one
-  std::optional<BookShape> shape;  // of the newest segment whose header is intact
+  std::optional<BookShape> shape;    // of the newest segment whose header is intact
 };
 
 // Errors: those of the storage.

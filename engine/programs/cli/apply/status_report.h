@@ -41,8 +41,8 @@ class StatusReport {
   const Plan& plan_;
   const std::string path_;
   std::ofstream file_;
-  std::map<uint64_t, Error> unpaid_;  // by the place of the step
-  std::set<uint64_t> rejected_;       // the places of the steps that are known not to be paid
+  std::map<uint64_t, Error> unpaid_;      // by the place of the step
+  std::set<uint64_t> rejected_;           // the places of the steps that are known not to be paid
   std::map<uint64_t, PaymentId> denied_;  // the steps that the user may not pay
   bool is_settled_ = true;
 };

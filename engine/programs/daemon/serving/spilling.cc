@@ -184,7 +184,8 @@ void Spilling::tidy() {
   if (begun_ns < next_merge_ns_) return;
   const auto tidied = ids_.tidy(read_expiry(*core_), [this] { return tidier_.must_stop(); });
   if (tidied) {
-    if (*tidied) next_tidy_ns_ = 0;
+    if (*tidied)
+      next_tidy_ns_ = 0;
     else
       clear_trouble("ids_not_merged");
     return;

@@ -164,6 +164,7 @@ struct CASBOOK_EXPORT Error {
   std::optional<uint32_t> posting{};
   std::optional<Account> account{};
   std::optional<uint32_t> payment{};  // of a list: the index of the one that was refused
+  int error_number = 0;  // errno, if a system call of this process failed
 
   bool is_final() const { return code_is_final(code); }
   Retry retry() const { return code_retry(code); }

@@ -1,19 +1,15 @@
 #include "support/faulty_file.h"
 
 #include <cerrno>
-#include <cstring>
+
+#include "journal/directory_storage.h"
 
 namespace casbook::test {
 
 using journal::kBlockBytes;
 
 Error storage_error(int error_number, const std::string& call, const std::string& name) {
-  Code code = Code::io_error;
-  if (error_number == ENOENT) code = Code::book_missing;
-  if (error_number == EEXIST) code = Code::book_exists;
-  if (error_number == EACCES || error_number == EPERM) code = Code::no_permission;
-  if (error_number == ENOSPC || error_number == EDQUOT) code = Code::no_space;
-  return {.code = code, .detail = call + " " + name + ": " + std::strerror(error_number)};
+  return journal::disk_error(error_number, call.c_str(), name);
 }
 
 void write_in_part(FaultyDisk& disk, UnsyncedFile& file, uint64_t offset,

@@ -11,6 +11,7 @@
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
+#include "base/sleep.h"
 #include "log/durable.h"
 #include "log/follower.h"
 
@@ -126,8 +127,7 @@ Result<void> wait_for_answer(const Core& core, uint64_t ticket, std::chrono::mil
       return Error{.code = Code::not_served,
                    .detail = "the daemon stopped before it wrote the checkpoint"};
     if (base::monotonic_ns() >= until) return Code::wait_timeout;
-    const timespec nap{0, kCheckpointPollNs};
-    nanosleep(&nap, nullptr);
+    base::sleep_ns(kCheckpointPollNs);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/sleep.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -40,8 +41,7 @@ bool is_growth_offered(const Core& core) {
 }
 
 void nap_for_resize() {
-  const timespec nap{0, base::kNsPerMs};
-  nanosleep(&nap, nullptr);
+  base::sleep_ns(base::kNsPerMs);
 }
 
 bool is_continuation(const Core& old, const Core& next) {

@@ -6,6 +6,7 @@
 #include "api/book_impl.h"
 #include "api/live_resize.h"
 #include "base/clock.h"
+#include "base/sleep.h"
 
 namespace casbook {
 
@@ -98,8 +99,7 @@ Result<void> Book::Impl::wait(Position position, Level level, std::chrono::milli
     auto reached = api::wait(*core, position, level, left());
     if (reached || reached.error().code != Code::book_moved || core->is_lost()) return reached;
     if (left().count() <= 0) return Code::outcome_unknown;
-    const timespec nap{0, kMovePollNs};
-    nanosleep(&nap, nullptr);
+    base::sleep_ns(kMovePollNs);
   }
 }
 

@@ -1,8 +1,7 @@
 // The calls of a session that open and change ledgers and accounts.
-#include <thread>
-
 #include "api/forward/session_forwarding.h"
 #include "api/level_waiter.h"
+#include "base/sleep.h"
 #include "log/log_reader.h"
 
 namespace casbook {
@@ -139,7 +138,7 @@ class OpeningList {
   // A long list fills the ring faster than the daemon empties it.
   Result<Account> open_patiently(const AccountId& id) {
     const int64_t deadline_ns = api::deadline_after(until_.timeout);
-    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
+    for (;; base::sleep_ns(base::kNsPerMs)) {
       auto answer = impl_.commit_with_room(make_opening(id, options_));
       if (answer || answer.error().code != Code::backpressure ||
           base::monotonic_ns() >= deadline_ns)
@@ -159,7 +158,7 @@ class OpeningList {
     for (size_t first = 0; first < ids_.size() && base::monotonic_ns() < deadline_ns;) {
       forward_part(first, deadline_ns);
       if (is_unsettled(first))
-        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        base::sleep_ns(base::kNsPerMs);
       else
         deadline_ns = api::deadline_after(until_.timeout);
       while (first < ids_.size() && !is_unsettled(first)) ++first;

@@ -9,6 +9,7 @@
 #include "api/core.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
+#include "base/sleep.h"
 #include "base/trace.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -160,8 +161,7 @@ Result<void> wait(const Core& core, Position position, Level level,
       CASBOOK_TRACE(woken, purpose, static_cast<uint32_t>(end));
       must_ask = end != arena::WaitEnd::notified || level == Level::durable;
     } else {
-      const timespec nap{0, static_cast<long>(std::min(until - now, kPollNs))};
-      nanosleep(&nap, nullptr);
+      base::sleep_ns(std::min(until - now, kPollNs));
     }
   }
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/sleep.h"
 
 namespace casbook::arena {
 namespace {
@@ -52,6 +53,10 @@ WaitEnd wait(EventLine& event, uint64_t ticket, int64_t deadline_ns) {
   // Ends: each round is a wake by somebody, or the deadline.
   // [event] Acquire: whoever returns `notified` sees the condition that was changed before.
   while (event.sequence.load_acquire() == ticket) {
+    if (base::simulate_sleep_until(deadline_ns)) {
+      if (base::monotonic_ns() >= deadline_ns) return WaitEnd::timed_out;
+      continue;
+    }
     const auto expected = static_cast<uint32_t>(ticket);
     if (futex(event, FUTEX_WAIT_BITSET, expected, &deadline) == 0 || errno == EAGAIN) continue;
     return errno == ETIMEDOUT ? WaitEnd::timed_out : WaitEnd::interrupted;
@@ -62,7 +67,7 @@ WaitEnd wait(EventLine& event, uint64_t ticket, int64_t deadline_ns) {
 void spin_for(const EventLine& event, uint64_t ticket, int64_t deadline_ns) {
   // Relaxed: wait() acquires the sequence. Yielding lets the waker run on a busy host.
   while (event.sequence.load_relaxed() == ticket && base::monotonic_ns() < deadline_ns)
-    sched_yield();
+    if (!base::simulate_sleep_until(deadline_ns)) sched_yield();
 }
 
 bool is_awaited(const EventLine& event) {

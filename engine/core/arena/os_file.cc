@@ -44,7 +44,8 @@ Error os_error(int error_number, const char* call, const std::string& path) {
   const char* text = strerrordesc_np(error_number);
   return Error{.code = code_of(error_number),
                .detail = std::string(call) + " " + path + ": " + (text ? text : "unknown error") +
-                         way_out_of(error_number)};
+                         way_out_of(error_number),
+               .error_number = error_number};
 }
 
 }  // namespace casbook::arena

@@ -51,6 +51,7 @@ struct Tuning {
   uint32_t spins_before_helping = kSpinsBeforeHelping;
   uint32_t begin_slow = 0;  // bit n: payments of n accounts begin in the slow lane
   uint32_t narrow_entries_max = kEntriesMax;  // a commit of more is a wide one
+  uint64_t file_size_divisor = 1;  // of the smallest journal segment and run of the index
 };
 inline Tuning tuning;
 
@@ -81,6 +82,7 @@ struct Tuning {
   uint32_t spins_before_helping = kSpinsBeforeHelping;
   uint32_t begin_slow = 0;
   uint32_t narrow_entries_max = kEntriesMax;
+  uint64_t file_size_divisor = 1;
 };
 constexpr Tuning tuning;
 

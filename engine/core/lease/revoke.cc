@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/error.h"
+#include "base/sleep.h"
 #include "lease/arguments.h"
 #include "lease/leases.h"
 
@@ -81,8 +82,7 @@ Result<Revoked> Leases::revoke(log::LogWriter& writer, std::string_view name,
       if (!evicted && !is_conflict(evicted)) return evicted.error();
     } else {
       if (auto ok = check_wait(options.stop); !ok) return ok.error();
-      const timespec nap{0, std::min(kLookNs, slot.deadline() - at.now_ns)};
-      nanosleep(&nap, nullptr);
+      base::sleep_ns(std::min(kLookNs, slot.deadline() - at.now_ns));
     }
   }
   return revoked;

@@ -33,7 +33,7 @@ Result<void> copy_id_runs(const Book& book, const std::string& directory,
   const uint64_t spilled = book::read_spill_state(core->store, core->tables).spilled;
   const auto copied = spill::copy_runs(directory, target, spilled);
   if (copied) return {};
-  return base::error_of(copied.error().code,
+  return base::reword(copied.error(),
                         "the backup in " + target +
                             " lacks old payment IDs, and is incomplete: " + copied.error().detail);
 }
@@ -53,7 +53,7 @@ Result<journal::CheckpointInfo> copy_book(const Book& book, Position position,
 }
 
 Error archive_not_copied(const std::string& target, const Error& cause) {
-  return base::error_of(cause.code, "the book was copied completely to " + target +
+  return base::reword(cause, "the book was copied completely to " + target +
                                         ", but its archive was not: " + cause.detail);
 }
 

@@ -33,8 +33,7 @@ NewLimits limits_in(const journal::ResizeOrder& order) {
 // Other causes of io_error, such as a lack of descriptors, say nothing about the file.
 bool is_checkpoint_lost(const Error& error) {
   return journal::is_damage(error.code) || error.code == Code::format_older ||
-         (error.code == Code::io_error &&
-          error.detail.find(strerrordesc_np(EIO)) != std::string::npos);
+         error.error_number == EIO;
 }
 
 }  // namespace

@@ -76,13 +76,8 @@ bool await_room(const arena::CreateRequest& book, const std::function<bool()>& m
   return !must_stop();
 }
 
-// An Error carries no errno, but it ends with os_error()'s words for one.
 bool lacks_descriptor(const Error& error) {
-  const auto is_of = [&](int error_number) {
-    const std::string words = arena::os_error(error_number, "", "").detail;
-    return error.detail.ends_with(words.substr(words.find(':')));
-  };
-  return is_of(EMFILE) || is_of(ENFILE);
+  return error.error_number == EMFILE || error.error_number == ENFILE;
 }
 
 Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,

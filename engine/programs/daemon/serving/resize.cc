@@ -64,8 +64,8 @@ class Resize {
       kept = past::update_archive(directory, old_, log::durable_position(old_));
     if (kept && !(gate() & 1)) kept = past::archive_ring(directory, old_, log::log_end(old_));
     if (kept || past::is_archive_active(directory)) return kept;
-    return error_of(
-        kept.error().code,
+    return base::reword(
+        kept.error(),
         "the history could not be archived: " + kept.error().detail +
             ". Fix the cause, or pass --drop-history to delete the history and continue");
   }

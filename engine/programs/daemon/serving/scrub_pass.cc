@@ -1,7 +1,6 @@
 #include "daemon/serving/scrub_pass.h"
 
 #include <cerrno>
-#include <cstring>
 
 #include <casbook/book.h>
 
@@ -22,7 +21,7 @@ namespace {
 bool is_unreadable(const Error& error) {
   const Code code = error.code;
   return journal::is_damage(code) || code == Code::format_older || code == Code::format_newer ||
-         (code == Code::io_error && error.detail.find(strerrordesc_np(EIO)) != std::string::npos);
+         error.error_number == EIO;
 }
 
 // A file can be replaced while it is read, so only a second failure counts.

@@ -150,13 +150,14 @@ LedgerAnswer call_ledger(const Book& book, Session& session, const LedgerRequest
       return as_ledger_answer(
           session.try_acquire(request.name, {.ttl = request.ttl,
                                              .owner_id = request.is_bound ? 0 : request.owner,
-                                             .detached = !request.is_bound}));
+                                             .detached = !request.is_bound,
+                                             .operation_id = options.operation_id}));
     case LedgerCall::renew:
       return as_ledger_answer(session.renew(request.lease, request.ttl));
     case LedgerCall::release:
       break;
   }
-  return as_ledger_answer(session.release(request.lease));
+  return as_ledger_answer(session.release(request.lease, options.operation_id));
 }
 
 }  // namespace casbook::test

@@ -14,6 +14,7 @@ struct LedgerCallOptions {
   std::chrono::milliseconds timeout{0};
   // If this is set, a refund carries the original payment as the model has it.
   const ModelState* originals = nullptr;
+  uint64_t operation_id = 0;  // of an acquisition or a release
 };
 
 // Calls that take no level, such as those of leases, do not wait for one.

@@ -19,6 +19,14 @@ bool ModelVerdict::commits() const {
   return !(ledgers.empty() && accounts.empty() && leases.empty() && payments.empty());
 }
 
+void ModelVerdict::ignore_lease_places() {
+  const auto is_stale = [](Code code) {
+    return code == Code::lease_missing || code == Code::lease_superseded;
+  };
+  if (is_stale(answer.code) || std::ranges::any_of(other_codes, is_stale))
+    other_codes.insert({Code::lease_missing, Code::lease_superseded});
+}
+
 bool ModelVerdict::allows(const LedgerAnswer& given) const {
   if (given.code != answer.code) return other_codes.contains(given.code) && !given.is_recorded;
   const auto is_same_receipt = [&](const TransferReceipt& expected, const TransferReceipt& got) {

@@ -90,6 +90,8 @@ struct ModelVerdict {
 
   static ModelVerdict of(Code code) { return {.answer = {.code = code}}; }
   bool commits() const;
+  // Makes lease_missing and lease_superseded equivalent, for when the places of leases are unknown.
+  void ignore_lease_places();
   // Returns whether a book may give this answer.
   bool allows(const LedgerAnswer& given) const;
 };

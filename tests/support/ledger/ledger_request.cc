@@ -82,6 +82,7 @@ std::string describe_answer(const LedgerAnswer& answer) {
   if (answer.refused_member != 0) out << " for member " << answer.refused_member;
   if (answer.account != Account{})
     out << " handle " << answer.account.index << '/' << answer.account.ledger;
+  if (answer.was_expired) out << " after its expiry";
   if (answer.lease_count != 0) out << " count " << answer.lease_count;
   for (const TransferReceipt& receipt : answer.receipts) {
     out << " [available";

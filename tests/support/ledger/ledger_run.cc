@@ -87,7 +87,8 @@ LedgerOutcome LedgerRun::send(const Book& book, Session& session, const LedgerRe
 LedgerOutcome LedgerRun::compare(const Book& book, const LedgerRequestPtr& request,
                                  Position before) {
   const LedgerAnswer& answer = last_answer_;
-  const ModelVerdict verdict = model_.judge(request, read_model_time_for(book, *request));
+  ModelVerdict verdict = model_.judge(request, read_model_time_for(book, *request));
+  if (before.term() > 1) verdict.ignore_lease_places();  // A resize may have moved them.
   if (!verdict.allows(answer)) {
     if (is_transient_refusal(answer.code))
       return {.refusal = Error{.code = answer.code, .detail = answer.detail}};

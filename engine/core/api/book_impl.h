@@ -48,10 +48,6 @@ struct Book::Impl {
     return use_ == Use::program && !core.is_forked() ? api::best_level(core) : Level::memory;
   }
   bool is_pinned() const { return use_ == Use::forwarded_calls; }
-  // Returns whether handles of leases may come from an earlier file than `core`.
-  bool is_later_file(const api::Core& core) const {
-    return core.mapping->header().incarnation != first_incarnation_ || is_pinned();
-  }
 
   // What one call works on.
   class View {
@@ -95,7 +91,6 @@ struct Book::Impl {
   Result<void> follow_the_name();
 
   const Use use_;
-  const uint64_t first_incarnation_;
   // A pointer to the first file, unless a cluster keeps that or the book has left it; else 0.
   base::AtomicU64 fast_{};
   std::mutex mutex_;  // of what is below; held while another file is attached

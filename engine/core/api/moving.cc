@@ -30,9 +30,7 @@ bool is_same_book(const api::Core& old, const api::Core& next) {
 // The view is handed out as a pointer only where no cluster keeps the book as of now. If the book
 // moves later, view() stops using the pointer; calls that have it finish in the first file.
 Book::Impl::Impl(std::shared_ptr<api::Core> shared, Use use)
-    : use_(use),
-      first_incarnation_(shared->is_forked() ? 0 : shared->mapping->header().incarnation),
-      current_(std::move(shared)) {
+    : use_(use), current_(std::move(shared)) {
   if (!current_->is_forked() && !current_->store.is_replicated()) first_ = current_;
   // [moved] Release: whoever takes the pointer sees the view.
   fast_.store_release(reinterpret_cast<uint64_t>(first_.get()));

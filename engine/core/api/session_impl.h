@@ -17,12 +17,11 @@ namespace casbook {
 
 struct Session::Impl {
   struct Place {
-    Place(std::shared_ptr<api::Core> shared, uint32_t slot, bool is_later)
+    Place(std::shared_ptr<api::Core> shared, uint32_t slot)
         : core(std::move(shared)),
           writer(core->store, slot),
           payer(writer, core->tables),
-          leases(core->store, core->attachment->ref(), &core->lives),
-          is_later_file(is_later) {}
+          leases(core->store, core->attachment->ref(), &core->lives) {}
     ~Place() {
       if (!core->is_forked()) core->attachment->close_session(writer.session());
     }
@@ -36,8 +35,6 @@ struct Session::Impl {
     // Returns this file's handle for a lease that may have been granted in an earlier one, and so
     // in an earlier term. Relaxed: a session has seen the term in which its file began.
     Lease locate(const Lease& handle) {
-      if (!is_later_file) [[likely]]
-        return handle;
       const uint64_t term = core->store.control().gate.load_relaxed() >> 1;
       return handle.token.term() < term ? find_moved(handle) : handle;
     }
@@ -49,7 +46,6 @@ struct Session::Impl {
     book::Payer payer;
     std::unique_ptr<book::CompoundPayer> compound;  // made at its first use
     lease::Leases leases;
-    const bool is_later_file;                                // than the first one of its Book
     std::array<std::pair<Lease, Lease>, 17> found_leases{};  // handles, and find_moved() of them
   };
 
@@ -69,8 +65,7 @@ struct Session::Impl {
 
   Impl(std::shared_ptr<Book::Impl> of, std::shared_ptr<api::Core> core, uint32_t slot)
       : book(std::move(of)) {
-    const bool is_later = book->is_later_file(*core);
-    place.emplace(std::move(core), slot, is_later);
+    place.emplace(std::move(core), slot);
   }
 
   bool is_forked() const { return place->core->is_forked(); }

@@ -19,7 +19,7 @@ Result<void> Session::Impl::follow_book() {
   if (!core) return core.error();
   auto slot = (*core)->attachment->open_session();
   if (!slot) return slot.error();
-  place.emplace(std::move(*core), *slot, true);
+  place.emplace(std::move(*core), *slot);
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/inlining.h"
 
 namespace casbook::commit {
 
@@ -197,8 +198,8 @@ void set_postings(std::span<const PaidPosting> postings, PaymentWords& words,
 }
 
 // Sorts by counting, because the branches of a sort would be mispredicted every other time.
-[[gnu::flatten]] void AccountMoves::take(const PaymentWords& words,
-                                         const PaymentExtension& extension) {
+[[CASBOOK_FLATTEN]] void AccountMoves::take(const PaymentWords& words,
+                                            const PaymentExtension& extension) {
   const PaymentPlaces places = places_of(words);
   const std::span further(extension.further, extension.shape.postings - 2);
   count_ = extension.shape.postings;
@@ -213,8 +214,8 @@ void set_postings(std::span<const PaidPosting> postings, PaymentWords& words,
   });
 }
 
-[[gnu::flatten]] uint64_t hash_content(const PaymentWords& words,
-                                       const PaymentExtension* extension) {
+[[CASBOOK_FLATTEN]] uint64_t hash_content(const PaymentWords& words,
+                                          const PaymentExtension* extension) {
   uint64_t content[kContentWordsMax];
   const uint32_t count = write_content(words, extension, content);
   if (!extension)
@@ -233,8 +234,8 @@ uint64_t prints_after(const IdBucket& bucket, const PaymentWords& words,
   return bucket.with_print(prints, rest_entry_of(words), bucket.print_mask());
 }
 
-[[gnu::flatten]] uint32_t entries_of(const PaidCells& paid, const PaymentImage& payment,
-                                     uint64_t* entry_words) {
+[[CASBOOK_FLATTEN]] uint32_t entries_of(const PaidCells& paid, const PaymentImage& payment,
+                                        uint64_t* entry_words) {
   return has_places(paid, payment) ? EntryWriter(paid, payment, entry_words).write() : 0;
 }
 

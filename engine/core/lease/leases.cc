@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/error.h"
+#include "base/inlining.h"
 #include "lease/arguments.h"
 
 namespace casbook::lease {
@@ -51,7 +52,7 @@ Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
   return retry_conflicts([&] { return attempt({writer, date_ms, clock_.read(date_ms)}, request); });
 }
 
-[[gnu::flatten]] Result<Grant> Leases::attempt(const Moment& at, const Request& request) {
+[[CASBOOK_FLATTEN]] Result<Grant> Leases::attempt(const Moment& at, const Request& request) {
   const Key& key = request.key;
   Slot slot;
   const bool exists = table_.find(key, at.executor(), slot);
@@ -221,9 +222,10 @@ Result<Released> Leases::release(log::LogWriter& writer, const Lease& lease, uin
   return retry_conflicts([&] { return attempt_release(writer, lease, operation_id, date_ms); });
 }
 
-[[gnu::flatten]] Result<Released> Leases::attempt_release(log::LogWriter& writer,
-                                                          const Lease& lease, uint64_t operation_id,
-                                                          int64_t date_ms) {
+[[CASBOOK_FLATTEN]] Result<Released> Leases::attempt_release(log::LogWriter& writer,
+                                                             const Lease& lease,
+                                                             uint64_t operation_id,
+                                                             int64_t date_ms) {
   Moment at{writer, date_ms, 0};
   Slot slot;
   const auto held = read_held(at, lease, slot);

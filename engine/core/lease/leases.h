@@ -22,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/inlining.h"
 #include "lease/draft.h"
 #include "lease/lines.h"
 #include "lease/recent_clock.h"
@@ -175,7 +176,7 @@ inline Result<Grant> grant_of(const Lease& lease, int64_t deadline_ns, uint64_t 
 // A write set takes 24 KiB of stack. A function that may commit an eviction before its own change
 // gets its set here, so that a call has one at a time.
 template <class Use>
-[[gnu::noinline, gnu::flatten]] auto with_write_set(Use use) {
+[[gnu::noinline, CASBOOK_FLATTEN]] auto with_write_set(Use use) {
   commit::WriteSet set;
   return use(set);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/checksum.h"
+#include "base/inlining.h"
 #include "log/payment_words.h"
 
 namespace casbook::log {
@@ -145,9 +146,9 @@ bool encode_payment(const commit::Store& store, commit::PaymentImage& payment, u
 }
 
 // In place: recovery and every reader of the log pay this for every payment.
-[[gnu::flatten]] bool expand_payment(const commit::PaidCells& paid,
-                                     const commit::PaymentImage& payment, uint64_t lsn,
-                                     EncodedRecord& record) {
+[[CASBOOK_FLATTEN]] bool expand_payment(const commit::PaidCells& paid,
+                                        const commit::PaymentImage& payment, uint64_t lsn,
+                                        EncodedRecord& record) {
   // Without agreed values the changes are the entries as they stand.
   uint64_t* const changes = record.words + kRecordHeadWords;
   const size_t change_words = size_t{4} * commit::entries_of(paid, payment, changes);

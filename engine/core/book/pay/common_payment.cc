@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/inlining.h"
 #include "book/ids/id_home.h"
 #include "book/pay/extension_plan.h"
 #include "log/payment_commit.h"
@@ -67,7 +68,7 @@ bool begins_on_general_path(const Payment& payment) {
 }
 
 // The address of a handle that is none does no harm.
-[[gnu::flatten]] void CommonPayer::prefetch(const Payment& payment, Key& key) {
+[[CASBOOK_FLATTEN]] void CommonPayer::prefetch(const Payment& payment, Key& key) {
   base::prefetch_for_write(accounts_ + payment.postings()[0].account.index * kUnitBytes);
   base::prefetch_for_write(accounts_ + payment.postings()[1].account.index * kUnitBytes);
   const ExternalId& id = payment.id().value;
@@ -248,7 +249,7 @@ template <bool kIsLong>
   return Paid::yes;
 }
 
-[[gnu::noinline, gnu::flatten]] CommonPayer::Paid CommonPayer::try_pay_extended(
+[[gnu::noinline, CASBOOK_FLATTEN]] CommonPayer::Paid CommonPayer::try_pay_extended(
     const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
   if (!has_extensions_ || (payment.id().value.has_digest() && !takes_long_ids_) ||
       (!payment.user().empty() && !takes_users_) ||
@@ -284,11 +285,11 @@ template <bool kIsLong>
 
 // All that it calls is compiled into it: a payment is mostly this function.
 template <uint32_t kShape>
-[[gnu::flatten, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_in(CommonPayer& self,
-                                                                     const Payment& payment,
-                                                                     const Guard* guard,
-                                                                     const Key& key,
-                                                                     Receipt& receipt) {
+[[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_in(CommonPayer& self,
+                                                                        const Payment& payment,
+                                                                        const Guard* guard,
+                                                                        const Key& key,
+                                                                        Receipt& receipt) {
   if (!self.is_common(payment, key)) [[unlikely]]
     return self.try_pay_extended(payment, guard, key, receipt);
   const int64_t now_ms = base::wall_clock_ms();

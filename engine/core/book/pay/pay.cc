@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/inlining.h"
 #include "base/window.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
@@ -270,7 +271,7 @@ Result<void> Payer::admit_in_cluster(const Payment& payment, const Key& key, IdP
   return slots_.admit(payment);
 }
 
-[[gnu::flatten]] void Payer::read_legs() {
+[[CASBOOK_FLATTEN]] void Payer::read_legs() {
   for (uint32_t i = 0; i < leg_count_; ++i)
     if (legs_[i].account < tables_.account_count()) read_leg(legs_[i]);
 }

@@ -21,7 +21,7 @@ list(FILTER alone INCLUDE REGEX ${payment_path})
 list(FILTER together EXCLUDE REGEX ${payment_path})
 list(TRANSFORM alone PREPEND ${core}/)
 add_library(casbook_objects OBJECT ${alone} ${binding_sources})
-casbook_add_sources(casbook_objects ${core} 32 ${together})
+casbook_add_sources(casbook_objects ${core} ${together})
 set_target_properties(casbook_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   UNITY_BUILD OFF
@@ -75,7 +75,7 @@ target_link_libraries(casbook_core INTERFACE casbook_static Boost::headers)
 
 if(CASBOOK_TESTS)
   add_library(casbook_core_instrumented STATIC)
-  casbook_add_sources(casbook_core_instrumented ${core} 32 ${core_sources})
+  casbook_add_sources(casbook_core_instrumented ${core} ${core_sources})
   target_compile_definitions(casbook_core_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
   target_compile_features(casbook_core_instrumented PUBLIC cxx_std_20)
   target_include_directories(casbook_core_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)
@@ -94,6 +94,12 @@ if(CASBOOK_TESTS)
 endif()
 
 if(CASBOOK_COMMAND)
+  # This target only owns the header of casbook_share_precompiled().
+  file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
+  add_library(casbook_precompiled OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
+  target_link_libraries(casbook_precompiled PRIVATE nlohmann_json::nlohmann_json)
+  casbook_precompile(casbook_precompiled <condition_variable> <future> <sstream> <variant> <nlohmann/json.hpp>)
+
   find_package(PkgConfig REQUIRED)
   add_subdirectory(storage)
   add_subdirectory(replication)

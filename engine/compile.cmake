@@ -13,66 +13,76 @@ function(casbook_precompile target)
   target_compile_options(${target} PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
 endfunction()
 
+# Lets `target` use the precompiled header that the parts above the library share.
+function(casbook_share_precompiled target)
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    return()  # clang rejects a header that was precompiled with other options
+  endif()
+  target_precompile_headers(${target} REUSE_FROM casbook_precompiled)
+  # If the options of a package make it unusable, g++ reads the headers themselves.
+  target_compile_options(${target} PRIVATE -fpch-preprocess -Wno-error=invalid-pch)
+endfunction()
+
 # The folders through which payments pass. They keep the build type's optimisation. The rest of the
 # engine is compiled with casbook_cold_options, which takes less time.
 set(casbook_hot_folders base arena commit log book.* lease api.* journal spill raft transport node
     daemon/serving daemon/cluster gateway gateway/protocol gateway/lua gateway/commands cli/apply.* workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
+# No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
+set(casbook_twin_options -O1 -g1)
+if(CASBOOK_SANITIZE)
+  set(casbook_twin_options -Og -g1)
+endif()
 
 # These sources of release 0.1 have file-local names that a neighbour has too. They get a unit of their own.
 set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/state_file.cc
     transport/key_file.cc transport/sealed_stream.cc
-    support/history.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc)
+    support/history.cc support/strike.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc)
 
-# Adds to `target` the `sources`, which are named relative to `root`, one of its include directories.
-# With CASBOOK_UNITY, up to `together` of them share a translation unit. That saves most of the time,
-# because each unit spends 2 to 10 seconds on the templates of the standard library, JSON and CLI11.
-# CMake's own unity files use absolute paths, which would keep another clone from finding them in the
-# compiler cache.
-function(casbook_add_sources target root together)
+# Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
+# other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
+set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ node/ daemon/cluster/ daemon/serving/
+    support/ledger/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
+
+# Adds to `target` the sources, which are named relative to `root`, one of its include directories.
+# With CASBOOK_UNITY, they share a few translation units. That saves most of the time, because each unit
+# spends 2 to 20 seconds on the templates of the standard library, JSON and CLI11. A source's unit depends
+# only on its path, so a new file changes one unit. CMake's own unity files use absolute paths, which would
+# keep another clone from finding them in the compiler cache.
+function(casbook_add_sources target root)
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   list(JOIN casbook_hot_folders "|" folders)
-  set(hot ${ARGN})
-  set(cold ${ARGN})
-  list(FILTER hot INCLUDE REGEX "^(${folders})/[^/]+$")
-  list(FILTER cold EXCLUDE REGEX "^(${folders})/[^/]+$")
-  foreach(kind hot cold)
-    if(NOT ${kind})
-      continue()
-    elseif(CASBOOK_UNITY)
-      set(usual ${${kind}})
-      set(apart ${${kind}})
-      list(REMOVE_ITEM usual ${casbook_apart_sources})
-      list(REMOVE_ITEM apart ${usual})
-      casbook_write_unity_files(files ${target}_${kind}_ ${together} ${usual})
-      if(apart)
-        casbook_write_unity_files(more ${target}_${kind}_apart_ ${together} ${apart})
-        list(APPEND files ${more})
-      endif()
-    else()
-      list(TRANSFORM ${kind} PREPEND ${root}/ OUTPUT_VARIABLE files)
+  list(JOIN casbook_unit_prefixes "|" prefixes)
+  set(units)
+  foreach(source IN LISTS ARGN)
+    set(kind cold)
+    if(CASBOOK_SANITIZE OR target MATCHES "_instrumented$")
+      set(kind all)  # these targets have one level of optimisation
+    elseif(source MATCHES "^(${folders})/[^/]+$")
+      set(kind hot)
     endif()
-    target_sources(${target} PRIVATE ${files})
-    set_property(SOURCE ${files} PROPERTY COMPILE_OPTIONS ${casbook_${kind}_options})
+    set(file ${root}/${source})
+    if(CASBOOK_UNITY)
+      set(unit ${target}_${kind})
+      if(source IN_LIST casbook_apart_sources)
+        string(APPEND unit _apart)
+      elseif(source MATCHES "^(${prefixes})")
+        string(REGEX REPLACE "/$" "" prefix ${CMAKE_MATCH_1})
+        string(MAKE_C_IDENTIFIER ${unit}_${prefix} unit)
+      endif()
+      list(APPEND units ${unit})
+      string(APPEND text_of_${unit} "#include \"${source}\"\n")
+      set(file ${CMAKE_CURRENT_BINARY_DIR}/${unit}.cc)
+    endif()
+    target_sources(${target} PRIVATE ${file})
+    if(kind STREQUAL "cold")
+      set_property(SOURCE ${file} PROPERTY COMPILE_OPTIONS ${casbook_cold_options})
+    endif()
   endforeach()
-endfunction()
-
-# Spreads the sources evenly over as few files as `together` allows, and lists those in `files`.
-function(casbook_write_unity_files files name together)
-  list(TRANSFORM ARGN REPLACE "(.+)" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
-  list(LENGTH includes count)
-  math(EXPR file_count "(${count} + ${together} - 1) / ${together}")
-  math(EXPR step "(${count} + ${file_count} - 1) / ${file_count}")
-  math(EXPR last "${count} - 1")
-  set(written)
-  foreach(first RANGE 0 ${last} ${step})
-    list(SUBLIST includes ${first} ${step} part)
-    list(JOIN part "" text)
-    set(file ${CMAKE_CURRENT_BINARY_DIR}/${name}${first}.cc)
-    file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
-    list(APPEND written ${file})
+  list(REMOVE_DUPLICATES units)
+  foreach(unit IN LISTS units)
+    file(CONFIGURE OUTPUT ${unit}.cc CONTENT "${text_of_${unit}}" @ONLY)
   endforeach()
-  set(${files} ${written} PARENT_SCOPE)
 endfunction()
 
 # Lists in `files` the files with this extension below the `folders` of `root`, relative to `root`.
@@ -92,12 +102,13 @@ function(casbook_add_layer name)
     set(target casbook_${name}${variant})
     list(TRANSFORM layer_ON REPLACE "(.+)" "casbook_\\1${variant}" OUTPUT_VARIABLE below)
     add_library(${target} STATIC)
-    casbook_add_sources(${target} ${layer_ROOT} 32 ${sources})
+    casbook_add_sources(${target} ${layer_ROOT} ${sources})
+    casbook_share_precompiled(${target})
     target_include_directories(${target} PUBLIC ${layer_ROOT})
     target_link_libraries(${target} PUBLIC ${below} ${layer_PUBLIC} PRIVATE ${layer_PRIVATE})
   endforeach()
   if(CASBOOK_TESTS)
-    target_compile_options(casbook_${name}_instrumented PRIVATE -O1 -g1)  # no test times it
+    target_compile_options(casbook_${name}_instrumented PRIVATE ${casbook_twin_options})
     # As a header set, so that header verification covers it.
     casbook_list_files(headers ${layer_ROOT} h ${layer_FOLDERS})
     list(TRANSFORM headers PREPEND ${layer_ROOT}/)

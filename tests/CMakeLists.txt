@@ -23,17 +23,29 @@ endif()
 set_source_files_properties(${places} PROPERTIES COMPILE_DEFINITIONS
   "CASBOOK_ROOT=\"${PROJECT_SOURCE_DIR}\";CASBOOK_COMMAND=\"$<TARGET_FILE:${plain_command}>\";CASBOOK_COMMAND_INSTRUMENTED=\"$<TARGET_FILE:casbook_cli_instrumented>\"")
 
+set(tested_libraries casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented)
+set(tested_commands ${plain_command} casbook_cli_instrumented)
+set(kinds unit schedule crash property sim fuzz stress)
+# The tests for ThreadSanitizer use the library alone. Extend these lists for a test that needs more.
+if(CASBOOK_SANITIZE MATCHES "thread")
+  set(tested_libraries casbook_core_instrumented)
+  set(support_sources support/run_settings.cc support/strike.cc)
+  set(tested_commands)
+  set(places)
+  set(kinds unit)
+endif()
+
 # Tests are compiled more often than they run: less optimisation, less debug information.
 add_library(casbook_test_support STATIC ${places})
-casbook_add_sources(casbook_test_support ${tests} 24 ${support_sources})
+casbook_add_sources(casbook_test_support ${tests} ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_options(casbook_test_support PRIVATE -O1 -g1)
+target_compile_options(casbook_test_support PRIVATE ${casbook_twin_options})
 target_link_libraries(casbook_test_support
-  PUBLIC casbook_workload casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented GTest::gmock GTest::gtest Threads::Threads)
+  PUBLIC casbook_workload ${tested_libraries} nlohmann_json::nlohmann_json GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
 function(compile_test_sources target level)
-  casbook_add_sources(${target} ${tests} 24 ${ARGN})
+  casbook_add_sources(${target} ${tests} ${ARGN})
   target_compile_options(${target} PRIVATE ${level} -g1 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
   target_precompile_headers(${target} REUSE_FROM casbook_test_support)
   target_link_libraries(${target} PRIVATE casbook_test_support)
@@ -49,7 +61,9 @@ function(add_test_program name kind)
   endif()
   target_link_libraries(${name} PRIVATE $<TARGET_NAME_IF_EXISTS:${kind}_support> GTest::gtest_main
                                         $<$<STREQUAL:${kind},property>:rapidcheck>)
-  add_dependencies(${name} ${plain_command} casbook_cli_instrumented)
+  if(tested_commands)
+    add_dependencies(${name} ${tested_commands})
+  endif()
   set(list ${CMAKE_CURRENT_BINARY_DIR}/${name}.cmake)
   add_custom_command(TARGET ${name} POST_BUILD
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/discover $<TARGET_FILE:${name}> ${kind} ${list} BYPRODUCTS ${list})
@@ -71,17 +85,16 @@ function(keep_files_with list pattern)
   set(${list} ${kept} PARENT_SCOPE)
 endfunction()
 
-foreach(kind unit schedule crash property sim fuzz stress)
+foreach(kind IN LISTS kinds)
   casbook_list_files(sources ${tests} cc ${kind})
   casbook_list_files(own_support ${tests} cc ${kind}/support)
-  if(own_support)
+  if(CASBOOK_SANITIZE MATCHES "thread")
+    # ThreadSanitizer sees one process only: the tests that run threads over two mappings.
+    keep_files_with(sources "TEST.*(Tsan|Threads)")
+  elseif(own_support)
     list(REMOVE_ITEM sources ${own_support})
     add_library(${kind}_support STATIC)
     compile_test_sources(${kind}_support -O1 ${own_support})
-  endif()
-  # ThreadSanitizer sees one process only: the tests that run threads over two mappings.
-  if(CASBOOK_SANITIZE MATCHES "thread")
-    keep_files_with(sources "TEST.*(Tsan|Threads)")
   endif()
   add_custom_target(tests_${kind})
   # A file that replaces a function of the system does so for its whole program: it has one alone.
@@ -98,8 +111,6 @@ foreach(kind unit schedule crash property sim fuzz stress)
     add_dependencies(tests_${kind} ${kind})
   endif()
 endforeach()
-
-add_custom_target(tests_threads DEPENDS tests_unit)  # those for ThreadSanitizer
 
 add_subdirectory(gateway)
 

@@ -25,6 +25,7 @@ endif()
 
 casbook_add_layer(replication ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS raft transport node ON storage
   PRIVATE casbook_raft PkgConfig::libsodium)
+set_source_files_properties(raft/raft_shim.c raft/raft_ownership.c PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 foreach(variant IN ITEMS "" ${casbook_twin})
   target_sources(casbook_replication${variant} PRIVATE raft/raft_shim.c raft/raft_ownership.c)
 endforeach()

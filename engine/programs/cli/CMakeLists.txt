@@ -19,21 +19,24 @@ set(probed_sources asked_to_write.cc levels.cc
   commands/renumber_command.cc commands/serve_command.cc remote/account_directory.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
-if(CASBOOK_TESTS)
-  list(REMOVE_ITEM command_sources ${probed_sources})
-  add_library(casbook_cli_objects OBJECT)
-  casbook_add_sources(casbook_cli_objects ${programs} 64 ${command_sources})
-  casbook_compile_unprobed(casbook_cli_objects)
-  target_include_directories(casbook_cli_objects
-    PRIVATE ${PROJECT_SOURCE_DIR}/engine/storage ${PROJECT_SOURCE_DIR}/engine/replication)
-  target_link_libraries(casbook_cli_objects PRIVATE ${command_libraries})
-  set(command_sources ${probed_sources})
-  list(APPEND command_libraries casbook_cli_objects)
+# The units are the same without the tests, so that scripts/test reuses what scripts/demo compiled.
+list(REMOVE_ITEM command_sources ${probed_sources})
+add_library(casbook_cli_objects OBJECT)
+casbook_add_sources(casbook_cli_objects ${programs} ${command_sources})
+casbook_share_precompiled(casbook_cli_objects)
+casbook_compile_unprobed(casbook_cli_objects)
+target_include_directories(casbook_cli_objects
+  PRIVATE ${PROJECT_SOURCE_DIR}/engine/storage ${PROJECT_SOURCE_DIR}/engine/replication)
+target_link_libraries(casbook_cli_objects PRIVATE ${command_libraries})
+if(CASBOOK_SANITIZE)
+  target_compile_options(casbook_cli_objects PRIVATE ${casbook_twin_options})
 endif()
+list(APPEND command_libraries casbook_cli_objects)
 
 function(add_command target twin)
   add_executable(${target})
-  casbook_add_sources(${target} ${programs} 64 ${command_sources})
+  casbook_add_sources(${target} ${programs} ${probed_sources})
+  casbook_share_precompiled(${target})
   target_link_libraries(${target}
     PRIVATE casbook_gateway_core casbook_daemon${twin} casbook_lookup${twin} ${command_libraries}
             $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
@@ -44,7 +47,7 @@ set_target_properties(casbook_cli PROPERTIES
   OUTPUT_NAME casbook RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 if(CASBOOK_TESTS)
   add_command(casbook_cli_instrumented _instrumented)
-  target_compile_options(casbook_cli_instrumented PRIVATE -O1 -g1)  # tests strike it, none times it
+  target_compile_options(casbook_cli_instrumented PRIVATE ${casbook_twin_options})
   set_target_properties(casbook_cli_instrumented PROPERTIES
     OUTPUT_NAME casbook-instrumented RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endif()

@@ -5,7 +5,7 @@ find_package(prometheus-cpp REQUIRED)
 
 casbook_list_files(sources ${programs} cc feed)
 add_executable(casbook_feed)
-casbook_add_sources(casbook_feed ${programs} 32 ${sources})
+casbook_add_sources(casbook_feed ${programs} ${sources})
 target_link_libraries(casbook_feed
   PRIVATE casbook_storage casbook_program_support casbook_tls_client PkgConfig::stores prometheus-cpp::pull)
 set_target_properties(casbook_feed PROPERTIES

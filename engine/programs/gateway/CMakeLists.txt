@@ -9,7 +9,8 @@ set(core_sources commands/answer_queue.cc protocol/passwords.cc protocol/reply.c
   protocol/users.cc)
 list(TRANSFORM core_sources PREPEND gateway/)
 add_library(casbook_gateway_core STATIC)
-casbook_add_sources(casbook_gateway_core ${programs} 32 ${core_sources})
+casbook_add_sources(casbook_gateway_core ${programs} ${core_sources})
+casbook_share_precompiled(casbook_gateway_core)
 casbook_compile_unprobed(casbook_gateway_core)
 pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
 target_link_libraries(casbook_gateway_core PRIVATE PkgConfig::libsodium)
@@ -19,14 +20,15 @@ pkg_check_modules(peer_libraries REQUIRED IMPORTED_TARGET libcurl openssl>=3 lib
 set(peer_sources protocol/channel.cc protocol/config.cc peers/etcd.cc peers/peer_link.cc)
 list(TRANSFORM peer_sources PREPEND gateway/)
 add_library(casbook_gateway_peers STATIC)
-casbook_add_sources(casbook_gateway_peers ${programs} 32 ${peer_sources})
+casbook_add_sources(casbook_gateway_peers ${programs} ${peer_sources})
+casbook_share_precompiled(casbook_gateway_peers)
 target_link_libraries(casbook_gateway_peers
   PUBLIC casbook_gateway_core casbook_sharding casbook_daemon
   PRIVATE PkgConfig::peer_libraries tomlplusplus::tomlplusplus)
 
 list(REMOVE_ITEM sources ${core_sources} ${peer_sources})
 add_executable(casbook_gateway)
-casbook_add_sources(casbook_gateway ${programs} 32 ${sources})
+casbook_add_sources(casbook_gateway ${programs} ${sources})
 target_link_libraries(casbook_gateway PRIVATE casbook_gateway_peers casbook_lookup PkgConfig::gateway_libraries)
 # g++ clears IDs, payments and results with `rep stos`, which takes longer to start than memset takes in all.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

@@ -112,6 +112,18 @@ foreach(kind IN LISTS kinds)
   endif()
 endforeach()
 
+# Each line of seeds.txt runs another test again. The inner CTest fails if that test no longer exists.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)
+file(STRINGS seeds.txt seed_lines REGEX "^[^# ]")
+foreach(line IN LISTS seed_lines)
+  separate_arguments(variables UNIX_COMMAND ${line})
+  list(JOIN variables . name)
+  list(POP_FRONT variables test)
+  add_test(NAME seed.${name} COMMAND ${CMAKE_COMMAND} -E env --unset=CASBOOK_LONG --unset=CASBOOK_FIRST_SEED
+    ${variables} ${CMAKE_CTEST_COMMAND} -R "^${test}$" --no-tests=error --output-on-failure)
+  set_tests_properties(seed.${name} PROPERTIES LABELS seed RESOURCE_LOCK seed SKIP_REGULAR_EXPRESSION "[*]Skipped")
+endforeach()
+
 add_subdirectory(gateway)
 
 # Style: seconds, and counted like any other test.

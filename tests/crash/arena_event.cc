@@ -9,6 +9,7 @@
 #include "arena/event.h"
 #include "base/probe.h"
 #include "support/child_process.h"
+#include "support/run_settings.h"
 
 namespace casbook::arena::arena_event_test {
 namespace {
@@ -196,7 +197,7 @@ class Mob {
 };
 
 TEST(EventCount, LosesNoWakeUpWhenWaitersAndWakersAreKilled) {
-  const uint32_t seed = std::random_device()() % 1'000'000 + 1;
+  const uint32_t seed = test_support::seed_of_run() % 1'000'000 + 1;
   RecordProperty("seed", static_cast<int>(seed));
   Mob mob(seed);
   for (int round = 0; round < 300; ++round) {

@@ -7,6 +7,7 @@
 #include "arena/attachment.h"
 #include "base/probe.h"
 #include "support/child_process.h"
+#include "support/run_settings.h"
 #include "support/scratch_directory.h"
 #include "support/small_arena.h"
 
@@ -218,7 +219,7 @@ INSTANTIATE_TEST_SUITE_P(EachPoint, AttachKilled,
 // Everybody attaches, opens sessions, takes over, closes and is killed anywhere. While a process
 // lives its sessions are its own.
 TEST_F(Takeover, StormOfDeathsTakesNothingFromTheLiving) {
-  const uint32_t seed = std::random_device()() % 1'000'000 + 1;
+  const uint32_t seed = test_support::seed_of_run() % 1'000'000 + 1;
   RecordProperty("seed", static_cast<int>(seed));
   std::minstd_rand random(seed);
   base::AtomicU64& broken = board_->ready;

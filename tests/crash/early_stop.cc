@@ -13,6 +13,7 @@
 #include "support/daemon_process.h"
 #include "support/places.h"
 #include "support/random.h"
+#include "support/run_settings.h"
 #include "transport/key_file.h"
 
 namespace casbook::early_stop_test {
@@ -54,7 +55,7 @@ class EarlyStop : public testing::Test {
     return ntohs(address.sin_port);
   }
   void stop_at_random_moments(const DaemonPlace& place, int64_t start_us) {
-    const uint64_t seed = std::random_device()();
+    const uint64_t seed = test_support::seed_of_run();
     SCOPED_TRACE("seed " + std::to_string(seed));
     test::Random random(seed);
     for (int i = 0; i < kStarts; ++i) {

@@ -1,7 +1,7 @@
 // Mutated order files through `casbook apply`: it answers by its exit code, never by a signal, and
 // money stays where it is or moves whole.
 //
-// CASBOOK_SECONDS is how long it goes on (3), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <array>
 #include <fstream>
 #include <vector>
@@ -68,12 +68,10 @@ std::string mutated(std::string text, Random& random) {
 }
 
 TEST_F(ApplyFuzz, AnswersEveryFileByItsExitCode) {
-  const int64_t end =
-      monotonic_ns() +
-      static_cast<int64_t>(test_support::number_from("CASBOOK_SECONDS", 3)) * 1'000'000'000;
+  const uint64_t count = test_support::scaled_count(30);
   const std::string path = bench_.directory() + "/orders.csv";
   uint64_t seed = test_support::first_seed(), tried = 0, refused = 0, paid = 0;
-  for (; monotonic_ns() < end || tried == 0; ++seed, ++tried) {
+  for (; tried < count; ++seed, ++tried) {
     Random random(seed);
     std::ofstream(path, std::ios::binary | std::ios::trunc) << (random.one_in(4) ? sound_file(seed) : mutated(sound_file(seed), random));
     const Ended ended = run({"apply", "b", path, "--processes", "1", "--json"});
@@ -83,20 +81,18 @@ TEST_F(ApplyFuzz, AnswersEveryFileByItsExitCode) {
     paid += ended.exit_code == 0;
   }
   EXPECT_EQ(run({"audit", "b", "--json"}).object().at("ok"), true);
-  EXPECT_TRUE((refused > 0 && paid > 0) || tried < 30) << refused << " refused, " << paid << " paid";
+  EXPECT_TRUE(refused > 0 && paid > 0) << refused << " refused, " << paid << " paid";
   std::printf("%lu files, %lu refused in whole or part\n", static_cast<unsigned long>(tried),
               static_cast<unsigned long>(refused));
 }
 
 // A row that was paid cut would be another payment than that of the whole file.
 TEST_F(ApplyFuzz, ACutFilePaysNothingElseThanTheWholeOne) {
-  const int64_t end =
-      monotonic_ns() +
-      static_cast<int64_t>(test_support::number_from("CASBOOK_SECONDS", 3)) * 1'000'000'000;
+  const uint64_t count = test_support::scaled_count(30);
   const std::string path = bench_.directory() + "/orders.csv";
   constexpr uint64_t kFilesMax = 250;  // of six payments: the book takes 2000
   uint64_t seed = test_support::first_seed(), tried = 0;
-  for (; (monotonic_ns() < end || tried == 0) && tried < kFilesMax; ++seed, ++tried) {
+  for (; tried < count && tried < kFilesMax; ++seed, ++tried) {
     Random random(seed);
     const std::string whole = shuffled_file(seed, random);
     for (const size_t bytes : {random.below(whole.size()), whole.size()}) {

@@ -2,7 +2,7 @@
 // Verifying and loading say the same, nothing is written outside the cells, nothing crashes. (That
 // a checksum notices each flipped bit is unit/storage/journal_checkpoint.cc.)
 //
-// CASBOOK_SECONDS is how long it goes on (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <cstring>
 
 #include <gtest/gtest.h>
@@ -83,10 +83,9 @@ TEST(CheckpointBytes, WhateverIsInItVerifyingAndLoadingAgree) {
   Twin twin(arena.mapping());
 
   const uint64_t first = seed_of_run();
-  const int64_t until =
-      monotonic_ns() + static_cast<int64_t>(number_from("CASBOOK_SECONDS", 1) * 1e9);
+  const uint64_t count = scaled_count(800);
   uint64_t seed = first, refused = 0;
-  for (; monotonic_ns() < until; ++seed) {
+  for (; seed < first + count; ++seed) {
     test::Random random(seed);
     Bytes file = sound;
     spoil(file, random);

@@ -1,7 +1,7 @@
 // Forwarded calls and their answers with damaged bytes: the leader runs or refuses each call and
 // its book stays sound, and a caller reads each answer within its bounds.
 //
-// CASBOOK_SECONDS is how long it runs (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>
 
 #include "api/book_impl.h"
@@ -81,14 +81,14 @@ void run_spoiled_calls(uint64_t seed, Counts& counts) {
 }
 
 TEST(ForwardedCalls, OfAnyBytesLeaveTheBookSound) {
-  const int64_t end_ns =
-      monotonic_ns() + static_cast<int64_t>(number_from("CASBOOK_SECONDS", 1)) * 1'000'000'000;
+  const uint64_t count = scaled_count(20);
   Counts counts;
-  uint64_t seed = first_seed();
+  const uint64_t first = first_seed();
+  uint64_t seed = first;
   do {
     SCOPED_TRACE("seed " + std::to_string(seed));
     run_spoiled_calls(seed++, counts);
-  } while (monotonic_ns() < end_ns && !HasFailure());
+  } while (seed < first + count && !HasFailure());
   EXPECT_GT(counts.malformed, 0u);
   EXPECT_GT(counts.succeeded, 0u);
   EXPECT_GT(counts.refused, 0u);

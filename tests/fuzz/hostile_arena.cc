@@ -1,6 +1,6 @@
 // Random bytes in a live book: every call gives an answer or an error. No signal, no assert, no hang.
 //
-// CASBOOK_SECONDS is how long it goes on (4), CASBOOK_SEED where it begins. A seed that fails is
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first. A seed that fails is
 // printed; what it does depends also on the hash seed of the book, which is drawn anew in each run.
 #include <gtest/gtest.h>
 
@@ -157,14 +157,13 @@ void run_header_seed(const std::string& directory, const Subject& subject, Rando
 using RunSeed = void (*)(const std::string&, const Subject&, Random&);
 
 void run_seeds(RunSeed run_seed) {
-  const bool is_one = std::getenv("CASBOOK_SEED") && !std::getenv("CASBOOK_SECONDS");
-  const int64_t end =
-      monotonic_ns() + static_cast<int64_t>(number_from("CASBOOK_SECONDS", 4)) * 1'000'000'000;
+  const bool is_one = std::getenv("CASBOOK_SEED") && !std::getenv("CASBOOK_SCALE");
+  const uint64_t count = scaled_count(300);
   const Subject subject;
   const std::string original = subject.path();
   uint64_t seed = first_seed();
   uint64_t tried = 0;
-  for (; monotonic_ns() < end || tried == 0; ++seed, ++tried) {
+  for (; tried < count; ++seed, ++tried) {
     ScratchDirectory directory;
     std::filesystem::copy(original, directory.path());
     const pid_t child = fork();

@@ -1,7 +1,7 @@
 // Index runs with any bytes and right checksums: a search stays inside the file and its records,
 // and a merge writes a valid run or reports damage.
 //
-// CASBOOK_SECONDS is how long it runs (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include "support/index_runs.h"
 
 #include <gtest/gtest.h>
@@ -61,10 +61,9 @@ TEST(IndexRuns, WithAnyBytesAreReadOrRefused) {
   const std::vector<std::byte> whole = disk.content(name);
   uint64_t merged = 0;
   uint64_t refused = 0;
-  const int64_t end =
-      monotonic_ns() + static_cast<int64_t>(number_from("CASBOOK_SECONDS", 1)) * 1'000'000'000;
+  const uint64_t count = scaled_count(500);
   const uint64_t first = first_seed();
-  for (uint64_t seed = first; seed < first + 100 || monotonic_ns() < end; ++seed) {
+  for (uint64_t seed = first; seed < first + count; ++seed) {
     std::mt19937_64 random(seed);
     std::vector<std::byte> bytes = whole;
     spoil(bytes, random);

@@ -1,7 +1,7 @@
 // Spoiled journals: the reader says where the damage is, or ends before it; it never accepts an
 // entry that was not written there, never goes on for ever, never crashes.
 //
-// CASBOOK_SECONDS is how long each goes on (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -78,13 +78,11 @@ bool is_prefix(const std::vector<Bytes>& read, const JournalFiles& of) {
 }
 
 template <class RunSeed>
-void run_seeds(RunSeed run_seed) {
-  const bool is_one = std::getenv("CASBOOK_SEED") && !std::getenv("CASBOOK_SECONDS");
-  const int64_t end =
-      monotonic_ns() +
-      static_cast<int64_t>(test_support::number_from("CASBOOK_SECONDS", 1)) * 1'000'000'000;
+void run_seeds(uint64_t usual_count, RunSeed run_seed) {
+  const bool is_one = std::getenv("CASBOOK_SEED") && !std::getenv("CASBOOK_SCALE");
+  const uint64_t count = test_support::scaled_count(usual_count);
   uint64_t seed = test_support::first_seed(), tried = 0;
-  for (; monotonic_ns() < end || tried == 0; ++seed, ++tried) {
+  for (; tried < count; ++seed, ++tried) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     run_seed(random);
@@ -169,7 +167,7 @@ void spoil_files(Files& files, const Subjects& subjects, Random& random) {
 TEST(JournalBytes, ASpoiledJournalIsRefusedOrEndsEarly) {
   const Subjects subjects;
   uint64_t refused = 0, shortened = 0, whole = 0;
-  run_seeds([&](Random& random) {
+  run_seeds(500, [&](Random& random) {
     Files files = subjects.one.files;
     for (uint64_t i = 1 + random.below(3); i > 0; --i) spoil_files(files, subjects, random);
     const Reading reading = read_all(files, random.one_in(2) ? 1 : 0);
@@ -189,7 +187,7 @@ TEST(JournalBytes, ASpoiledJournalIsRefusedOrEndsEarly) {
 TEST(JournalBytes, DamageIsNamedUnlessItIsInTheTail) {
   const JournalPlan plan;
   const JournalFiles journal = write_journal(plan);
-  run_seeds([&](Random& random) {
+  run_seeds(500, [&](Random& random) {
     const uint64_t at = random.below(journal.entries.size());
     const WrittenEntry& entry = journal.entries[at];
     const std::string name = journal::segment_name(entry.segment);
@@ -214,7 +212,7 @@ TEST(JournalBytes, DamageIsNamedUnlessItIsInTheTail) {
 // As if it had been meant: checksums are right, what they cover is not.
 TEST(JournalBytes, HeadersThatContradictThemselvesAreAnswered) {
   const JournalFiles journal = write_journal({});
-  run_seeds([&](Random& random) {
+  run_seeds(500, [&](Random& random) {
     Files files = journal.files;
     const auto spoil_word = [&](auto& header) {
       auto* const words = reinterpret_cast<uint64_t*>(&header);
@@ -259,7 +257,7 @@ TEST(JournalBytes, HeadersThatContradictThemselvesAreAnswered) {
 // --- records ------------------------------------------------------------------------------------
 
 TEST(JournalBytes, ASpoiledRecordIsNoRecord) {
-  run_seeds([](Random& random) {
+  run_seeds(1'000'000, [](Random& random) {
     const std::vector<uint64_t> original = random_record(random, Position::of(1, 1), 64);
     std::vector<uint64_t> words = original;
     for (uint64_t i = 1 + random.below(3); i > 0; --i) {

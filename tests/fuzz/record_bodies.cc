@@ -1,7 +1,7 @@
 // Packed bodies with any bytes and a right checksum: the reader stays inside them and gives only
 // valid records, and a follower applies or refuses them without leaving its arena.
 //
-// CASBOOK_SECONDS is how long it runs (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>
 
 #include <cstring>
@@ -51,12 +51,12 @@ bool expect_only_valid_records(const std::vector<std::byte>& body) {
 TEST(RecordBodies, AreReadWithinTheirBoundsWhateverTheyHold) {
   const VariedPayments leader;
   const auto entries = leader.entries(600, journal::BodyForm::packed);
-  const int64_t end =
-      monotonic_ns() + static_cast<int64_t>(number_from("CASBOOK_SECONDS", 1)) * 1'000'000'000;
+  const uint64_t count = scaled_count(20);
   uint64_t whole = 0;
   uint64_t refused = 0;
   uint64_t diverged = 0;
-  uint64_t seed = first_seed();
+  const uint64_t first = first_seed();
+  uint64_t seed = first;
   do {
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed++);
@@ -77,7 +77,7 @@ TEST(RecordBodies, AreReadWithinTheirBoundsWhateverTheyHold) {
       ASSERT_EQ(applied.error().code, Code::damaged);
       ++diverged;
     }
-  } while (monotonic_ns() < end && !HasFailure());
+  } while (seed < first + count && !HasFailure());
   EXPECT_GT(whole, 0u);
   EXPECT_GT(refused, 0u);
   EXPECT_GT(diverged, 0u);

@@ -1,7 +1,7 @@
 // Any bytes at all as datagrams: random ones, spoiled ones, and such as an insider might seal. A
 // transport counts and drops them, or takes them; it never crashes, and goes on to work.
 //
-// CASBOOK_SECONDS is how long each goes on (1), CASBOOK_SEED where it begins.
+// CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>
 
 #include <cstring>
@@ -25,11 +25,9 @@ using test_support::monotonic_ns;
 template <class RunSeed>
 void run_seeds(RunSeed run_seed) {
   const uint64_t begin = test_support::first_seed();
-  const int64_t end_ns =
-      monotonic_ns() +
-      static_cast<int64_t>(test_support::number_from("CASBOOK_SECONDS", 1)) * 1'000'000'000;
+  const uint64_t count = test_support::scaled_count(1000);
   uint64_t seed = begin;
-  for (; monotonic_ns() < end_ns && !testing::Test::HasFailure(); ++seed) {
+  for (; seed < begin + count && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     run_seed(seed);
   }

@@ -90,7 +90,7 @@ class Customer:
 class Chaos(Case):
     def setUp(self):
         super().setUp()
-        seed = os.environ.get("CASBOOK_SEED", str(random.randrange(10**9)))
+        seed = os.environ.get("CASBOOK_SEED") or os.environ.get("CASBOOK_FIRST_SEED", "1")
         print("CASBOOK_SEED", seed)
         self.random = random.Random(seed)
         self.deployment = ShardedDeployment(self, CASBOOK, int(os.environ.get("CASBOOK_HOSTS", "1")), accounts=200,

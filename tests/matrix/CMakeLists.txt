@@ -1,4 +1,4 @@
-# Each line of scenarios.txt is the test matrix.LINE. A run has the share of them that it draws.
+# Each line of scenarios.txt is the test matrix.LINE. tests/long.txt names those that only a long run has.
 find_program(CASBOOK_PYTHON python3 HINTS /usr/bin)
 if(NOT CASBOOK_PYTHON)
   return()
@@ -9,16 +9,8 @@ list(TRANSFORM modules PREPEND ${PROJECT_SOURCE_DIR}/)
 list(JOIN modules : modules)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS scenarios.txt)
 file(STRINGS scenarios.txt scenarios REGEX "^[^#]")
-file(GENERATE OUTPUT scenarios.cmake CONTENT "include([=[${PROJECT_SOURCE_DIR}/tests/draw.cmake]=])
-set(number 0)
-foreach(scenario ${scenarios})
-  math(EXPR number \"\${number} + 1\")
-  math(EXPR its_turn \"\${number} % \${share}\")
-  if(its_turn EQUAL turn)
-    add_test(matrix.\${scenario} [=[${CASBOOK_PYTHON}]=] -B [=[${CMAKE_CURRENT_SOURCE_DIR}/matrix.py]=] \${scenario})
-    set_tests_properties(matrix.\${scenario} PROPERTIES LABELS matrix TIMEOUT 600 COST 40 SKIP_RETURN_CODE 77 ENVIRONMENT
-      [=[PYTHONPATH=${modules};CASBOOK_BUILD=${PROJECT_BINARY_DIR};CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>]=])
-  endif()
+foreach(scenario IN LISTS scenarios)
+  add_test(NAME matrix.${scenario} COMMAND ${CASBOOK_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix.py ${scenario})
+  set_tests_properties(matrix.${scenario} PROPERTIES LABELS matrix TIMEOUT 600 COST 40 SKIP_RETURN_CODE 77 ENVIRONMENT
+    "PYTHONPATH=${modules};CASBOOK_BUILD=${PROJECT_BINARY_DIR};CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>")
 endforeach()
-")
-set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/scenarios.cmake)

@@ -48,7 +48,7 @@ class Scenario(Scene):
 
 
 def draw_operations(trial: Trial) -> Iterator[Operation]:
-    seed = int(os.environ.get("CASBOOK_SEED") or os.environ.get("CASBOOK_DRAW") or 1)
+    seed = int(os.environ.get("CASBOOK_SEED") or os.environ.get("CASBOOK_FIRST_SEED") or 1)
     print(f"CASBOOK_SEED={seed} repeats this chain", flush=True)
     chance = random.Random(seed)
     previous = None

@@ -128,7 +128,7 @@ class ToPostgres(Scene):
         self.await_payments(0, feeds[0])
         for turn in range(6):
             pay_cents(host, range(500 * turn, 500 * turn + 500))
-            time.sleep(random.random() / 50)
+            time.sleep(random.Random(turn).random() / 50)
             if turn % 3 == 0:
                 feeds.pop(0).end()
                 feeds.append(start_feed())

@@ -1,17 +1,19 @@
 // Every schedule of two processes that conflict on two cells, with up to two switches between them
-// and a sixth of those with three, each at every access to a contended word; with and without a
-// death at the last switch. CASBOOK_FULL=1: all with three, in a minute.
+// and one in 18 of those with three, each at every access to a contended word; with and without a
+// death at the last switch. CASBOOK_LONG=1 runs one in 6 of them, and CASBOOK_FULL=1 all.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 
 #include "schedule/support/exhaustive_schedule.h"
+#include "support/run_settings.h"
 
 namespace casbook::test::commit_exhaustive_test {
 namespace {
 
 void expect_all_schedules_right(TwoProcesses processes) {
-  const int stride = std::getenv("CASBOOK_FULL") ? 1 : 6;
+  const int usual_stride = test_support::number_from("CASBOOK_LONG", 0) != 0 ? 6 : 18;
+  const int stride = std::getenv("CASBOOK_FULL") ? 1 : usual_stride;
   for (const bool dies : {false, true}) {
     processes.first_dies = dies;
     const ExhaustiveResult result = explore_exhaustively(processes, stride);

@@ -2,7 +2,7 @@
 // (support/weak_memory.h): stale loads, and nothing ordered but by release, acquire and fence. And
 // the directed ones, late in other ways each time. The rules are the same, with one difference: an
 // answer has to be no older than what happened before the question, where "before" is what the
-// process can know. CASBOOK_SECONDS sets the time for each test (default 4), CASBOOK_SEED the seed.
+// process can know. CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>
 
 #include "schedule/support/commit_exploration.h"
@@ -18,9 +18,9 @@ class CommitWeak : public testing::Test {
   ~CommitWeak() override { weakness = {}; }
 };
 
-TEST_F(CommitWeak, PayersAndObserversWithKillsAndStops) { explore(run_payers); }
-TEST_F(CommitWeak, SealsAndOpeningsWithKillsAndStops) { explore(run_gate); }
-TEST_F(CommitWeak, FollowersAndReadersWithKillsAndStops) { explore(run_followers); }
+TEST_F(CommitWeak, PayersAndObserversWithKillsAndStops) { explore(run_payers, 500); }
+TEST_F(CommitWeak, SealsAndOpeningsWithKillsAndStops) { explore(run_gate, 600); }
+TEST_F(CommitWeak, FollowersAndReadersWithKillsAndStops) { explore(run_followers, 150); }
 
 TEST_F(CommitWeak, DirectedSchedules) {
   for (weakness.seed = 1; weakness.seed <= 50; ++weakness.seed)

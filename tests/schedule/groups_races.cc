@@ -114,8 +114,8 @@ std::string race(Random random, base::Mutant mutant) {
 
 TEST(GroupRaces, LeaveWithTheNewOwnerWhatEachCallerWasTold) {
   const Exploration found =
-      explore_for([](uint64_t seed) { return race(Random(seed), base::Mutant::none); },
-                  static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+      explore_seeds([](uint64_t seed) { return race(Random(seed), base::Mutant::none); },
+                    scaled_count(150), first_seed());
   std::printf("%lu schedules\n", found.runs);
   EXPECT_EQ(found.violation, "");
 }
@@ -124,7 +124,7 @@ TEST(GroupRaces, FindAPaymentThatDoesNotGuardTheSlots) {
   const auto mutated = [](uint64_t seed) {
     return race(Random(seed), base::Mutant::slots_unguarded);
   };
-  const Exploration found = explore_for(mutated, 100, first_seed());
+  const Exploration found = explore_seeds(mutated, 3000, first_seed());
   std::printf("after %lu schedules: %s\n", found.runs, found.violation.c_str());
   EXPECT_NE(found.violation, "");
 }
@@ -176,9 +176,8 @@ std::string race_rivals(Random random) {
 }
 
 TEST(GroupRaces, PayOnlyOneOfTwoRivalsAcrossGroups) {
-  const Exploration found =
-      explore_for([](uint64_t seed) { return race_rivals(Random(seed)); },
-                  static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+  const Exploration found = explore_seeds([](uint64_t seed) { return race_rivals(Random(seed)); },
+                                          scaled_count(150), first_seed());
   std::printf("%lu schedules\n", found.runs);
   EXPECT_EQ(found.violation, "");
 }

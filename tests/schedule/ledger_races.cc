@@ -226,8 +226,7 @@ std::string run_race(uint64_t seed, Mutant mutant) try {
 
 TEST(LedgerRaces, LeaveALogThatOneThreadCouldHaveWritten) {
   const auto run = [](uint64_t seed) { return run_race(seed, Mutant::none); };
-  const Exploration found =
-      explore_for(run, static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+  const Exploration found = explore_seeds(run, scaled_count(600), first_seed());
   std::printf("%lu schedules\n", found.runs);
   EXPECT_EQ(found.violation, "");
 }

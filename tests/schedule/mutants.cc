@@ -18,7 +18,7 @@ using base::Mutant;
 std::string hunt() {
   if (const std::string violation = run_scenarios(); !violation.empty()) return violation;
   for (const RunWorld world : {run_payers, run_gate, run_followers}) {
-    const Exploration result = explore_for(world, 1.5, 1);
+    const Exploration result = explore_seeds(world, 1000, 1);
     if (!result.violation.empty()) return "random: " + result.violation;
   }
   return run_long_scenarios();

@@ -55,9 +55,8 @@ class Race : SmallBook {
 };
 
 TEST(SettingsRaces, ShowWholeChangesAndLoseNone) {
-  const Exploration found =
-      explore_for([](uint64_t seed) { return Race().run(Random(seed)); },
-                  static_cast<double>(number_from("CASBOOK_SECONDS", 2)), first_seed());
+  const Exploration found = explore_seeds([](uint64_t seed) { return Race().run(Random(seed)); },
+                                          scaled_count(300), first_seed());
   std::printf("%lu schedules\n", found.runs);
   EXPECT_EQ(found.violation, "");
 }

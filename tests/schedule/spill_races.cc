@@ -125,8 +125,7 @@ std::string run_hand_over(uint64_t seed, Mutant mutant) try {
 
 TEST(SpillRaces, NeverPayTwiceAndBlockNobody) {
   const auto run = [](uint64_t seed) { return run_hand_over(seed, Mutant::none); };
-  const Exploration found =
-      explore_for(run, static_cast<double>(number_from("CASBOOK_SECONDS", 4)), first_seed());
+  const Exploration found = explore_seeds(run, scaled_count(250), first_seed());
   std::printf("%lu schedules\n", found.runs);
   EXPECT_EQ(found.violation, "");
 }

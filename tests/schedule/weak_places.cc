@@ -3,17 +3,17 @@
 // schedule/support/ordered_places.def holds the verdict on each place.
 //
 // In the ordinary run those that are noticed at once; with CASBOOK_FULL=1 all of them, each for
-// CASBOOK_SECONDS (default 4), and a line of the table is printed for each.
+// 20 rounds times CASBOOK_SCALE, and a line of the table is printed for each.
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 
 #include "schedule/support/commit_exploration.h"
 #include "support/hunt.h"
+#include "support/run_settings.h"
 #include "support/weak_memory.h"
 
 namespace casbook::test::weak_places_test {
@@ -79,31 +79,27 @@ std::vector<Seen> all_places() {
   return places;
 }
 
-std::string hunt(double seconds) {
-  using Clock = std::chrono::steady_clock;
-  const auto start = Clock::now();
+std::string hunt(uint64_t rounds) {
   weakness.is_on = true;
-  for (uint64_t seed = 1;; seed += 10) {
+  for (uint64_t seed = 1; seed <= 10 * rounds; seed += 10) {
     for (const RunWorld run : kWorlds)
       for (uint64_t i = 0; i < 10; ++i) {
         const std::string violation = run(seed + i);
         if (!violation.empty()) return violation;
-        if (std::chrono::duration<double>(Clock::now() - start).count() > seconds) return "";
       }
     weakness.seed = seed;
     const std::string violation = run_core_scenarios();
     if (!violation.empty()) return violation;
     weakness.seed = 0;
   }
+  return "";
 }
 
 // The directed schedules of followers and of the ring of copies too: laps of it, at many seeds.
-std::string hunt_in_laps(double seconds) {
-  using Clock = std::chrono::steady_clock;
-  const auto start = Clock::now();
+std::string hunt_in_laps(uint64_t rounds) {
+  constexpr uint64_t kRoundsPerLap = 10;  // a lap takes much longer than a round of hunt()
   weakness.is_on = true;
-  for (weakness.seed = 1; std::chrono::duration<double>(Clock::now() - start).count() < seconds;
-       ++weakness.seed) {
+  for (weakness.seed = 1; weakness.seed <= rounds / kRoundsPerLap; ++weakness.seed) {
     if (const std::string violation = run_scenarios(); !violation.empty()) return violation;
     if (const std::string violation = run_long_scenarios(); !violation.empty()) return violation;
   }
@@ -111,18 +107,15 @@ std::string hunt_in_laps(double seconds) {
 }
 
 // Empty: not noticed.
-std::string hunt_without(const OrderedPlace* place, double seconds,
-                         std::string (*hunter)(double) = hunt) {
-  return hunt_in_child(static_cast<unsigned>(seconds) + 60, [=] {
+std::string hunt_without(const OrderedPlace* place, uint64_t rounds,
+                         std::string (*hunter)(uint64_t) = hunt) {
+  return hunt_in_child(static_cast<unsigned>(rounds) + 60, [=] {
     weakness.dropped = place;
-    return hunter(seconds);
+    return hunter(rounds);
   });
 }
 
-double seconds_each() {
-  const char* text = std::getenv("CASBOOK_SECONDS");
-  return text ? std::atof(text) : 4;
-}
+uint64_t rounds_each() { return test_support::scaled_count(20); }
 
 TEST(WeakPlaces, EachHasAVerdict) {
   const std::vector<Seen> places = all_places();
@@ -137,17 +130,17 @@ TEST(WeakPlaces, EachHasAVerdict) {
 TEST(WeakPlaces, DroppedOrdersAreNoticed) {
   for (const Seen& seen : all_places()) {
     if (!seen.row || seen.row->verdict != Verdict::caught) continue;
-    EXPECT_NE(hunt_without(&seen.place, 4 * seconds_each()), "") << seen.name();
+    EXPECT_NE(hunt_without(&seen.place, 4 * rounds_each()), "") << seen.name();
   }
 }
 
 // The long form: also those that are seldom noticed, and those that should not be.
 TEST(WeakPlaces, AllOfThem) {
   if (!std::getenv("CASBOOK_FULL")) GTEST_SKIP() << "CASBOOK_FULL=1: minutes";
-  EXPECT_EQ(hunt_without(nullptr, seconds_each(), hunt_in_laps), "");
+  EXPECT_EQ(hunt_without(nullptr, rounds_each(), hunt_in_laps), "");
   for (const Seen& seen : all_places()) {
-    std::string caught = hunt_without(&seen.place, seconds_each());
-    if (caught.empty()) caught = hunt_without(&seen.place, seconds_each(), hunt_in_laps);
+    std::string caught = hunt_without(&seen.place, rounds_each());
+    if (caught.empty()) caught = hunt_without(&seen.place, rounds_each(), hunt_in_laps);
     std::printf("%s: %s\n", seen.name().c_str(), caught.empty() ? "-" : caught.c_str());
     if (seen.row && seen.row->verdict == Verdict::covered) {
       EXPECT_EQ(caught, "") << seen.name() << " was thought to be covered: " << seen.row->reason;
@@ -155,7 +148,7 @@ TEST(WeakPlaces, AllOfThem) {
   }
 }
 
-TEST(WeakPlaces, NothingDroppedNothingNoticed) { EXPECT_EQ(hunt_without(nullptr, 2), ""); }
+TEST(WeakPlaces, NothingDroppedNothingNoticed) { EXPECT_EQ(hunt_without(nullptr, 8), ""); }
 
 }  // namespace
 }  // namespace casbook::test::weak_places_test

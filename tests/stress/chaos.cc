@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "stress/support/chaos_run.h"
+#include "support/run_settings.h"
 
 namespace casbook::chaos_test {
 namespace {
@@ -25,11 +26,9 @@ void write_report(const char* path, const chaos::RunOptions& options,
 
 TEST(Chaos, LosesAndDoublesNothing) {
   const char* seconds = std::getenv("CASBOOK_CHAOS_SECONDS");
-  const char* seed = std::getenv("CASBOOK_SEED");
   chaos::RunOptions options;
   options.length = std::chrono::seconds(seconds ? std::atoi(seconds) : 30);
-  options.seed = seed ? std::strtoull(seed, nullptr, 10) : std::random_device()();
-  std::printf("seed %llu\n", static_cast<unsigned long long>(options.seed));
+  options.seed = test_support::seed_of_run();
   const chaos::RunReport report = chaos::run(options);
   report.print(stdout);
   if (const char* path = std::getenv("CASBOOK_CHAOS_REPORT")) write_report(path, options, report);

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "stress/support/chaos_run.h"
+#include "support/run_settings.h"
 
 namespace casbook::chaos_mutants_test {
 namespace {
@@ -26,7 +27,7 @@ TEST_P(ChaosMutants, IsFound) {
   chaos::RunOptions options;
   options.mutant = GetParam().mutant;
   options.wanted = GetParam().problem;
-  options.seed = std::random_device()();
+  options.seed = test_support::seed_of_run();
   options.length = std::chrono::seconds(60);  // at most: it ends when the problem is found
   options.stall_after = std::chrono::seconds(3);
   const chaos::RunReport report = chaos::run(options);

@@ -2,9 +2,13 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <random>
 
 namespace casbook::test_support {
+namespace {
+
+uint64_t chosen_seed() { return number_from("CASBOOK_SEED", number_from("CASBOOK_FIRST_SEED", 1)); }
+
+}  // namespace
 
 uint64_t number_from(const char* name, uint64_t otherwise) {
   const char* const text = std::getenv(name);
@@ -12,17 +16,19 @@ uint64_t number_from(const char* name, uint64_t otherwise) {
 }
 
 uint64_t first_seed() {
-  constexpr uint64_t kSeedsOfARun = 10'000;  // so that two runs hardly ever share one
-  const uint64_t seed =
-      number_from("CASBOOK_SEED", number_from("CASBOOK_DRAW", 0) * kSeedsOfARun + 1);
+  const uint64_t seed = chosen_seed();
   std::printf("seeds from %llu on\n", static_cast<unsigned long long>(seed));
   return seed;
 }
 
 uint64_t seed_of_run() {
-  const uint64_t seed = number_from("CASBOOK_SEED", std::random_device()());
+  const uint64_t seed = chosen_seed();
   std::printf("CASBOOK_SEED=%llu runs it again\n", static_cast<unsigned long long>(seed));
   return seed;
+}
+
+uint64_t scaled_count(uint64_t usual) {
+  return usual * number_from("CASBOOK_SCALE", number_from("CASBOOK_LONG", 0) != 0 ? 5 : 1);
 }
 
 }  // namespace casbook::test_support

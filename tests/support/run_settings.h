@@ -1,5 +1,5 @@
-// What the environment says about a run of tests: numbers for long runs, and where random ones
-// begin.
+// The seeds and sizes of random tests. They are the same in every run unless the environment sets
+// others, as scripts/test --long does.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +9,13 @@ namespace casbook::test_support {
 // Of the environment variable `name`.
 uint64_t number_from(const char* name, uint64_t otherwise);
 
-// Where an exploration by seeds begins: CASBOOK_SEED; else, in a run of scripts/test, anew each
-// time; else 1, so that a program that is started by hand does the same again.
+// Returns and prints the first of a range of seeds: CASBOOK_SEED, else CASBOOK_FIRST_SEED, else 1.
 uint64_t first_seed();
 
-// For what is different each time: CASBOOK_SEED, or any; printed, so that it can be run again.
+// Returns and prints the same number, for a test that has only one seed.
 uint64_t seed_of_run();
+
+// Returns `usual` times CASBOOK_SCALE, whose default is 1, or 5 with CASBOOK_LONG=1.
+uint64_t scaled_count(uint64_t usual);
 
 }  // namespace casbook::test_support

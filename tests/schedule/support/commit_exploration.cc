@@ -2,8 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
-#include <cstdlib>
+#include <cstdio>
 
 #include "support/commit_world.h"
 #include "support/run_settings.h"
@@ -187,34 +186,23 @@ std::string run_followers(uint64_t seed) {
 // --- the exploration
 // -------------------------------------------------------------------------------
 
-namespace {
-
-double seconds_from_environment(const char* name, double otherwise) {
-  const char* text = std::getenv(name);
-  return text ? std::atof(text) : otherwise;
-}
-
-}  // namespace
-
-Exploration explore_for(RunWorld run, double seconds, uint64_t first_seed) {
-  using Clock = std::chrono::steady_clock;
-  const auto start = Clock::now();
+Exploration explore_seeds(RunWorld run, uint64_t count, uint64_t first_seed) {
   Exploration result;
-  for (uint64_t seed = first_seed;; ++seed) {
+  for (uint64_t seed = first_seed; result.runs < count; ++seed) {
     result.violation = run(seed);
     ++result.runs;
     if (!result.violation.empty()) {
       result.violation = "seed " + std::to_string(seed) + ": " + result.violation;
       return result;
     }
-    if (std::chrono::duration<double>(Clock::now() - start).count() > seconds) return result;
   }
+  return result;
 }
 
-void explore(RunWorld run) {
+void explore(RunWorld run, uint64_t usual_count) {
   volume = {};
   const auto seed = test_support::first_seed();
-  const Exploration result = explore_for(run, seconds_from_environment("CASBOOK_SECONDS", 4), seed);
+  const Exploration result = explore_seeds(run, test_support::scaled_count(usual_count), seed);
   std::printf(
       "%llu runs, %llu accesses, %llu commits, %llu conflicts, %llu refusals, %llu kills, "
       "%llu reads, %llu snapshots, %llu fetches, %llu waits for the ring, %llu and %llu commits of "

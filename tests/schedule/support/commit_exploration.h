@@ -14,13 +14,13 @@ std::string run_followers(uint64_t seed);  // with followers, which hold the rin
 
 using RunWorld = std::string (*)(uint64_t seed);
 
-// Seeds from `first_seed` on, for `seconds` or until one fails; its text names the seed.
+// Runs `count` seeds from `first_seed` on, or until one fails; its text names the seed.
 struct Exploration {
   uint64_t runs = 0;
   std::string violation;
 };
-Exploration explore_for(RunWorld run, double seconds, uint64_t first_seed);
-// As a test: CASBOOK_SECONDS (default 4) and CASBOOK_SEED (default 1).
-void explore(RunWorld run);
+Exploration explore_seeds(RunWorld run, uint64_t count, uint64_t first_seed);
+// Does the same as a test, with the seeds and the scale of support/run_settings.h.
+void explore(RunWorld run, uint64_t usual_count);
 
 }  // namespace casbook::test

@@ -220,7 +220,7 @@ std::string run_seed(uint64_t seed, int64_t ms, Reached& reached) {
 
 TEST(ConsensusRandom, AgreesUnderFaults) {
   const uint64_t only = test_support::number_from("CASBOOK_SEED", 0);
-  const uint64_t first = test_support::number_from("CASBOOK_SEED", 1);
+  const uint64_t first = test_support::first_seed();
   const uint64_t seeds = only ? 1 : test_support::number_from("CASBOOK_CONSENSUS_SEEDS", 200);
   Reached reached;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {

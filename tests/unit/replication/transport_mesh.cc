@@ -103,7 +103,7 @@ class Losing : public testing::TestWithParam<Loss> {};
 
 TEST_P(Losing, NetworkGetsAllEntriesAndFewRepairs) {
   const Loss loss = GetParam();
-  const uint64_t begin = test_support::number_from("CASBOOK_SEED", 1);
+  const uint64_t begin = test_support::first_seed();
   for (uint64_t seed = begin; seed < begin + 3; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Mesh mesh({.seed = seed,
@@ -174,7 +174,7 @@ constexpr MeshFaults kWild{.lost = 50,
                            .delay_max_ns = 200'000};
 
 TEST(Transport, DeliversMessagesInOrderOnceOrNever) {
-  const uint64_t begin = test_support::number_from("CASBOOK_SEED", 1);
+  const uint64_t begin = test_support::first_seed();
   for (uint64_t seed = begin; seed < begin + 5; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     const Numbered numbered = send_numbered(seed, kWild);

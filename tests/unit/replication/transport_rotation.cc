@@ -151,7 +151,7 @@ TEST_F(Rotation, WhoHasTheOldKeyOnlyIsDroppedAndCounted) {
 
 // Over many starts and loads at random; how many numbers came twice under a key.
 uint64_t repeats_over_starts_and_loads(Mutant mutant, bool is_multicast, SealsSeen& seen) {
-  const uint64_t seed = test_support::number_from("CASBOOK_SEED", 1);
+  const uint64_t seed = test_support::first_seed();
   Mesh mesh({.seed = seed, .is_multicast = is_multicast});
   mesh.tap = [&](uint64_t, uint64_t, const Bytes& datagram) { seen.note(datagram); };
   const MutantScope scope(mutant);

@@ -16,6 +16,7 @@
 #include "support/child_process.h"
 #include "support/faulty_storage.h"
 #include "support/random.h"
+#include "support/run_settings.h"
 #include "support/twin.h"
 
 namespace casbook::journal::journal_checkpoint_test {
@@ -307,8 +308,7 @@ class DamagedCheckpoint : public JournalCheckpoint {
 };
 
 TEST_F(DamagedCheckpoint, IsRefusedWhereverABitIsWrong) {
-  const uint64_t seed = std::random_device()();
-  std::cout << "seed " << seed << "\n";
+  const uint64_t seed = test_support::seed_of_run();
   test::Random random(seed);
   std::vector<size_t> places;
   for (size_t i = 0; i < sizeof(CheckpointHeader); i += 4) places.push_back(i);

@@ -11,6 +11,7 @@
 #include "log/log_reader.h"
 #include "support/faulty_storage.h"
 #include "support/random.h"
+#include "support/run_settings.h"
 #include "support/twin.h"
 
 namespace casbook::journal::journal_replay_test {
@@ -182,8 +183,7 @@ bool any_order_makes_the_same_cells(base::Mutant mutant) {
   EncodedRecords records = records_of(live.store, 1, log::log_end(live.store));
   const size_t count = records.size();
   for (size_t i = 0; i < count; ++i) records.push_back(records[i]);
-  const uint64_t seed = std::random_device()();
-  std::cout << "seed " << seed << "\n";
+  const uint64_t seed = test_support::seed_of_run();
   std::mt19937_64 random(seed);
   std::shuffle(records.begin(), records.end(), random);
   base::probes.mutant = mutant;

@@ -1,4 +1,4 @@
-"""How the preset `clang` compiles each source; scripts/check-clang and scripts/check-style look with it."""
+"""How the preset `clang` compiles each source; scripts/check-clang and scripts/check-tidy look with it."""
 import json
 import pathlib
 import shlex

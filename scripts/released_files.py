@@ -1,4 +1,4 @@
-"""Knows the files of release 0.1, which scripts/check-style and scripts/check-python leave alone."""
+"""Knows the files of release 0.1, which the checks of style leave alone."""
 import pathlib
 import subprocess
 

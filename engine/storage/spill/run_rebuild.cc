@@ -1,6 +1,11 @@
 #include "spill/run_rebuild.h"
 
+#include <algorithm>
+#include <set>
+
 #include "base/error.h"
+#include "book/accounts/payment_record.h"
+#include "history/index/index.h"
 #include "journal/directory_storage.h"
 #include "spill/record_entries.h"
 #include "spill/run_builder.h"
@@ -11,6 +16,54 @@ namespace {
 
 constexpr size_t kEntriesInPiece = 4'000'000;
 constexpr uint64_t kRebuiltBetweenLooks = 4096;
+
+bool places_hold(const PaymentInfo& payment) {
+  return payment.executed && payment.kind == PaymentKind::hold;
+}
+
+// Returns the sorted keys of the holds that end within `records`, but were placed before them.
+Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline, past::Range records,
+                                                       const std::function<bool()>& must_stop) {
+  std::set<std::string> open;
+  std::vector<past::IndexKey> keys;
+  const auto read = timeline.read(records, [&](const log::Record& record) {
+    for (const PaymentInfo& step : book::read_payments(timeline.core().tables, record)) {
+      if (!step.executed || !book::concerns_hold(step)) continue;
+      const PaymentId id = book::hold_id_of(step);
+      if (places_hold(step))
+        open.insert(id.value.text());
+      else if (book::hold_state_after(step) != HoldState::open && open.erase(id.value.text()) == 0)
+        keys.push_back(past::key_of_payment(id));
+    }
+    return record.position.lsn() % kRebuiltBetweenLooks != 0 || !must_stop();
+  });
+  if (!read) return read.error();
+  if (must_stop()) return Code::wait_cancelled;
+  std::ranges::sort(keys);
+  return keys;
+}
+
+// The record that ends a hold has only a part of its entry. The rest is in the one that placed it.
+Result<void> take_earlier_holds(past::Timeline& timeline, past::Range records,
+                                RecordEntries& entries, const std::function<bool()>& must_stop) {
+  const auto keys = list_earlier_holds(timeline, records, must_stop);
+  if (!keys) return keys.error();
+  past::Selection placements;
+  auto read = past::Index(timeline).read_any(*keys, [&](const log::Record& record) {
+    const uint64_t lsn = record.position.lsn();
+    if (lsn >= records.first) return false;
+    if (std::ranges::any_of(book::read_payments(timeline.core().tables, record), places_hold))
+      placements.add({lsn, lsn});
+    return true;
+  });
+  if (!read) return read;
+  Result<void> taken;
+  read = timeline.read_unmoved(placements, [&](log::Record& record, const auto& layout) {
+    taken = entries.take(record, layout);
+    return static_cast<bool>(taken);
+  });
+  return read ? taken : read;
+}
 
 }  // namespace
 
@@ -26,7 +79,8 @@ Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
   const api::Core& core = timeline.core();
   RunBuilder builder(core.store, {});
   RecordEntries entries(core, RecordEntries::Scope::all);
-  Result<void> done;
+  Result<void> done = take_earlier_holds(timeline, records, entries, must_stop);
+  if (!done) return done;
   uint64_t written = gap.after;
   const auto take = [&](log::Record& record, const arena::FixedHeader& layout) {
     const uint64_t position = record.position.value;

@@ -1,7 +1,7 @@
 // Rebuilds ID runs that are damaged or lost from the records in the archive and the journal.
 //
 // Payment IDs and refunded sums come back completely, or the rebuild fails. An ended hold comes
-// back only if it was placed within the same gap. Its ID keeps its answer in either case.
+// back unless the history lacks the record that placed it. Its ID keeps its answer in either case.
 #pragma once
 
 #include "book/spill/run_format.h"

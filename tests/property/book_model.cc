@@ -82,9 +82,10 @@ class Run {
     const uint64_t unexplained_before = count_unexplained_commits();
     const uint64_t slow_before = made_slow(book_.book);
     ensure_clean(ledger_.send(book_.book, session, request));
-    // A payment may also record the book's age, and the first use of a later stored format.
-    ensure(count_unexplained_commits() - unexplained_before <=
-           (request->transfers.empty() ? 0U : 2U));
+    // A payment may also record the book's age, and once the first use of a later stored format.
+    const uint64_t extra = count_unexplained_commits() - unexplained_before;
+    ensure(extra <= (request->transfers.empty() ? 0U : 2U));
+    ensure(extra < 2 || !std::exchange(has_noted_format_, true));
     const test::LedgerAnswer& answer = ledger_.last_answer();
     for (const test::TransferReceipt& receipt : answer.receipts) ensure(!receipt.available.empty());
     const bool commits = answer.is_recorded && !answer.is_replayed;
@@ -125,6 +126,7 @@ class Run {
   }
 
   const uint32_t slow_;
+  bool has_noted_format_ = false;
   EmptyBook book_{{.accounts = 64, .payments = 1000, .leases = 16, .sessions = 8, .records = 1024}};
   Book other_book_ = must(Book::attach("book", book_.directory.path()));
   Session other_ = must(other_book_.open_session());

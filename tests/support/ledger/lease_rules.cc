@@ -21,7 +21,9 @@ ModelVerdict judge_acquisition(const ModelState& state, const LedgerRequest& req
   ModelLease held = is_free ? ModelLease{request.owner} : *known;
   if (held.owner != request.owner) return ModelVerdict::of(Code::lease_held);
   ++held.count;
-  return grant_model_lease(request.name, held, now.after(request.ttl));
+  ModelVerdict verdict = grant_model_lease(request.name, held, now.after(request.ttl));
+  if (held.is_inherited) verdict.other_codes = {Code::lease_held};
+  return verdict;
 }
 
 }  // namespace

@@ -155,6 +155,7 @@ void LedgerModel::restart_lease(const std::string& name, uint64_t place, int64_t
   ModelLease held = state_.leases.at(name);
   held.lease.place = place;
   held.deadline_ns = deadline_ns;
+  held.is_inherited = true;
   state_.leases.put(lsn_, name, held);
 }
 

@@ -74,6 +74,7 @@ struct ModelLease {
   Lease lease{};       // In a verdict, {} means that this commit grants it.
   uint32_t count = 0;  // In a verdict, 0 frees it.
   int64_t deadline_ns = 0;
+  bool is_inherited = false;  // It cannot be re-entered if the book's file was rebuilt meanwhile.
 };
 
 struct ModelVerdict {

@@ -56,13 +56,17 @@ bool is_transient_refusal(Code code) {
   }
 }
 
-std::string describe_request(const LedgerRequest& request) {
+const char* ledger_call_name(LedgerCall call) {
   constexpr const char* kCalls[] = {"open_ledger",   "open_account",   "change_account",
                                     "close_account", "reopen_account", "submit",
                                     "submit_linked", "void_hold",      "expire_holds",
                                     "try_acquire",   "renew",          "release"};
+  return kCalls[static_cast<size_t>(call)];
+}
+
+std::string describe_request(const LedgerRequest& request) {
   std::ostringstream out;
-  out << kCalls[static_cast<size_t>(request.call)];
+  out << ledger_call_name(request.call);
   if (!request.name.empty()) out << " '" << request.name << "'";
   if (request.account.handle != Account{}) print_kept_handle(out, request.account);
   if (request.unchanged_since) out << " unchanged since lsn " << request.unchanged_since->lsn();

@@ -108,6 +108,7 @@ struct LedgerAnswer {
 // Returns whether the code reports the condition of the host, and not a rule of the ledger.
 bool is_transient_refusal(Code code);
 
+const char* ledger_call_name(LedgerCall call);
 std::string describe_request(const LedgerRequest& request);
 std::string describe_answer(const LedgerAnswer& answer);
 

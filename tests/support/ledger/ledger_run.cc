@@ -97,7 +97,7 @@ LedgerOutcome LedgerRun::compare(const Book& book, const LedgerRequestPtr& reque
   }
   LedgerOutcome outcome = find_overdue_hold(model_.state(), *request, verdict);
   workload_.learn(*request, answer);
-  if (!verdict.commits()) return outcome;
+  if (!verdict.commits() || answer.code != verdict.answer.code) return outcome;
   if (answer.position.lsn() <= std::max(before.lsn(), model_.lsn()))
     return {describe_request(*request) + " has no commit of its own: " + describe_answer(answer)};
   model_.commit(verdict, answer);

@@ -1,6 +1,7 @@
 #include "api/handle_stamps.h"
 
 #include "base/error.h"
+#include "base/probe.h"
 
 namespace casbook::api {
 
@@ -36,6 +37,7 @@ void HandleStamps::stamp(LogRecord& record) const {
 }
 
 uint32_t HandleStamps::compute_stamp(uint32_t index) const {
+  if (base::mutated(base::Mutant::handle_unchecked)) return 0;
   const auto stamp = accounts_.hash_identity(index);
   if (index < known_count_ && stamp != 0) known_[index].store_relaxed(stamp);
   return stamp;

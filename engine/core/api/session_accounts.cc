@@ -1,6 +1,7 @@
 // The calls of a session that open and change ledgers and accounts.
 #include "api/forward/session_forwarding.h"
 #include "api/level_waiter.h"
+#include "base/probe.h"
 #include "base/sleep.h"
 #include "log/log_reader.h"
 
@@ -38,7 +39,7 @@ Position position_behind(const SessionImpl& impl, const Result<T>& answer) {
 // undone.
 template <class T>
 void await_change(api::LevelWaiter& waiter, Position position, Result<T>& answer) {
-  if (position == Position{}) return;
+  if (position == Position{} || base::mutated(base::Mutant::account_change_unawaited)) return;
   const auto reached = waiter.wait(position);
   if (reached) return;
   Error failure = reached.error();

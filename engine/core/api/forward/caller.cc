@@ -6,6 +6,7 @@
 
 #include "api/refusal.h"
 #include "base/probe.h"
+#include "base/sleep.h"
 #include "log/incarnations.h"
 #include "log/terms.h"
 
@@ -262,6 +263,7 @@ void Caller::sleep(const Core& core) const {
   // That wait ends at once in a file to which nothing more is applied.
   if (position && !is_over(core) && check_journal(core))
     return (void)wait(core, *position, Level::durable, pause);
+  if (base::simulate_sleep_until(deadline_after(pause))) return;
   const auto events = static_cast<short>(out_.empty() ? POLLIN : POLLIN | POLLOUT);
   pollfd line{sent_.empty() ? -1 : descriptor(), events, 0};
   poll(&line, 1, static_cast<int>(pause.count()));

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/assert.h"
+#include "base/probe.h"
 #include "journal/configuration_file.h"
 
 namespace casbook::daemon {
@@ -87,6 +88,7 @@ TailVerdict settle_on(std::optional<raft::LogEntry> candidate) {
 TailVerdict judge_torn_tail(const RepairPeers& peers, const journal::Storage& storage,
                             const TornTail& tail) {
   CASBOOK_ASSERT(tail.after.segment != 0);
+  if (base::mutated(base::Mutant::damaged_tail_cut)) return {TailVerdict::Action::cut};
   std::set<uint64_t> unknown = list_other_voters(peers, storage);
   std::optional<raft::LogEntry> candidate;
   bool is_ambiguous = false;

@@ -25,7 +25,7 @@ constexpr uint64_t kHashSeed = 0x5eed;  // the same on all hosts
 CreateOptions create_options(const std::string& directory) {
   CreateOptions options;
   options.directory = directory;
-  options.accounts = 32, options.payments = 3000, options.leases = 8, options.ledgers = 2;
+  options.accounts = 64, options.payments = 4000, options.leases = 8, options.ledgers = 2;
   options.window = std::chrono::hours(24);
   options.sessions = 12, options.records = 512;
   return options;
@@ -53,6 +53,8 @@ Result<void> SimBook::begin_following() {
   arena_.follower->release_up_to(arena_.replica->next_lsn());
   replicate::announce_leading_until(store, 1);
   replicate::announce_cluster(store, options_.cluster, options_.node);
+  replicate::announce_forwarding(store, true);
+  store.replication().are_members_current.store_relaxed(1);  // Only this thread reads it.
   replicate::announce_role(store, ReplicaRole::following);
   return {};
 }

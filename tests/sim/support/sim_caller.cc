@@ -59,6 +59,11 @@ std::string describe_call_position(Position position) {
 
 }  // namespace
 
+std::unique_ptr<api::DaemonLine> make_sim_line(SimNode& host, SimCallTraffic& traffic,
+                                               std::function<void()> wake_caller) {
+  return std::make_unique<SimLine>(host, traffic, std::move(wake_caller));
+}
+
 SimCaller::SimCaller(SimEvents& events, SimTruth& truth, SimNode& host, SimCallTraffic& traffic)
     : events_(events), truth_(truth), host_(host), traffic_(traffic) {
   restart();

@@ -14,6 +14,10 @@ struct SimCallTraffic {
   std::vector<Position> answered;
 };
 
+// Returns a line to the host's daemon, which calls `wake_caller` when it has sent something.
+std::unique_ptr<api::DaemonLine> make_sim_line(SimNode& host, SimCallTraffic& traffic,
+                                               std::function<void()> wake_caller);
+
 class SimCaller {
  public:
   using OnDone = std::function<void(const api::ForwardedCall&)>;

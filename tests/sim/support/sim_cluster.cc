@@ -10,6 +10,7 @@
 #include "api/book_impl.h"
 #include "sim/support/sim_keys.h"
 #include "sim/support/sim_members.h"
+#include "support/ledger/ledger_audit.h"
 #include "support/twin.h"
 
 namespace casbook::test {
@@ -102,11 +103,13 @@ class Cluster {
   SimEvents events_;
   const uint64_t voter_count_, spare_count_;
   SimTruth truth_;
+  SimLedger ledger_{events_, truth_};
   ScratchDirectory directory_;
   SimNetwork network_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::unique_ptr<SimPayers> payers_;
   std::unique_ptr<SimHostClients> host_clients_;
+  std::optional<SimLedgerClients> ledger_clients_;
   std::unique_ptr<SimFaults> faults_;
   std::unique_ptr<SimMembers> members_;
   std::unique_ptr<SimKeys> keys_;
@@ -169,6 +172,7 @@ void Cluster::begin() {
           .seed = random_.next(), .pause_ns = (5 + some(30)) * kSimMs, .bug = options_.bug});
   if (options_.forwards)
     host_clients_ = std::make_unique<SimHostClients>(events_, truth_, *payers_, ~options_.seed);
+  ledger_clients_.emplace(events_, truth_, ledger_, *payers_, options_.seed << 8);
   faults_ = std::make_unique<SimFaults>(events_, network_, nodes_, random_.next());
   members_ = std::make_unique<SimMembers>(events_, nodes_, random_.next());
   for (auto& node : nodes_) {
@@ -177,9 +181,11 @@ void Cluster::begin() {
     });
     node->on_power_lost = [this, id = node->id()] {
       payers_->lose_host(id);
+      ledger_clients_->lose_host(id);
       if (host_clients_) host_clients_->lose_host(id);
     };
     if (host_clients_) host_clients_->add(*node);
+    if (options_.forwards) ledger_clients_->add(*node);
     node->start();
   }
   payers_->begin();
@@ -249,9 +255,11 @@ void Cluster::rotate_keys() {
 // Every member serves its caller. Calls on other hosts end by their deadlines.
 void Cluster::finish_forwarding() {
   host_clients_->finish();
+  ledger_clients_->finish();
   for (const auto& node : nodes_)
     if (is_member(*node)) host_clients_->expect_service(node->id(), kProgressNs);
-  if (!run_until(events_.now() + 2 * kProgressNs, [&] { return host_clients_->is_idle(); }))
+  const auto is_idle = [&] { return host_clients_->is_idle() && ledger_clients_->is_idle(); };
+  if (!run_until(events_.now() + 2 * kProgressNs, is_idle))
     truth_.fail("a forwarded call outlasts its deadline");
 }
 
@@ -291,6 +299,7 @@ void Cluster::end() {
 void Cluster::check_answers() {
   for (const SimAnswer& answer : payers_->answers()) check_answer(answer);
   if (host_clients_) host_clients_->check_answers();
+  if (is_ok()) ledger_.check_answers();
 }
 
 void Cluster::check_answer(const SimAnswer& answer) {
@@ -316,16 +325,10 @@ void Cluster::check_books() {
     auto core = api::open_core(node->directory(), SimBook::kName, arena::Access::read_only);
     if (!core) return truth_.fail("a book cannot be read: " + core.error().message());
     const Book book = BookAccess::wrap(*core);
-    const auto audit = book.audit();
-    if (!audit || !audit->ok)
-      truth_.fail("the audit of node " + std::to_string(node->id()) +
-                  (audit ? "" : ": " + audit.error().message()));
-    workload::Reconciler reconciler(book);
-    if (host_clients_) host_clients_->list_payments(reconciler);
-    payers_->reconcile(reconciler);
-    if (reconciler.result().wrong() != 0)
-      return truth_.fail("node " + std::to_string(node->id()) + ": " +
-                         reconciler.result().problems.front());
+    LedgerOutcome outcome = audit_ledger(book, ledger_.state(), ledger_clients_->handles());
+    if (outcome.is_clean()) outcome = audit_payment_ids(book, ledger_.state());
+    if (!outcome.is_clean())
+      return truth_.fail("node " + std::to_string(node->id()) + ": " + outcome.text());
   }
 }
 
@@ -367,6 +370,7 @@ SimReport Cluster::report() {
     report.repairs.cut += node->repairs().cut;
     report.repairs.waits += node->repairs().waits;
   }
+  report.ledger = ledger_clients_->counts();
   if (damage_) report.damaged = damage_->counts();
   if (host_clients_) report.forwarded = host_clients_->counts();
   if (keys_) {

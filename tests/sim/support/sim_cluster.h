@@ -5,6 +5,7 @@
 #include "sim/support/sim_damage.h"
 #include "sim/support/sim_faults.h"
 #include "sim/support/sim_host_clients.h"
+#include "sim/support/sim_ledger_clients.h"
 #include "sim/support/sim_payers.h"
 
 namespace casbook::test {
@@ -29,6 +30,7 @@ struct SimReport {
   uint64_t copies = 0;  // of journals, that took the place of others
   uint64_t rotations = 0, loaded_in_copies = 0;  // of keys, in every third seed
   SimHostClients::Counts forwarded{};
+  SimLedgerClients::Counts ledger{};
   SimDamage::Counts damaged{};
   SimNode::RepairCounts repairs{};
   int64_t virtual_ns = 0, progress_ns = 0;

@@ -7,7 +7,7 @@ namespace casbook::test {
 namespace {
 
 constexpr int64_t kHostClientPauseNs = 120 * kSimMs;
-constexpr uint64_t kHostClientPaymentsMax = 1000;  // The book has room for 3000 IDs.
+constexpr uint64_t kHostClientPaymentsMax = 1000;  // The book has room for 4000 IDs.
 constexpr const char* kHostClientLeases[] = {"safe", "drawer"};
 
 bool is_recorded_answer(const Result<Receipt>& answer) {
@@ -112,7 +112,8 @@ void SimHostClients::pay(Client& client, const api::Core& core) {
     const auto amount = static_cast<Amount>(1 + random_.below(300));
     Payment& payment = payments.emplace_back(PaymentId{ExternalId::of_number(++last_id_)});
     payment.debit(*payer, amount).credit(*payee, amount);
-    sent_.emplace(last_id_, Sent{payment});
+    sent_.emplace(last_id_, Sent{});
+    truth_.announce(payment);
     if (!client.lease) continue;
     payment.guard(*client.lease);
     truth_.expect_guard(last_id_, *client.lease);
@@ -154,18 +155,6 @@ void SimHostClients::check_answers() {
                paid->is_executed != static_cast<bool>(answer)) {
       truth_.fail(name + " is not in the history as it was answered");
     }
-  }
-}
-
-void SimHostClients::list_payments(workload::Reconciler& reconciler) const {
-  for (const auto& [id, sent] : sent_) {
-    workload::Answer told;
-    if (sent.answer && is_recorded_answer(*sent.answer)) {
-      const Position position = position_of_answer(*sent.answer);
-      told = *sent.answer ? workload::Answer::executed_at(position)
-                          : workload::Answer::refused_at(position);
-    }
-    reconciler.take(sent.payment, told);
   }
 }
 

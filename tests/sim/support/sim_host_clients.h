@@ -34,13 +34,11 @@ class SimHostClients {
 
   // The rest is for the end, when nothing is under way.
   void check_answers();
-  void list_payments(workload::Reconciler& reconciler) const;
   Counts counts() const;
 
  private:
   struct Client;
   struct Sent {
-    Payment payment;
     std::optional<Result<Receipt>> answer{};  // none: its outcome is unknown
   };
 

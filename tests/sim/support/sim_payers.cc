@@ -213,10 +213,13 @@ bool SimPayers::open_all(const Place& place) {
   if (!slot) return false;
   log::LogWriter writer(place.store(), *slot);
   const int64_t now_ms = base::wall_clock_ms();
+  truth_.on_request({.call = LedgerCall::open_ledger, .name = "EUR", .scale = 2});
   bool is_done = place.core->accounts.open_ledger(writer, "EUR", 2, now_ms).operator bool();
   for (uint32_t i = 0; i < kSimAccounts && is_done; ++i) {
     AccountOptions options{.ledger = "EUR"};
     if (i != 0) options.limits.min_available = 0;
+    const std::string name = sim_account_id(i).value.text();
+    truth_.on_request({.call = LedgerCall::open_account, .name = name, .opening = options});
     is_done = place.core->accounts.open(writer, sim_account_id(i), options, now_ms).operator bool();
   }
   place.core->attachment->close_session(*slot);
@@ -276,19 +279,9 @@ Payment SimPayers::make_payment(const Client& client, const Place& place) {
   Payment payment(PaymentId{ExternalId::of_number(client.id)});
   payment.debit(place.accounts[client.from], client.amount)
       .credit(place.accounts[client.to], client.amount);
-  sent_.insert_or_assign(client.id, payment);
+  truth_.announce(payment);
   if (client.guard) payment.guard(*client.guard);
   return payment;
-}
-
-void SimPayers::reconcile(workload::Reconciler& reconciler) const {
-  std::map<uint64_t, workload::Answer> told;
-  for (const SimAnswer& answer : answers_)
-    if (answer.level == Level::durable)
-      told[answer.id] = answer.refusal == Code{} ? workload::Answer::executed_at(answer.position)
-                                                 : workload::Answer::refused_at(answer.position);
-  for (const auto& [id, payment] : sent_) reconciler.take(payment, told[id]);
-  reconciler.check_balances();
 }
 
 void SimPayers::sleep(Client& client, uint64_t accesses) {

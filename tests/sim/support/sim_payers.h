@@ -16,7 +16,6 @@
 
 #include "sim/support/sim_node.h"
 #include "support/coroutine.h"
-#include "workload/reconciler.h"
 
 namespace casbook::test {
 
@@ -63,8 +62,6 @@ class SimPayers {
   void lose_host(uint64_t node);
 
   const std::vector<SimAnswer>& answers() const { return answers_; }
-  // A book of the cluster, held against all that was sent and what was told durable. At the end.
-  void reconcile(workload::Reconciler& reconciler) const;
   // When the first payment that began at or after `ns` was durable; 0: none is.
   int64_t first_durable_since(int64_t ns) const;
   struct Counts {
@@ -92,7 +89,7 @@ class SimPayers {
   void tend_lease(Client& client);
   void tell_token(Position position);
   bool set_up(Client& client);
-  static bool open_all(const Place& place);
+  bool open_all(const Place& place);
   // Null: nobody can pay there now.
   Place* place_of(Client& client, uint64_t node);
   void wait_on(const Client& client, const Place* place);
@@ -111,7 +108,6 @@ class SimPayers {
   Random random_;
   std::map<uint64_t, std::shared_ptr<api::Core>> cores_;  // by node
   std::vector<std::unique_ptr<Client>> clients_;
-  std::map<uint64_t, Payment> sent_;  // by id
   std::vector<SimAnswer> answers_;
   Counts counts_;
   uint64_t next_id_ = 1000, allowed_ = 0;

@@ -35,6 +35,13 @@ void SimTruth::know_tables(const commit::Store& store) {
   lease_cells_ = store.mapping().cells(arena::CellTable::leases);
 }
 
+void SimTruth::announce(const Payment& payment) const {
+  LedgerTransfer transfer{payment.id().value.text()};
+  for (const Posting& posting : std::span(payment.postings()).first(payment.posting_count()))
+    transfer.legs.push_back({{posting.account}, posting.side, posting.amount});
+  on_request({.transfers = {transfer}});
+}
+
 // --- nodes ---
 
 void SimTruth::on_role(uint64_t node, uint64_t term, raft::Role role) {
@@ -106,6 +113,7 @@ void SimTruth::take_record(std::span<const uint64_t> words) {
     if (record.changes[i].writes()) take_change(record, record.changes[i], sum);
   if (sum != 0) fail("money is made or lost at " + text(record.position));
   if (record.kind == Kind::payment || record.kind == Kind::refusal) take_payment(record);
+  if (tables_ && violation_.empty()) on_record(record);
 }
 
 void SimTruth::take_change(const log::Record& record, const log::Change& change, int64_t& sum) {
@@ -127,6 +135,7 @@ void SimTruth::take_payment(const log::Record& record) {
   PaymentInfo info;
   if (!tables_ || !book::read_payment_record(*tables_, record, info))
     return fail("the payment at " + text(record.position) + " cannot be read");
+  if (info.id.value.kind() != ExternalId::Kind::number) return;  // SimLedger checks the others.
   const uint64_t id = info.id.value.words()[0];
   const auto [it, is_new] =
       payments_.try_emplace(id, Paid{record.position, record.kind == Kind::payment});

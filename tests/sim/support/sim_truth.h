@@ -22,6 +22,7 @@
 #include "log/record.h"
 #include "node/node.h"
 #include "sim/support/sim_events.h"
+#include "support/ledger/ledger_request.h"
 
 namespace casbook::test {
 
@@ -35,6 +36,12 @@ class SimTruth {
 
   // Of any book of the cluster: where its accounts and leases are.
   void know_tables(const commit::Store& store);
+  const book::Tables& tables() const { return tables_.value(); }
+
+  // SimLedger sets these two. A client that checks its own answers announces each request here.
+  std::function<void(const log::Record&)> on_record = [](const log::Record&) {};
+  std::function<void(const LedgerRequest&)> on_request = [](const LedgerRequest&) {};
+  void announce(const Payment& payment) const;
 
   // --- nodes ---
   void on_role(uint64_t node, uint64_t term, raft::Role role);

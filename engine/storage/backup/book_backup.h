@@ -1,4 +1,6 @@
 // The backup of a served book: a checkpoint, the payment IDs on disk, and the archive.
+//
+// The checkpoint gets its name last, so a restore refuses the result of an interrupted backup.
 #pragma once
 
 #include <casbook/book.h>

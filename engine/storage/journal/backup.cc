@@ -216,6 +216,7 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);
   if (!restored) return restored;
+  if (request.before_state) request.before_state(*restored);
   if (request.on_note_failure)
     if (auto noted = note.write(state.reserved_term); !noted)
       request.on_note_failure(noted.error());

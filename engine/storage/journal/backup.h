@@ -28,6 +28,8 @@ struct RestoreRequest {
   // Set if `journal` is a directory of the file system: a RestoreNote is then kept beside it. The
   // function is told if the note cannot be written, which does not fail the restore.
   std::function<void(const Error&)> on_note_failure{};
+  // Copies the book's other files, after the checkpoint and before the directory becomes a journal.
+  std::function<void(const CheckpointInfo&)> before_state{};
 };
 // Makes `journal` the journal of a book that is as a checkpoint of `backup` says, under an
 // identity of its own: what the original journal wrote later never fits. The book skips terms

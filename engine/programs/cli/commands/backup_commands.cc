@@ -2,6 +2,7 @@
 #include <filesystem>
 
 #include "backup/book_backup.h"
+#include "backup/book_restore.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/answers.h"
@@ -12,7 +13,6 @@
 #include "journal/directory_storage.h"
 #include "journal/segment_records.h"
 #include "shared/time_text.h"
-#include "spill/run_copy.h"
 
 namespace casbook::cli {
 
@@ -90,16 +90,6 @@ Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
           {"records", checkpoint.records}};
 }
 
-Result<void> bring_archive(const std::string& from, const std::string& to, Position last) {
-  const auto copied = past::copy_history(from, to, last);
-  if (copied) return {};
-  if (!past::has_archive(from)) {
-    print_error("warning: the history in " + from + " was not copied: " + copied.error().message());
-    return {};
-  }
-  return backup::archive_not_copied(to, copied.error());
-}
-
 ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common) {
   auto book = Book::attach(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
@@ -120,28 +110,6 @@ void warn_of_gaps(const std::string& backup, Position last) {
         "warning: the backup has the complete book, but its history has gaps. Old payments may be "
         "missing from statements, and refunds of them may fail. In a cluster, another host may "
         "have the missing records");
-}
-
-// Precondition: the checkpoint and the archive have been restored.
-Result<void> restore_id_runs(const std::string& from, const journal::Storage& to,
-                             const journal::CheckpointInfo& checkpoint) {
-  const auto spilled = spill::read_spilled_position(to, checkpoint.name);
-  if (!spilled) return spilled.error();
-  const auto copied = spill::copy_runs(from, to.describe(), *spilled);
-  if (copied || *spilled == 0) return {};
-  if (copied.error().code == Code::damaged && past::has_archive(to.describe())) {
-    const auto archive = past::verify_archive(to.describe(), checkpoint.position);
-    if (archive && archive->gaps.empty() && archive->records >= Position{*spilled}.lsn()) {
-      print_error("warning: " + copied.error().detail +
-                  ". The book refuses payments until its daemon has rebuilt those payment IDs "
-                  "from the archive");
-      return {};
-    }
-  }
-  return base::error_of(
-      copied.error().code,
-      "the journal in " + to.describe() +
-          " lacks old payment IDs, so its book would refuse payments: " + copied.error().detail);
 }
 
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
@@ -252,29 +220,27 @@ Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
   const journal::RestoreRequest request{.book = arguments.book,
                                         .checkpoint = is_file ? path.filename().string() : "",
                                         .on_note_failure = warn_of_missing_note};
-  const auto finish = [&](const journal::CheckpointInfo& checkpoint) -> Result<Json> {
-    auto kept = bring_archive((*from)->describe(), arguments.directory, checkpoint.position);
-    // A book without its archive can still be served, but not one without its runs.
-    if (auto runs = restore_id_runs((*from)->describe(), **to, checkpoint); !runs) kept = runs;
-    return kept ? Result<Json>(checkpoint_json(checkpoint)) : kept.error();
-  };
   const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;
-  if (arguments.is_before_divergence) {
-    const auto restored = restore_sound_part(**from, **to, request, shm);
-    return restored ? finish(*restored) : restored.error();
-  }
-  if (!arguments.until) {
-    const auto restored = journal::restore(**from, **to, request);
-    if (restored) warn_of_dropped_records(**from, restored->position);
-    return restored ? finish(*restored) : restored.error();
-  }
-  const auto restored = daemon::restore_until(**from, **to, request, *until_ms, shm);
+  Json of_cut = Json::object();
+  const auto restore_checkpoint =
+      [&](const journal::RestoreRequest& whole) -> Result<journal::CheckpointInfo> {
+    if (arguments.is_before_divergence) return restore_sound_part(**from, **to, whole, shm);
+    if (!arguments.until) {
+      auto newest = journal::restore(**from, **to, whole);
+      if (newest) warn_of_dropped_records(**from, newest->position);
+      return newest;
+    }
+    const auto cut = daemon::restore_until(**from, **to, whole, *until_ms, shm);
+    if (!cut) return cut.error();
+    of_cut["last_record"] = cut->last_time_ms ? Json(format_time(cut->last_time_ms)) : Json();
+    of_cut["source_ends_earlier"] = !cut->is_cut;
+    return cut->checkpoint;
+  };
+  const auto warn = [](const std::string& text) { print_error("warning: " + text); };
+  const auto restored = backup::restore_book(**from, **to, request, restore_checkpoint, warn);
   if (!restored) return restored.error();
-  auto said = finish(restored->checkpoint);
-  if (!said) return said;
-  (*said)["last_record"] =
-      restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
-  (*said)["source_ends_earlier"] = !restored->is_cut;
+  Json said = checkpoint_json(*restored);
+  said.update(of_cut);
   return said;
 }
 

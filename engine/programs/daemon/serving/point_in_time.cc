@@ -115,8 +115,9 @@ Result<journal::CheckpointInfo> restore_cut(const journal::Storage& from, journa
   // restore() skips the terms that the source has promised.
   if (const auto state = journal::read_state(from))
     if (auto written = journal::write_state(backup, *state); !written) return written.error();
-  auto restored = journal::restore(
-      backup, to, {.book = request.book, .on_note_failure = request.on_note_failure});
+  journal::RestoreRequest of_cut = request;
+  of_cut.checkpoint.clear();
+  auto restored = journal::restore(backup, to, of_cut);
   (void)!journal::discard_copy(to);  // else the first start does
   return restored;
 }

@@ -129,7 +129,7 @@ class AtTheStart(Damage):
                 flip_bit_at(checkpoint, BLOCK + 100)
 
         for damage in (lambda host: wipe_entries(host, 3, 5),
-                       lambda host: flip_bit_at(max(host.journal.glob("segment-*")), 50),
+                       lambda host: [flip_bit_at(max(host.journal.glob("segment-*")), at) for at in (50, 51)],
                        damage_checkpoints):
             victim = group.follower()
             while damage is damage_checkpoints and has_all_records(victim):

@@ -28,6 +28,8 @@ Result<Segment> read_segment(const Storage& storage, uint64_t number) {
     if (read.error().code != Code::truncated) return read.error();
     return error_in(storage, number, Code::truncated, "the file ends inside its header");
   }
+  // Without any one header, the book could be neither rebuilt nor checkpointed.
+  segment.has_flipped_bit = correct_flipped_bit(segment.header);
   if (auto checked = check(segment.header, (*file)->bytes()); !checked)
     return error_in(storage, number, checked.error().code, checked.error().detail);
   if (segment.header.number != number)

@@ -18,6 +18,7 @@ struct Segment {
   uint64_t number = 0;
   SegmentHeader header{};
   uint64_t needed_lsn = 0;  // a reader passes over damage that hides only earlier records
+  bool has_flipped_bit = false;  // on the disk; `header` is corrected
 };
 
 // The segments of a directory, in order, headers checked. `from_lsn`: those that hold nothing from

@@ -58,6 +58,19 @@ Result<void> check(const SegmentHeader& header, uint64_t file_bytes) {
   return {};
 }
 
+// Other damage passes for a flipped bit with a probability of less than 10^-15.
+bool correct_flipped_bit(SegmentHeader& header) {
+  const auto is_sealed = [&] { return header.checksum == checksum_of(header, header.journal_id); };
+  if (is_sealed()) return false;
+  for (std::byte& byte : std::as_writable_bytes(std::span(&header, 1)))
+    for (int bit = 0; bit < 8; ++bit) {
+      byte ^= std::byte{1} << bit;
+      if (is_sealed()) return true;
+      byte ^= std::byte{1} << bit;
+    }
+  return false;
+}
+
 bool is_entry(const EntryHeader& header, uint64_t seed) {
   return header.magic == kEntryMagic && header.bytes >= sizeof(EntryHeader) &&
          header.bytes <= kEntryBytesMax &&

@@ -89,6 +89,8 @@ void seal(EntryHeader& header, std::span<const std::byte> body, uint64_t seed);
 // Null when it is a header that this program can read; else what is wrong with it, with the code:
 // foreign_file, format_older, format_newer, damaged.
 Result<void> check(const SegmentHeader& header, uint64_t file_bytes);
+// Flips one bit back if the checksum then matches, and returns whether it did.
+bool correct_flipped_bit(SegmentHeader& header);
 // Whether these 64 bytes are an entry's header of that segment. Looks at nothing else.
 bool is_entry(const EntryHeader& header, uint64_t seed);
 bool is_body(const EntryHeader& header, std::span<const std::byte> body);

@@ -61,8 +61,10 @@ void StoppedDisk::flip_in_body(const Entry& entry, uint64_t bit) {
 
 void StoppedDisk::flip_in_segment_header(uint64_t segment, uint64_t bit) {
   constexpr uint64_t kAfterFormat = offsetof(journal::SegmentHeader, header_bytes);
-  flip(journal::segment_name(segment), kAfterFormat, sizeof(journal::SegmentHeader) - kAfterFormat,
-       bit);
+  // A reader would correct a single bit.
+  for (const uint64_t each : {bit, bit ^ 1})
+    flip(journal::segment_name(segment), kAfterFormat,
+         sizeof(journal::SegmentHeader) - kAfterFormat, each);
 }
 
 void StoppedDisk::flip_in_file(const std::string& name, uint64_t bit) {

@@ -11,6 +11,7 @@
 #include "journal/block_file.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/entry_reader.h"
 #include "spill/run_directory.h"
 
 namespace casbook::daemon {
@@ -144,11 +145,22 @@ Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uin
   return std::optional<journal::JournalDamage>();
 }
 
+void ScrubPass::check_segment_headers() {
+  const auto segments = journal::list_segments(storage_, journal_id_);
+  if (!segments) return;
+  const auto flipped = std::ranges::find_if(*segments, &journal::Segment::has_flipped_bit);
+  if (flipped == segments->end()) return clear_troubles("journal_damaged");
+  report({.name = "journal_damaged",
+          .severity = Severity::warn,
+          .text = "the header of " + journal::segment_name(flipped->number) +
+                  " has a flipped bit, which every reader corrects"});
+}
+
 void ScrubPass::check_journal() {
   const uint64_t covered_lsn = check_checkpoints().value_or(Position{}).lsn();
   const auto damage = find_lasting_damage(0);
   if (!damage) return;  // a segment was removed meanwhile, or the daemon stops
-  if (!*damage) return clear_troubles("journal_damaged");
+  if (!*damage) return check_segment_headers();
   const auto needed = covered_lsn == 0 ? damage : find_lasting_damage(covered_lsn + 1);
   if (!needed) return;
   if (!*needed)

@@ -62,6 +62,7 @@ class ScrubPass {
  private:
   Result<void> pace(uint64_t bytes);
   std::optional<Position> check_checkpoints();
+  void check_segment_headers();
   Result<std::optional<journal::JournalDamage>> find_lasting_damage(uint64_t from_lsn);
   void check_archive_file(const std::string& name, ArchiveProgress& progress);
   void report_archive(const ArchiveProgress& progress);

@@ -114,6 +114,11 @@ std::optional<Result<void>> Checkpoints::take_result() {
   return std::exchange(result_, {});
 }
 
+bool Checkpoints::take_damage() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(has_met_damage_, false);
+}
+
 // The journal will not get any further.
 bool Checkpoints::has_failed() const {
   return store_.mapping().journal().state.load_relaxed() ==
@@ -222,6 +227,8 @@ void Checkpoints::archive_up_to(Position last) {
                    .text = done.error().message() +
                            ". The journal keeps growing until its records are "
                            "archived. The daemon retries at each checkpoint"});
+    const std::lock_guard lock(mutex_);
+    has_met_damage_ |= journal::is_damage(done.error().code);
   }
 }
 

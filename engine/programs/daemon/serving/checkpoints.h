@@ -54,6 +54,8 @@ class Checkpoints {
   Result<void> take();
   // How the one ended that begin_if_due() began last; once.
   std::optional<Result<void>> take_result();
+  // Returns whether archiving has met a damaged file since the last call.
+  bool take_damage();
   // Removes what is superfluous; what the directory has then, told to the arena.
   void tell_kept();
   // The same in the thread of checkpoints. False: one is under way, or no thread was to be had.
@@ -90,6 +92,7 @@ class Checkpoints {
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;
+  bool has_met_damage_ = false;
   uint64_t log_base_ = UINT64_MAX, superfluous_ = 0;
   BackgroundJob job_{"checkpoint"};
 };

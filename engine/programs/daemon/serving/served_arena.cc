@@ -68,6 +68,8 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
     if (indexing_) indexing_->begin_if_due();
+    // The other hosts can replace a damaged entry only until their next checkpoints.
+    if (scrub_ && checkpoints_->take_damage() && store().is_replicated()) scrub_->hurry();
     if (scrub_) scrub_->begin_if_due([this] { return checkpoints_->readable_end_lsn(); });
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());

@@ -40,9 +40,7 @@ bool is_growth_offered(const Core& core) {
          !core.store.is_replicated() && !core.has_moved() && check_level(core, Level::durable);
 }
 
-void nap_for_resize() {
-  base::sleep_ns(base::kNsPerMs);
-}
+void nap_for_resize() { base::sleep_ns(base::kNsPerMs); }
 
 bool is_continuation(const Core& old, const Core& next) {
   const Position last = log::last_position(old.store);

@@ -1,7 +1,6 @@
 #include "history/archive.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include "base/error.h"
 #include "journal/directory_storage.h"
@@ -16,8 +15,8 @@ namespace {
 constexpr const char* kPausedName = "paused";
 
 bool is_paused(const std::string& journal_directory) {
-  std::error_code unknown;  // then the archive counts as active, which keeps more
-  return std::filesystem::exists(archive_path(journal_directory) + "/" + kPausedName, unknown);
+  // In doubt the archive counts as active, which keeps more.
+  return journal::DirectoryStorage::at(archive_path(journal_directory)).has(kPausedName);
 }
 
 ArchiveWriter::IncarnationOf find_incarnations_in(const commit::Store& book) {

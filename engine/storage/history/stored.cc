@@ -1,7 +1,6 @@
 #include "history/stored.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include "api/plan.h"
 #include "base/error.h"
@@ -15,6 +14,8 @@
 namespace casbook::past {
 
 namespace {
+
+constexpr const char* kArchiveName = "archive";
 
 // A position of this book, and the layout that the book had there.
 struct Landmark {
@@ -98,13 +99,11 @@ const ArchiveHeader* find_foreign_file(std::span<const ArchiveHeader> files,
 }  // namespace
 
 std::string archive_path(const std::string& journal_directory) {
-  return journal_directory + "/archive";
+  return journal_directory + "/" + kArchiveName;
 }
 
 bool has_archive(const std::string& journal_directory) {
-  std::error_code unknown;
-  return std::filesystem::symlink_status(archive_path(journal_directory), unknown).type() !=
-         std::filesystem::file_type::not_found;
+  return !journal::DirectoryStorage::at(journal_directory).lacks(kArchiveName);
 }
 
 Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_directory, Position last) {

@@ -1,10 +1,10 @@
 #include "history/timeline.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <thread>
 
 #include "base/error.h"
+#include "journal/directory_storage.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -31,6 +31,11 @@ uint64_t move_unit(uint64_t unit, const arena::FixedHeader& from, const arena::F
                                 commit::units_of(commit::table_words(to.geometry, table));
   }
   return unit;
+}
+
+bool is_empty_directory(const std::string& path) {
+  const auto names = journal::DirectoryStorage::at(path).list();
+  return names && names->empty();
 }
 
 }  // namespace
@@ -62,8 +67,7 @@ Result<void> Timeline::list() {
   if (!stored) return stored.error();
   stored_ = std::move(*stored);
   // A container may have an empty directory at that path, which is not a book without records.
-  if (std::error_code unreadable;
-      stored_->journal_id() == 0 && std::filesystem::is_empty(directory_, unreadable))
+  if (stored_->journal_id() == 0 && is_empty_directory(directory_))
     return base::error_of(Code::io_error, "this process sees no journal in " + directory_);
   if (stored_->journal_id() != 0 && stored_->journal_id() != log::journal_of(store).id)
     return base::error_of(Code::foreign_journal, directory_);

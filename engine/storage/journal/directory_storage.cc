@@ -9,6 +9,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <sys/ioctl.h>
+#include <sys/statvfs.h>
 #include <sys/vfs.h>
 
 #include "arena/file_room.h"
@@ -249,6 +250,41 @@ Result<void> DirectoryStorage::rename(const std::string& from, const std::string
 Result<void> DirectoryStorage::remove(const std::string& name) {
   if (unlink(path_of(name).c_str()) != 0) return disk_error(errno, "remove", path_of(name));
   return {};
+}
+
+Result<FileStamp> DirectoryStorage::read_stamp(const std::string& name) const {
+  const std::string path = path_of(name);
+  struct stat status {};
+  if (lstat(path.c_str(), &status) != 0) return disk_error(errno, "stat", path);
+  return FileStamp{static_cast<int64_t>(status.st_ino), status.st_ctim.tv_sec,
+                   status.st_ctim.tv_nsec};
+}
+
+bool DirectoryStorage::lacks(const std::string& name) const {
+  const auto stamp = read_stamp(name);
+  return !stamp && stamp.error().error_number == ENOENT;
+}
+
+Result<void> DirectoryStorage::link(const std::string& from, const std::string& to) {
+  const std::string path = path_of(from);
+  if (::link(path.c_str(), path_of(to).c_str()) != 0) return disk_error(errno, "link", path);
+  return {};
+}
+
+Result<void> DirectoryStorage::remove_directory(const std::string& name) {
+  DirectoryStorage inner = at(path_of(name));
+  const auto files = inner.list();
+  if (!files) return files.error();
+  for (const std::string& file : *files)
+    if (auto removed = inner.remove(file); !removed) return removed;
+  if (rmdir(inner.path_.c_str()) != 0) return disk_error(errno, "remove", inner.path_);
+  return {};
+}
+
+std::optional<uint64_t> DirectoryStorage::find_free_bytes() const {
+  struct statvfs disk {};
+  if (statvfs(path_.c_str(), &disk) != 0) return std::nullopt;
+  return disk.f_bavail * disk.f_frsize;
 }
 
 Result<void> DirectoryStorage::sync_directory() { return sync_path(shortage_, path_); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/probe.h"
 #include "book/ids/id_entry.h"
 #include "book/spill/filter_file.h"
 #include "history/index/run_merge.h"
@@ -46,6 +47,7 @@ std::vector<past::MergeCandidate> list_merge_candidates(std::span<const RunHeade
     candidates[i] = {.size = std::max(runs[i].entries, kMergeCostMin),
                      .is_apart = i == 0 || slice != previous_slice ||
                                  !may_merge(runs[i - 1], runs[i], oldest_state)};
+    if (base::mutated(base::Mutant::uneven_runs_unmerged)) candidates[i].size = runs[i].entries;
   }
   return candidates;
 }

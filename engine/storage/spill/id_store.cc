@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/index/run_merge.h"
-#include "journal/directory_storage.h"
 #include "spill/run_builder.h"
 
 namespace casbook::spill {
@@ -67,10 +66,9 @@ IdStoreState IdStore::state() const {
   return state_;
 }
 
-IdStore::FileStamp IdStore::stamp_of(SpillRange range) const {
-  struct stat status {};
-  (void)stat((directory() + "/" + range.name()).c_str(), &status);
-  return {static_cast<int64_t>(status.st_ino), status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+journal::FileStamp IdStore::stamp_of(SpillRange range) const {
+  const auto stamp = files_.read_stamp(range.name());
+  return stamp ? *stamp : journal::FileStamp{};
 }
 
 void IdStore::note_damage(SpillRange range, const Error& error) {
@@ -137,8 +135,7 @@ Result<std::vector<RunHeader>> IdStore::read_headers(std::vector<SpillRange>& li
     const bool is_damaged = known != damaged_.end() && known->second.stamp == stamp_of(range);
     const auto run = open_run(range);
     if (!run && run.error().code == Code::foreign_journal) {
-      const std::string& path = run.error().detail;
-      set_aside_ += rename(path.c_str(), (path + ".foreign").c_str()) == 0;
+      if (files_.rename(range.name(), range.name() + ".foreign")) ++set_aside_;
       continue;
     }
     listed.push_back(range);
@@ -202,7 +199,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   for (const SpillRange& range : files) {
     reach = std::max(reach, range.until);
     if (std::ranges::count(sound, range) != 0 || !is_covered(range, sound)) continue;
-    unlink((directory() + "/" + range.name()).c_str());  // else the next call does
+    (void)!files_.remove(range.name());  // else the next call does
     unmark_suspect(directory(), range);
     damaged_.erase(range.name());
   }
@@ -238,7 +235,7 @@ Result<void> IdStore::verify_run(SpillRange range, const MustStop& must_stop) {
   const auto mend = [&](const book::SpillEntry& entry) {
     if (!file || !entry.is_filtered()) return;
     const uint64_t hash = entry.hash(owner_.hash_seed);
-    if (file->has_intact(hash)) return;
+    if (file->has_intact(hash) || base::mutated(base::Mutant::filter_unverified)) return;
     const std::lock_guard no_insert(changing_);
     filter_.is_damaged |= file == filter_.file && !file->has_intact(hash);
     mended_ += file->count_missing_bits(hash) != 0;

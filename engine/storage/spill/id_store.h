@@ -11,6 +11,7 @@
 
 #include "book/spill/filter_file.h"
 #include "commit/store.h"
+#include "journal/directory_storage.h"
 #include "spill/id_merge.h"
 #include "spill/run_directory.h"
 
@@ -67,14 +68,12 @@ class IdStore {
              (reach != reaches.end() && reach->second >= run.summary.range.until);
     }
   };
-  // Changes when the file is replaced or written.
-  using FileStamp = std::array<int64_t, 3>;
   struct Damage {
-    FileStamp stamp;
+    journal::FileStamp stamp;
     std::string reason;
   };
 
-  FileStamp stamp_of(SpillRange range) const;
+  journal::FileStamp stamp_of(SpillRange range) const;
   Result<book::RunReader> open_run(SpillRange range) const;
   Result<void> insert_run(Filter& filter, const book::RunHeader& run,
                           const MustStop& must_stop) const;
@@ -102,6 +101,7 @@ class IdStore {
   const std::string book_path_;
   const std::string journal_directory_;
   const book::FilterOwner owner_;
+  journal::DirectoryStorage files_ = journal::DirectoryStorage::at(directory());
   std::mutex changing_;  // of the next six
   uint64_t set_aside_ = 0;
   uint64_t mended_ = 0;

@@ -63,9 +63,12 @@ RecordEntries::RecordEntries(const api::Core& core, Scope scope)
 Result<void> RecordEntries::take(log::Record& record, const arena::FixedHeader& layout) {
   entries_.clear();
   if (record.kind == log::Kind::move_horizon || record.kind == log::Kind::forget_refunds) return {};
-  const auto buckets = read_written_cells(record, layout, arena::CellTable::payments);
+  auto buckets = read_written_cells(record, layout, arena::CellTable::payments);
   const auto holds = read_written_cells(record, layout, arena::CellTable::holds);
   past::move_changes(record, layout, core_.mapping->header());
+  const bool forgets = base::mutated(base::Mutant::rebuilt_run_forgets) && scope_ == Scope::all;
+  if (forgets)
+    buckets = read_written_cells(record, core_.mapping->header(), arena::CellTable::payments);
   payments_ = book::read_payments(core_.tables, record);
   for (const commit::CellImage& bucket : buckets) take_ids(bucket);
   bool has_spent_cell = false;
@@ -85,7 +88,7 @@ Result<void> RecordEntries::take(log::Record& record, const arena::FixedHeader& 
     if (payment.executed && book::concerns_hold(payment) && payment.kind != PaymentKind::hold)
       take_hold_step(payment, has_spent_cell && book::hold_id_of(payment) == payment.id);
     if (is_step || payment.counterparty.group != 0 || !book::has_own_id(payment)) continue;
-    if (auto complete = expect_entries_of(payment); !complete) return complete;
+    if (auto complete = expect_entries_of(payment); !complete && !forgets) return complete;
   }
   return {};
 }
@@ -132,8 +135,8 @@ Result<void> RecordEntries::take_cell(HoldCell cell) {
   return {};
 }
 
-// Does nothing if the hold was placed before the first record. A hold whose cell is spent leaves no
-// entry.
+// Does nothing if the record that placed the hold was not taken. A hold whose cell is spent leaves
+// no entry.
 void RecordEntries::take_hold_step(const PaymentInfo& step, bool is_spent) {
   const HoldKey key = HoldKey::of_hold(book::hold_id_of(step));
   const auto open = open_holds_.find(book::hash_spilled_cell(key, hash_seed_));

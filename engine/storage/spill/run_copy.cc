@@ -1,7 +1,6 @@
 #include "spill/run_copy.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include "arena/local_socket.h"
 #include "base/clock.h"
@@ -14,6 +13,12 @@ namespace {
 
 constexpr uint64_t kPagesInCopy = 128;
 constexpr int64_t kPagePatienceNs = 2'000'000'000;
+
+// These are relative to the journal's directory.
+std::string own_run_name(SpillRange range) { return book::id_runs_path(".") + "/" + range.name(); }
+std::string received_run_name(SpillRange range) {
+  return received_runs_path(".") + "/" + range.name();
+}
 
 }  // namespace
 
@@ -69,33 +74,30 @@ std::string received_runs_path(const std::string& journal_directory) {
 
 // Equal positions mean an equal history, so this host's run is as good as the other host's.
 bool reuse_received_run(const std::string& journal_directory, SpillRange range) {
-  const std::string own = book::id_runs_path(journal_directory);
-  const std::string received = received_runs_path(journal_directory) + "/" + range.name();
-  if (access(received.c_str(), F_OK) == 0) return true;
-  return !is_suspect(own, range) && link((own + "/" + range.name()).c_str(), received.c_str()) == 0;
+  auto files = journal::DirectoryStorage::at(journal_directory);
+  if (files.has(received_run_name(range))) return true;
+  return !is_suspect(book::id_runs_path(journal_directory), range) &&
+         files.link(own_run_name(range), received_run_name(range));
 }
 
 Result<void> install_received_runs(const std::string& journal_directory,
                                    std::span<const SpillRange> ranges) {
   const std::string own = book::id_runs_path(journal_directory);
-  const std::string received = received_runs_path(journal_directory);
+  auto files = journal::DirectoryStorage::at(journal_directory);
   const auto former = list_runs(own);
   if (!former) return former.error();
   if (ranges.empty() && former->empty()) return {};
   const auto storage = journal::DirectoryStorage::open(own);
   if (!storage) return storage.error();
-  for (const SpillRange& range : ranges) {
-    const std::string from = received + "/" + range.name();
-    if (rename(from.c_str(), (own + "/" + range.name()).c_str()) != 0)
-      return journal::disk_error(errno, "rename", from);
-  }
+  for (const SpillRange& range : ranges)
+    if (auto moved = files.rename(received_run_name(range), own_run_name(range)); !moved)
+      return moved;
   if (auto synced = (*storage)->sync_directory(); !synced) return synced;
   // They may be of a history that the cluster has given up.
   for (const SpillRange& range : *former)
     if (std::ranges::count(ranges, range) == 0)
       if (auto removed = (*storage)->remove(range.name()); !removed) return removed;
-  std::error_code ignored;
-  std::filesystem::remove_all(received, ignored);
+  (void)!files.remove_directory(received_runs_path("."));  // else the next copy does
   return (*storage)->sync_directory();
 }
 

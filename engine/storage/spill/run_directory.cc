@@ -1,9 +1,6 @@
 #include "spill/run_directory.h"
 
 #include <algorithm>
-#include <filesystem>
-
-#include <fcntl.h>
 
 #include "base/error.h"
 #include "book/accounts/hold_table.h"
@@ -18,12 +15,10 @@ namespace {
 
 constexpr uint32_t kListingsMax = 10;
 
-std::string suspect_path(const std::string& directory, SpillRange range) {
-  return directory + "/" + range.name() + ".suspect";
-}
+std::string suspect_name(SpillRange range) { return range.name() + ".suspect"; }
 
-bool is_missing(const std::string& path) {
-  return access(path.c_str(), F_OK) != 0 && errno == ENOENT;
+bool is_missing(const std::string& directory) {
+  return journal::DirectoryStorage::at(directory).lacks(".");
 }
 
 }  // namespace
@@ -114,16 +109,15 @@ Result<void> trim_runs(const std::string& directory, uint64_t spilled) {
 }
 
 void mark_suspect(const std::string& directory, SpillRange range) {
-  const std::string path = suspect_path(directory, range);
-  const arena::OsFile note(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640));
+  (void)!journal::DirectoryStorage::at(directory).create(suspect_name(range));
 }
 
 void unmark_suspect(const std::string& directory, SpillRange range) {
-  unlink(suspect_path(directory, range).c_str());
+  (void)!journal::DirectoryStorage::at(directory).remove(suspect_name(range));
 }
 
 bool is_suspect(const std::string& directory, SpillRange range) {
-  return access(suspect_path(directory, range).c_str(), F_OK) == 0;
+  return journal::DirectoryStorage::at(directory).has(suspect_name(range));
 }
 
 Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled) {

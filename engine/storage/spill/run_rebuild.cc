@@ -22,7 +22,8 @@ bool places_hold(const PaymentInfo& payment) {
 }
 
 // Returns the sorted keys of the holds that end within `records`, but were placed before them.
-Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline, past::Range records,
+Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
+                                                       past::Range records,
                                                        const std::function<bool()>& must_stop) {
   std::set<std::string> open;
   std::vector<past::IndexKey> keys;

@@ -185,6 +185,7 @@ Catalog FilterFile::read(bool with_runs) const {
 }
 
 bool FilterFile::has_odd_block(uint64_t hash) const {
+  if (base::mutated(base::Mutant::filter_unverified)) return false;
   uint64_t folded = 0;
   for (const base::AtomicU64& word : std::span(block_of(hash), kBlockWords))
     folded ^= word.load_relaxed();

@@ -16,6 +16,7 @@
 #include "base/error.h"
 #include "base/file_rights.h"
 #include "base/hash.h"
+#include "base/probe.h"
 #include "base/quote.h"
 #include "base/window.h"
 #include "daemon/runtime/bind_address.h"
@@ -335,7 +336,8 @@ MaybeFault find_out_of_range(const Config& config) {
       {"arena.records", create.records, 64, kRecordsMax, as_number},
       {"arena.memory_max", config.memory_bytes_max == 0 ? kMemoryBytesMin : config.memory_bytes_max,
        kMemoryBytesMin, kMemoryBytesMax, base::format_bytes},
-      {"journal.segment", config.journal.segment_bytes, journal::kSegmentBytesMin,
+      {"journal.segment", config.journal.segment_bytes,
+       journal::kSegmentBytesMin / base::tuning.file_size_divisor,
        journal::kSegmentBytesMax, base::format_bytes},
       {"journal.flush_interval", ms_of(config.journal.flush_interval), 1, 10'000, as_duration},
       {"scrub.every", ms_of(config.scrub.every), 0, uint64_t{365} * 86'400'000, as_duration},

@@ -17,6 +17,7 @@ constexpr int64_t kRestPerListingTime = 20;
 
 Indexing::Indexing(std::shared_ptr<api::Core> core, std::string journal_directory)
     : core_(std::move(core)), directory_(std::move(journal_directory)) {
+  options_.new_records_min /= base::tuning.file_size_divisor;
   options_.must_stop = [this] { return job_.must_stop(); };
 }
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include <sys/statvfs.h>
-
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/probe.h"
+#include "journal/directory_storage.h"
 
 namespace casbook::past {
 
@@ -75,6 +75,10 @@ MergeChoice choose_merge(std::span<const MergeCandidate> runs, size_t width) {
     uint64_t size = 0;
     for (const MergeCandidate& run : runs.subspan(first, width)) size += run.size;
     if (size > best_size) continue;
+    if (base::mutated(base::Mutant::uneven_runs_unmerged) &&
+        4 * size < 3 * width *
+                       std::ranges::max(runs.subspan(first, width), {}, &MergeCandidate::size).size)
+      continue;
     best = {first, width};
     best_size = size;
   }
@@ -89,9 +93,8 @@ MergeChoice choose_merge(std::span<const Range> runs) {
 }
 
 Result<void> expect_room_to_merge(const std::string& directory, uint64_t bytes) {
-  struct statvfs disk;
-  if (statvfs(directory.c_str(), &disk) != 0 || disk.f_bavail * disk.f_frsize >= 2 * bytes)
-    return {};
+  const auto free_bytes = journal::DirectoryStorage::at(directory).find_free_bytes();
+  if (!free_bytes || *free_bytes >= 2 * bytes) return {};
   return base::error_of(Code::no_space, directory + " has too little room for a merge");
 }
 

@@ -26,6 +26,9 @@ set_source_files_properties(${places} PROPERTIES COMPILE_DEFINITIONS
 set(tested_libraries casbook_gateway_core casbook_sharding_instrumented casbook_daemon_instrumented)
 set(tested_commands ${plain_command} casbook_cli_instrumented)
 set(kinds unit schedule crash property sim fuzz stress)
+if(NOT CASBOOK_SANITIZE)
+  list(APPEND kinds machine)  # It replaces the same functions of the C library as a sanitizer.
+endif()
 # The tests for ThreadSanitizer use the library alone. Extend these lists for a test that needs more.
 if(CASBOOK_SANITIZE MATCHES "thread")
   set(tested_libraries casbook_core_instrumented)
@@ -93,7 +96,7 @@ foreach(kind IN LISTS kinds)
     keep_files_with(sources "TEST.*(Tsan|Threads)")
   elseif(own_support)
     list(REMOVE_ITEM sources ${own_support})
-    add_library(${kind}_support STATIC)
+    add_library(${kind}_support OBJECT)
     compile_test_sources(${kind}_support -O1 ${own_support})
   endif()
   add_custom_target(tests_${kind})

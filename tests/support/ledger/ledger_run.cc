@@ -172,7 +172,10 @@ LedgerOutcome LedgerRun::catch_up(const Book& book) {
 
 // A hold that expires early is not looked at here, so it shows as a wrong answer or balance.
 LedgerOutcome LedgerRun::notice_expiries(const Book& book) {
-  const ModelTime now = read_model_time();
+  // A recovery computes the book's age from other clocks, each of which is rounded to milliseconds.
+  constexpr int64_t kRecoveredAgeErrorNs = 3 * base::kNsPerMs;
+  ModelTime now = read_model_time();
+  if (book.position().term() > 1) now.elapsed_ns += kRecoveredAgeErrorNs;
   std::multimap<Position, std::string> expired;
   for (const auto& [id, hold] : model_.state().open_holds.all()) {
     if (now.elapsed_ns < hold.due_ns) continue;

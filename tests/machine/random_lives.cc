@@ -1,0 +1,71 @@
+// The real daemon, alone and in a cluster, under random requests, commands, damage and faults.
+#include <gtest/gtest.h>
+
+#include "machine/support/random_life.h"
+#include "support/run_settings.h"
+
+namespace casbook::machine {
+namespace {
+
+// Expects no violation, and that the runs together have reached each of the events.
+void expect_sound_lives(uint64_t hosts, uint64_t seeds, const std::vector<std::string>& events) {
+  const bool is_one_seed = test_support::number_from("CASBOOK_SEED", 0) != 0;
+  const uint64_t first = test_support::first_seed();
+  Counts reached;
+  for (uint64_t i = 0; i < (is_one_seed ? 1 : test_support::scaled_count(seeds)); ++i) {
+    Outcome outcome = simulate_life(first + i, {.site = {.hosts = hosts}});
+    EXPECT_EQ(outcome.violation, "");
+    reached.merge(outcome.counts);
+  }
+  for (const std::string& event : events) EXPECT_TRUE(is_one_seed || reached[event] > 0) << event;
+}
+
+TEST(RandomLife, OfOneHostAgreesWithTheModel) {
+  expect_sound_lives(1, 24,
+                     {"commits undone", "resize done", "restore done", "restore to a time done",
+                      "refused with book_full", "damage in the filter", "damage in segment-N",
+                      "sync ids: write merge.new", "sync ids: write rebuild.new",
+                      "sync index: write run.new", "sync journalN: write state"});
+}
+
+TEST(RandomLife, OfAClusterAgreesWithTheModel) {
+  expect_sound_lives(3, 8,
+                     {"commits undone", "resize done", "backup done", "sync ids: write merge.new",
+                      "sync ids.received: write copy.new"});
+}
+
+TEST(RandomLife, IsTheSameForTheSameSeed) {
+  const uint64_t seed = test_support::first_seed();
+  for (const uint64_t hosts : {1, 3}) {
+    const LifeOptions options{.site = {.hosts = hosts}, .rounds = 10};
+    const Outcome first = simulate_life(seed, options);
+    const Outcome second = simulate_life(seed, options);
+    EXPECT_EQ(first.violation, "");
+    EXPECT_EQ(first.trace, second.trace);
+    EXPECT_EQ(first.counts, second.counts);
+    EXPECT_NE(first.trace, simulate_life(seed + 1, options).trace);
+  }
+}
+
+class MutantInRandomLife : public testing::TestWithParam<base::Mutant> {};
+
+TEST_P(MutantInRandomLife, IsFound) {
+  constexpr uint64_t kSeedsMax = 200;
+  for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
+    const std::string violation = simulate_life(seed, {.mutant = GetParam()}).violation;
+    if (violation.empty()) continue;
+    std::puts(violation.substr(0, violation.find('\n')).c_str());
+    EXPECT_EQ(simulate_life(seed).violation, "");
+    return;
+  }
+  FAIL() << "no seed finds it";
+}
+
+INSTANTIATE_TEST_SUITE_P(Of, MutantInRandomLife,
+                         testing::Values(base::Mutant::rebuilt_run_forgets,
+                                         base::Mutant::filter_unverified,
+                                         base::Mutant::handle_unchecked),
+                         [](const auto& each) { return base::mutant_name(each.param); });
+
+}  // namespace
+}  // namespace casbook::machine

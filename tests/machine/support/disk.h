@@ -1,0 +1,71 @@
+// A real directory tree in memory, together with a record of what a loss of power would leave of
+// it.
+//
+// file_calls.cc reports every call below the root, so the engine's real file code runs. Each
+// directory loses and reorders its unsynced changes by itself, and each file drops and tears its
+// unsynced sectors, by the rules of support/faulty_storage.h.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "support/faulty_storage.h"
+
+namespace casbook::machine {
+
+using test::Operation;
+
+// A file or a directory. The latter has no content.
+using Inode = std::shared_ptr<test::UnsyncedFile>;
+
+class Disk {
+ public:
+  // Creates the directory `root`.
+  explicit Disk(std::string root);
+  ~Disk();
+  Disk(const Disk&) = delete;
+  Disk& operator=(const Disk&) = delete;
+
+  const std::string& root() const { return root_; }
+
+  // Called before each operation, with the path below the root. It may wait, and returns 0 or the
+  // errno with which the operation fails.
+  std::function<int(Operation, const std::string& path)> before = [](auto...) { return 0; };
+  // Called before each sync that has something to sync, with a name for that kind of sync, such as
+  // "ids: rename spill.new". If it returns false, the sync succeeds but has no effect.
+  std::function<bool(const std::string& kind)> honours_sync = [](auto...) { return true; };
+
+  // Replaces the real files by what has survived. Precondition: no living process has one open.
+  void lose_power();
+  // Both act on the medium, so no sync is needed.
+  void flip_bit(const std::string& path, uint64_t bit);
+  void erase(const std::string& path);
+
+  // The rest is for file_calls.cc. Paths are absolute and normal.
+  static Disk* find(const std::string& path);
+  Inode look_up(const std::string& path);
+  bool is_directory(const Inode& inode) const { return directories_.contains(inode); }
+  void add_name(const std::string& path, const Inode& inode);
+  void add_directory(const std::string& path);
+  void remove_name(const std::string& path);
+  void rename(const std::string& from, const std::string& to);
+  void write(const Inode& file, uint64_t offset, std::span<const std::byte> bytes);
+  void allocate(const Inode& file, uint64_t bytes) { file->allocate(bytes, ++stamps_); }
+  void sync(const Inode& inode, const std::string& path);
+
+ private:
+  test::FaultyDisk& parent_of(const std::string& path);
+  void write_out(const Inode& inode, const std::string& path);
+
+  const std::string root_;
+  const Inode root_inode_ = std::make_shared<test::UnsyncedFile>();
+  std::map<Inode, test::FaultyDisk> directories_;
+  test::UnsyncedFile::Stamp stamps_ = 0;
+};
+
+// Returns the last part of a path, up to its first number.
+std::string name_kind(const std::string& path);
+
+}  // namespace casbook::machine

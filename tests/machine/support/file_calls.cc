@@ -1,0 +1,169 @@
+// Replaces the functions of the C library that use files. Each calls the real function, and reports
+// to the Disk on which the file is. It also notes the locks that a killed process gives up.
+#include <cerrno>
+#include <cstdarg>
+#include <filesystem>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "machine/support/disk.h"
+#include "machine/support/real_call.h"
+#include "machine/support/scheduler.h"
+#include "machine/support/socket_calls.h"
+
+namespace casbook::machine {
+
+namespace {
+
+// A name or an open file. Without a disk it is not simulated.
+struct DiskFile {
+  Disk* disk = nullptr;
+  std::string path;
+  Inode inode;
+
+  // Sets errno if it returns true.
+  bool fails(Operation operation) const {
+    const int failure = disk ? disk->before(operation, path) : 0;
+    if (failure != 0) errno = failure;
+    return failure != 0;
+  }
+};
+
+std::map<int, DiskFile> open_disk_files;
+
+DiskFile find_file(const char* path) {
+  Disk* const disk = Scheduler::find() ? Disk::find(path) : nullptr;
+  if (!disk) return {};
+  if (std::string_view(path).find("/./") == std::string_view::npos) return {disk, path};
+  return {disk, std::filesystem::path(path).lexically_normal()};
+}
+
+DiskFile find_file(int fd) {
+  if (!Scheduler::find()) return {};
+  const auto found = open_disk_files.find(fd);
+  return found == open_disk_files.end() ? DiskFile{} : found->second;
+}
+
+int remove_file(const char* path, int (*call)(const char*)) {
+  const DiskFile file = find_file(path);
+  if (file.fails(Operation::remove) || call(path) != 0) return -1;
+  if (file.disk) file.disk->remove_name(file.path);
+  return 0;
+}
+
+}  // namespace
+
+}  // namespace casbook::machine
+
+namespace machine = casbook::machine;
+using machine::DiskFile;
+using machine::find_file;
+using machine::Operation;
+
+extern "C" {
+
+int open(const char* path, int flags, ...) {
+  va_list arguments;
+  va_start(arguments, flags);
+  const mode_t mode = va_arg(arguments, mode_t);
+  va_end(arguments);
+  DiskFile file = find_file(path);
+  if (file.fails(flags & O_CREAT ? Operation::create : Operation::open)) return -1;
+  // Whether a tmpfs accepts O_DIRECT depends on the kernel.
+  const int fd = CASBOOK_REAL(open)(path, flags & ~O_DIRECT, mode);
+  if (fd < 0 || !file.disk) return fd;
+  if (!file.disk->look_up(file.path))
+    file.disk->add_name(file.path, std::make_shared<casbook::test::UnsyncedFile>());
+  file.inode = file.disk->look_up(file.path);
+  machine::open_disk_files[fd] = std::move(file);
+  return fd;
+}
+
+int close(int fd) {
+  if (machine::Scheduler::find() && machine::open_disk_files.erase(fd) == 0)
+    machine::forget_socket(fd);
+  if (machine::Scheduler::find()) machine::scheduler().forget_descriptor(fd);
+  return CASBOOK_REAL(close)(fd);
+}
+
+ssize_t pread(int fd, void* into, size_t bytes, off_t offset) {
+  return find_file(fd).fails(Operation::read) ? -1 : CASBOOK_REAL(pread)(fd, into, bytes, offset);
+}
+
+ssize_t pwrite(int fd, const void* from, size_t bytes, off_t offset) {
+  const DiskFile file = find_file(fd);
+  if (file.fails(Operation::write)) return -1;
+  const ssize_t count = CASBOOK_REAL(pwrite)(fd, from, bytes, offset);
+  if (count > 0 && file.disk)
+    file.disk->write(file.inode, static_cast<uint64_t>(offset),
+                     {static_cast<const std::byte*>(from), static_cast<size_t>(count)});
+  return count;
+}
+
+int fallocate(int fd, int mode, off_t offset, off_t bytes) {
+  const DiskFile file = find_file(fd);
+  if (file.fails(Operation::allocate) || CASBOOK_REAL(fallocate)(fd, mode, offset, bytes) != 0)
+    return -1;
+  if (file.disk) file.disk->allocate(file.inode, static_cast<uint64_t>(offset + bytes));
+  return 0;
+}
+
+int fsync(int fd) {
+  const DiskFile file = find_file(fd);
+  if (!file.disk) return 0;
+  const bool is_directory = file.disk->is_directory(file.inode);
+  if (file.fails(is_directory ? Operation::sync_directory : Operation::sync)) {
+    file.inode->fail_sync(machine::scheduler().random());
+    return -1;
+  }
+  file.disk->sync(file.inode, file.path);
+  return 0;
+}
+
+int fdatasync(int fd) { return fsync(fd); }
+
+// The journal then writes with pwrite and fdatasync.
+int io_uring_queue_init(unsigned, struct io_uring*, unsigned) { return -ENOSYS; }
+
+int mkdir(const char* path, mode_t mode) noexcept {
+  const DiskFile file = find_file(path);
+  const bool is_new = access(path, F_OK) != 0;
+  if ((is_new && file.fails(Operation::create)) || CASBOOK_REAL(mkdir)(path, mode) != 0) return -1;
+  if (file.disk) file.disk->add_directory(file.path);
+  return 0;
+}
+
+int rename(const char* from, const char* to) noexcept {
+  const DiskFile file = find_file(from);
+  if (file.fails(Operation::rename) || CASBOOK_REAL(rename)(from, to) != 0) return -1;
+  if (!file.disk) return 0;
+  const std::string path = find_file(to).path;
+  file.disk->rename(file.path, path);
+  for (auto& [fd, opened] : machine::open_disk_files)
+    if (opened.path == file.path) opened.path = path;
+  return 0;
+}
+
+int link(const char* from, const char* to) noexcept {
+  const DiskFile file = find_file(to);
+  if (file.fails(Operation::create) || CASBOOK_REAL(link)(from, to) != 0) return -1;
+  if (file.disk) file.disk->add_name(file.path, file.disk->look_up(find_file(from).path));
+  return 0;
+}
+
+int unlink(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(unlink)); }
+
+int rmdir(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(rmdir)); }
+
+int fcntl(int fd, int command, ...) {
+  va_list arguments;
+  va_start(arguments, command);
+  void* const argument = va_arg(arguments, void*);
+  va_end(arguments);
+  if (command == F_OFD_SETLK) machine::scheduler().own_descriptor(fd);
+  return CASBOOK_REAL(fcntl)(fd, command, argument);
+}
+
+}  // extern "C"

@@ -5,6 +5,7 @@
 #include "api/payment_uses.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunded_sums.h"
+#include "log/log_reader.h"
 
 namespace casbook {
 
@@ -35,6 +36,14 @@ Result<void> check_handles(const api::Core& core, const book::Compound& request)
   return {};
 }
 
+// A well-formed request is a bad argument only because of the hold or payment that it names. A
+// failover can undo that one, so the refusal must wait for its level like any other.
+Error add_judged_position(const api::Core& core, Error refusal) {
+  if (refusal.code == Code::bad_argument && refusal.position == 0)
+    refusal.position = log::last_position(core.store).value;
+  return refusal;
+}
+
 }  // namespace
 
 Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until until,
@@ -49,7 +58,7 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     if (!at.compound)
       at.compound = std::make_unique<book::CompoundPayer>(at.writer, at.core->tables);
     const auto paid = at.compound->pay(request, {guards, count}, receipts);
-    return paid ? Result<Receipt>(receipts[0]) : paid.error();
+    return paid ? Result<Receipt>(receipts[0]) : add_judged_position(*at.core, paid.error());
   };
   if (is_forked()) return Code::forked;
   if (auto sound = book::check_compound(request); !sound)

@@ -60,6 +60,17 @@ TEST_F(Positions, RefusedPaymentsThatAreNotRecordedSayWhatTheySaw) {
       Code::ledger_mismatch);
 }
 
+TEST_F(Positions, RequestsThatDoNotFitTheirPaymentOrHoldSayWhatTheySaw) {
+  Session& session = book_.session;
+  const Payment refused = Payment(payment_id(1)).debit(a_, 500).credit(book_.world, 500);
+  ASSERT_EQ(code_of(session.pay(refused)), Code::insufficient_available);
+  expect_judged_now(session.refund({payment_id(1)}, Payment(payment_id(2))), Code::bad_argument);
+  must(session.hold(Payment(payment_id(3)).debit(a_, 5), kHoldForever));
+  expect_judged_now(session.capture(payment_id(3), payment(4)), Code::bad_argument);
+  expect_without_position(session.refund({payment_id(1), 0}, Payment(payment_id(5))),
+                          Code::bad_argument);
+}
+
 TEST_F(Positions, AConflictSaysWhereThePaymentOfThatIdStands) {
   const Position first = must(book_.session.pay(payment(1))).position;
   must(book_.session.pay(payment(2)));

@@ -1,3 +1,6 @@
+#include <cstdio>
+#include <exception>
+
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,7 +18,13 @@ std::string hunt_in_child(unsigned seconds_max, const std::function<std::string(
     const itimerval timer{.it_interval = {}, .it_value = {.tv_sec = seconds_max, .tv_usec = 0}};
     setitimer(ITIMER_PROF, &timer, nullptr);
     alarm(10 * seconds_max);
-    const std::string violation = hunt();
+    std::string violation;
+    try {
+      violation = hunt();
+    } catch (const std::exception& error) {
+      // Otherwise the child would go on to run the remaining tests.
+      std::fprintf(stderr, "the hunt has thrown: %s\n", error.what());
+    }
     (void)!write(ends[1], violation.data(), violation.size());
     _exit(0);
   }

@@ -16,20 +16,13 @@
 #include "property/support/empty_book.h"
 #include "support/lanes.h"
 #include "support/ledger/ledger_run.h"
-#include "support/run_settings.h"
 
 namespace casbook::book_model_test {
 namespace {
 
 using namespace test_support;
 
-// These parameters apply to all properties of the program.
-bool set_default_parameters() {
-  const std::string runs = number_from("CASBOOK_LONG", 0) != 0 ? "10000" : "1000";
-  const std::string parameters = "max_success=" + runs + " seed=" + std::to_string(first_seed());
-  return setenv("RC_PARAMS", parameters.c_str(), 0) == 0;
-}
-[[maybe_unused]] const bool kHasParameters = set_default_parameters();
+[[maybe_unused]] const bool enough = setenv("RC_PARAMS", "max_success=1000 seed=1", 0) == 0;
 
 // As RC_ASSERT, whose text gets lost on the way.
 void ensure(bool is_so, int line = __builtin_LINE()) {

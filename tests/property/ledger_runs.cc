@@ -33,8 +33,9 @@ std::string run_steps(LedgerRun& run, EmptyBook& in, uint64_t count) {
 }
 
 // Replaces the book by an earlier copy of its file, several times. Returns the first violation.
-std::string run_with_losses(uint64_t seed) {
+std::string run_with_losses(uint64_t seed, base::Mutant mutant = base::Mutant::none) {
   EmptyBook in(options_for(1000));
+  base::probes.mutant = mutant;
   LedgerRun run(seed, {.accounts_max = 40});
   const std::string path = in.book.status().path;
   for (uint64_t round = 0; round < 8; ++round) {
@@ -54,7 +55,7 @@ std::string run_with_losses(uint64_t seed) {
 }
 
 TEST(LedgerRuns, MeetEveryOutcome) {
-  const uint64_t requests = number_from("CASBOOK_LONG", 0) != 0 ? 200'000 : 30'000;
+  const uint64_t requests = scaled_count(40'000);
   EmptyBook in(options_for(requests));
   LedgerRun run(first_seed());
   ASSERT_EQ(run_steps(run, in, requests / 2), "");
@@ -84,9 +85,13 @@ TEST(LedgerRuns, MeetEveryOutcome) {
 
 TEST(LedgerRuns, FollowABookThatLosesCommits) {
   const uint64_t first = first_seed();
-  const uint64_t seeds = number_from("CASBOOK_LONG", 0) != 0 ? 300 : 20;
+  const uint64_t seeds = scaled_count(20);
   for (uint64_t seed = first; seed < first + seeds; ++seed)
     ASSERT_EQ(run_with_losses(seed), "") << "seed " << seed;
+}
+
+TEST(LedgerRuns, FindAReusedHandle) {
+  EXPECT_NE(run_with_losses(1, base::Mutant::handle_unchecked), "");
 }
 
 }  // namespace

@@ -28,8 +28,8 @@ SimReport simulate_damage(uint64_t seed) {
 TEST(DamageSeeds, LoseNoPaymentAndConverge) {
   const uint64_t alone = test_support::number_from("CASBOOK_SEED", 0);
   const uint64_t first = alone != 0 ? alone : test_support::first_seed();
-  const uint64_t seeds =
-      alone != 0 ? 1 : test_support::number_from("CASBOOK_SIM_SEEDS", kDamageSeeds);
+  const uint64_t usual = test_support::scaled_count(kDamageSeeds);
+  const uint64_t seeds = alone != 0 ? 1 : test_support::number_from("CASBOOK_SIM_SEEDS", usual);
   std::map<std::string, uint64_t> seen;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     const SimReport report = simulate_damage(seed);

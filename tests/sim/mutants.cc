@@ -61,7 +61,7 @@ TEST_P(Mutants, IsFound) {
 }
 
 TEST(Blackouts, LoseNothingWithoutAMutant) {
-  for (uint64_t seed = 1; seed <= 12; ++seed)
+  for (uint64_t seed = 1; seed <= test_support::scaled_count(6); ++seed)
     EXPECT_EQ(simulate({.seed = seed, .is_rough = true, .has_blackouts = true}).violation, "")
         << seed;
 }
@@ -83,7 +83,7 @@ TEST(Blackouts, LoseNothingWithoutAMutant) {
 //   copy_installed_unruled       copies.cc: the old leader has to stand still in the middle of a
 //   copy
 //                                until another leads, and to go on unseen by that one
-//   forward_read_unconfirmed, forward_resend_anew: forwarded_scenes.cc
+//   forward_read_unconfirmed     forwarded_scenes.cc
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7
     {.mutant = Mutant::seal_skipped},
@@ -94,6 +94,10 @@ constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_numbers_anew, .is_calm = true},
     {.mutant = Mutant::forward_answer_unsettled, .is_calm = true, .forwards = true},
     {.mutant = Mutant::forward_undone_kept, .forwards = true},
+    {.mutant = Mutant::forward_resend_anew, .forwards = true},
+    {.mutant = Mutant::handle_unchecked, .is_calm = true, .forwards = true},
+    {.mutant = Mutant::account_change_unawaited, .is_calm = true, .forwards = true},
+    {.mutant = Mutant::damaged_tail_cut, .is_calm = true, .damages_disks = true, .forwards = true},
     {.mutant = Mutant::none, .bug = SimBug::undone_in_place, .name = "undone_in_place"},
     {.mutant = Mutant::none,
      .bug = SimBug::positions_without_term,

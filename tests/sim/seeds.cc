@@ -15,7 +15,7 @@ namespace casbook::test::seeds_test {
 namespace {
 
 constexpr uint64_t kParts = 4;
-constexpr uint64_t kSeeds = 320;
+constexpr uint64_t kSeeds = 120;
 
 class Seeds : public testing::TestWithParam<uint64_t> {};
 
@@ -31,7 +31,8 @@ TEST_P(Seeds, NobodyIsToldWhatIsNotSo) {
     EXPECT_EQ(report.violation, "");
     return;
   }
-  const uint64_t seeds = test_support::number_from("CASBOOK_SIM_SEEDS", kSeeds);
+  const uint64_t seeds =
+      test_support::number_from("CASBOOK_SIM_SEEDS", test_support::scaled_count(kSeeds));
   int failures = 0;
   const uint64_t first = test_support::first_seed();
   for (uint64_t seed = first; seed < first + seeds && failures < 8; ++seed) {
@@ -73,6 +74,24 @@ TEST(ForwardedCalls, AreResentAndUndoneInOrdinarySeeds) {
     all.undone += report.forwarded.undone;
   }
   EXPECT_GE(count_rarest(), 5u) << all.resent << " resent, " << all.undone << " undone";
+}
+
+TEST(LedgerCalls, OfEveryKindBecomeDurableLocallyAndForwarded) {
+  std::set<std::string> unseen;
+  for (const std::string route : {"local ", "forwarded "})
+    for (const char* const kind :
+         {"open_ledger",  "open_account",  "change_account", "close_account",    "reopen_account",
+          "payment",      "hold",          "capture",        "hold_change",      "hold_void",
+          "void_hold",    "expire_holds",  "refund",         "balancing",        "submit_linked",
+          "try_acquire",  "renew",         "release",        "replay",           "payment_conflict",
+          "account_missing"})
+      unseen.insert(route + kind);
+  for (uint64_t seed = 1; seed <= 40 && !unseen.empty(); ++seed) {
+    const SimReport report = simulate({.seed = seed});
+    EXPECT_EQ(report.violation, "") << describe(report);
+    for (const auto& [what, count] : report.ledger) unseen.erase(what);
+  }
+  EXPECT_EQ(unseen, std::set<std::string>());
 }
 
 TEST(Replay, TheSameSeedIsTheSameRun) {

@@ -109,7 +109,9 @@ Result<void> Log::read_all() {
     while (!unproven_.empty() && unproven_.front()->index <= proven) unproven_.pop_front();
     forget_surplus();
   }
-  if (options_.refuses_torn_tail && reader.was_torn()) return reader.describe_torn_tail();
+  if (options_.refuses_torn_tail && reader.was_torn() &&
+      !base::mutated(base::Mutant::damaged_tail_cut))
+    return reader.describe_torn_tail();
   handed_over_ = used_ = last();
   return {};
 }

@@ -32,6 +32,7 @@ class SimLine final : public api::DaemonLine {
       move_frames(out, connection_->to_daemon);
       host_.notice_callers();
     }
+    if (!connection_->to_caller.empty() && traffic_.loses_answers()) return false;
     move_frames(connection_->to_caller, in);
     return !connection_->is_closed;
   }

@@ -12,6 +12,8 @@ namespace casbook::test {
 struct SimCallTraffic {
   uint64_t resent = 0;
   std::vector<Position> answered;
+  // If this returns true, the line breaks before the caller has read the answers that have arrived.
+  std::function<bool()> loses_answers = [] { return false; };
 };
 
 // Returns a line to the host's daemon, which calls `wake_caller` when it has sent something.

@@ -181,7 +181,7 @@ void Cluster::begin() {
     });
     node->on_power_lost = [this, id = node->id()] {
       payers_->lose_host(id);
-      ledger_clients_->lose_host(id);
+      if (options_.forwards) ledger_clients_->lose_host(id);
       if (host_clients_) host_clients_->lose_host(id);
     };
     if (host_clients_) host_clients_->add(*node);

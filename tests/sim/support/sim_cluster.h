@@ -17,7 +17,7 @@ struct SimOptions {
   bool must_change = false;  // its members; otherwise by chance
   bool has_blackouts = false;  // all nodes lose their power often, over slow disks
   bool damages_disks = false;  // see sim_damage.h; the members then stay the same
-  bool forwards = true;        // each host has a client of its own, and some seeds prefer a leader
+  bool forwards = true;        // each host has clients of its own, and some seeds prefer a leader
   SimBug bug = SimBug::none;
 };
 

@@ -135,9 +135,8 @@ void SimLedger::check_authors() {
                   [&](size_t number) { return calls_[number].denies_commit_at(entry.first); });
     if (authors.empty())
       return truth_.fail(entry.second.record + " contradicts the answer to its call");
-    // A resent acquisition gets another grant if its first one has ended.
-    if (authors.size() > 1 || calls_[authors[0]].request->call == LedgerCall::try_acquire) continue;
-    if (!sole_authors.insert(authors[0]).second)
+    if (authors.size() > 1 || sole_authors.insert(authors[0]).second) continue;
+    if (!calls_[authors[0]].is_new_grant_at(entry.first))
       return truth_.fail(entry.second.record + " is the second commit of one call");
   }
 }
@@ -146,6 +145,16 @@ bool SimLedger::Call::denies_commit_at(uint64_t lsn) const {
   if (!answer || answer->code == Code::outcome_unknown) return false;
   if (is_transient_refusal(answer->code) || (durable_lsn && *durable_lsn < lsn)) return true;
   return !request->transfers.empty() && !answer->is_recorded;
+}
+
+// A resent acquisition gets another token if its first one has ended.
+bool SimLedger::Call::is_new_grant_at(uint64_t lsn) const {
+  const auto commit = commits.lower_bound(lsn);
+  const auto has_same_token = [&](const auto& earlier) {
+    return earlier.second.lease.token == commit->second.lease.token;
+  };
+  return request->call == LedgerCall::try_acquire &&
+         std::none_of(commits.begin(), commit, has_same_token);
 }
 
 bool SimLedger::Call::is_answer_of_own_commit() const {

@@ -41,6 +41,7 @@ class SimLedger {
     std::multimap<uint64_t, LedgerAnswer> commits{};
 
     bool denies_commit_at(uint64_t lsn) const;
+    bool is_new_grant_at(uint64_t lsn) const;
     bool is_answer_of_own_commit() const;
     bool is_answer_without_commit(const LedgerModel& model) const;
     std::vector<ModelVerdict> list_verdicts(const LedgerModel& model) const;

@@ -46,7 +46,10 @@ SimLedgerClients::SimLedgerClients(SimEvents& events, SimTruth& truth, SimLedger
       random_(seed + 2) {}
 
 void SimLedgerClients::add(SimNode& host) {
-  step(clients_.try_emplace(host.id(), events_, host).first->second);
+  Client& client = clients_.try_emplace(host.id(), events_, host).first->second;
+  // A failover seldom falls between a commit and its answer, so lines also break by themselves.
+  client.process.traffic().loses_answers = [this] { return random_.one_in(8); };
+  step(client);
 }
 
 bool SimLedgerClients::is_idle() const {

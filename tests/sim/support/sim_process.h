@@ -20,6 +20,7 @@ class SimProcess {
   SimProcess& operator=(const SimProcess&) = delete;
 
   SimNode& host() const { return host_; }
+  SimCallTraffic& traffic() { return traffic_; }
   bool is_busy() const { return coroutine_ != nullptr; }
   // Starts `work`, unless the host has no book. Precondition: the process is not busy.
   void start(Work work);

@@ -94,7 +94,7 @@ constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_numbers_anew, .is_calm = true},
     {.mutant = Mutant::forward_answer_unsettled, .is_calm = true, .forwards = true},
     {.mutant = Mutant::forward_undone_kept, .forwards = true},
-    {.mutant = Mutant::forward_resend_anew, .forwards = true},
+    {.mutant = Mutant::forward_resend_anew, .is_calm = true, .forwards = true},
     {.mutant = Mutant::handle_unchecked, .is_calm = true, .forwards = true},
     {.mutant = Mutant::account_change_unawaited, .is_calm = true, .forwards = true},
     {.mutant = Mutant::damaged_tail_cut, .is_calm = true, .damages_disks = true, .forwards = true},

@@ -32,7 +32,8 @@ class SimLine final : public api::DaemonLine {
       move_frames(out, connection_->to_daemon);
       host_.notice_callers();
     }
-    if (!connection_->to_caller.empty() && traffic_.loses_answers()) return false;
+    has_lost_answers_ = !connection_->to_caller.empty() && traffic_.loses_answers();
+    if (has_lost_answers_) return false;
     move_frames(connection_->to_caller, in);
     return !connection_->is_closed;
   }
@@ -42,7 +43,7 @@ class SimLine final : public api::DaemonLine {
     const bool is_sound = base::take_call_frames(from, [&](const base::CallHead& head, auto body) {
       if (head.kind == base::CallKind::answer) traffic_.answered.push_back({head.position});
       if (head.kind == base::CallKind::call && (head.flags & base::kCallMayHaveRun) != 0)
-        ++traffic_.resent;
+        traffic_.resent += !has_lost_answers_;
       base::append_call_frame(to, head, body);
     });
     CASBOOK_ASSERT(is_sound);
@@ -52,6 +53,7 @@ class SimLine final : public api::DaemonLine {
   SimCallTraffic& traffic_;
   const std::function<void()> wake_caller_;
   std::shared_ptr<SimConnection> connection_;
+  bool has_lost_answers_ = false;  // in the last exchange
 };
 
 std::string describe_call_position(Position position) {

@@ -10,7 +10,7 @@ namespace casbook::test {
 
 // What has passed the lines of callers.
 struct SimCallTraffic {
-  uint64_t resent = 0;
+  uint64_t resent = 0;  // because of a fault of the cluster, and not of loses_answers()
   std::vector<Position> answered;
   // If this returns true, the line breaks before the caller has read the answers that have arrived.
   std::function<bool()> loses_answers = [] { return false; };

@@ -38,7 +38,9 @@ struct SimHostClients::Client {
 
 SimHostClients::SimHostClients(SimEvents& events, SimTruth& truth, const SimPayers& payers,
                                uint64_t seed)
-    : events_(events), truth_(truth), payers_(payers), random_(seed) {}
+    : events_(events), truth_(truth), payers_(payers), random_(seed) {
+  traffic_.loses_answers = [this] { return random_.one_in(16); };
+}
 
 SimHostClients::~SimHostClients() = default;
 

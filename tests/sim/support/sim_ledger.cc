@@ -67,6 +67,7 @@ void SimLedger::explain(const CommittedChange& change, const std::vector<size_t>
   for (const size_t number : numbers) {
     Call& call = calls_[number];
     if (call.denies_commit_at(lsn)) continue;
+    if (change.operation_id != 0 && change.operation_id != operation_id_of(number)) continue;
     for (const ModelVerdict& verdict : call.list_verdicts(model_)) {
       if (!change.matches(*call.request, verdict)) continue;
       if (!first) first = verdict;
@@ -144,6 +145,8 @@ void SimLedger::check_authors() {
 bool SimLedger::Call::denies_commit_at(uint64_t lsn) const {
   if (!answer || answer->code == Code::outcome_unknown) return false;
   if (is_transient_refusal(answer->code) || (durable_lsn && *durable_lsn < lsn)) return true;
+  if (request->concerns_lease() && answer->position != Position{})
+    return answer->position.lsn() < lsn;
   return !request->transfers.empty() && !answer->is_recorded;
 }
 
@@ -174,6 +177,11 @@ bool SimLedger::Call::is_answer_without_commit(const LedgerModel& model) const {
     resent->unchanged_since = begun_after;  // as forwarding sets it when it resends a change
     verdicts.push_back(model.judge(resent, {}));
   }
+  // A resent acquisition reports its own grant with the count that the lease has by then.
+  if (const ModelLease* const held = model.state().leases.find(request->name))
+    for (const auto& [lsn, own] : commits)
+      if (lsn <= model.lsn() && own.lease.token == held->lease.token)
+        verdicts.push_back({.answer = {.lease = held->lease, .lease_count = held->count}});
   for (ModelVerdict& verdict : verdicts) {
     verdict.ignore_lease_places();
     if ((!verdict.commits() || request->call == LedgerCall::renew) && verdict.allows(*answer))

@@ -25,6 +25,8 @@ class SimLedger {
 
   // Returns the call's number. In both functions, `durable` is the host's durable position.
   size_t begin_call(LedgerRequestPtr request, Position durable);
+  // Returns the operation ID that the call must use. Other clients use lower ones.
+  static uint64_t operation_id_of(size_t number) { return 2'000'000 + number; }
   // `durable` is absent if the call did not wait for that level.
   void end_call(size_t number, const LedgerAnswer& answer, std::optional<Position> durable);
   // Checks rules 2 and 3, when the history is complete.

@@ -12,7 +12,6 @@ namespace {
 constexpr uint64_t kLeadingClientPauseNs = 30 * kSimMs;
 constexpr uint64_t kForwardingClientPauseNs = 100 * kSimMs;
 constexpr uint64_t kLedgerClientIdsMax = 1000;  // The other clients need room in the book too.
-constexpr uint64_t kLedgerOperationsFirst = 2'000'000;
 
 // Some seeds stress one part of the ledger.
 LedgerOptions draw_ledger_options(uint64_t seed) {
@@ -85,7 +84,7 @@ void SimLedgerClients::call(Client& client, const Book& book, Session& session) 
                   {.level = client.level,
                    .timeout = timeout,
                    .originals = random_.one_in(2) ? &ledger_.state() : nullptr,
-                   .operation_id = kLedgerOperationsFirst + number});
+                   .operation_id = SimLedger::operation_id_of(number)});
   events_.note(who, "has the answer", static_cast<uint64_t>(answer.code), answer.position.lsn());
   events_.say(who, [&] { return describe_answer(answer); });
   if (is_transient_refusal(answer.code) && !is_caused_by_cluster_faults(answer.code))

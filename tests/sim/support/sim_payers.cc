@@ -156,6 +156,7 @@ void SimPayers::act(Client& client) {
 SimPayers::Place* SimPayers::place_of(Client& client, uint64_t id) {
   SimNode& host = node(id);
   if (!host.is_powered()) return nullptr;
+  host.enter();  // The client may have changed its host within this step.
   std::shared_ptr<api::Core>& core = cores_[id];
   if (core && core->store.mapping().replication().retired.load_relaxed() != 0) core = nullptr;
   if (!core) {

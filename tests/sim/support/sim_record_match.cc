@@ -47,6 +47,9 @@ void read_committed_lease(const SimTruth& truth, commit::Unit unit, CommittedCha
   const bool is_held = truth.word(unit, lease::kHolder) != 0;
   change.name = read_committed_name(truth, unit, lease::kText);
   change.name.resize(truth.word(unit, lease::kKey) % 256);
+  const bool is_grant = change.kind == commit::Kind::lease_acquire;
+  change.operation_id =
+      truth.word(unit, is_grant ? lease::kAcquireOperation : lease::kReleaseOperation);
   change.lease =
       ModelLease{.owner = truth.word(unit, lease::kOwnerId),
                  .lease = {unit},

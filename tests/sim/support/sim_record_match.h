@@ -18,6 +18,7 @@ struct CommittedChange {
   std::optional<uint32_t> scale{};
   std::optional<ModelProfile> profile{};
   std::optional<ModelLease> lease{};
+  uint64_t operation_id = 0;  // of the acquisition or release
 
   // Precondition: it is the last record that `truth` has taken.
   static CommittedChange read(const SimTruth& truth, const log::Record& record);

@@ -32,6 +32,8 @@ void Transport::Impl::send(std::span<const Outgoing> messages, int64_t now_ns) {
         put_message(known->second, some[i].message);
         continue;
       }
+      // A leader receives no reference of its own term, which would end these waits.
+      for (PeerSession& session : sessions) session.references.forget_before(append->term);
       const uint64_t sent_before = sent_term == append->term ? sent_end : 0;
       send_new_entries(*append);
       send_reference(*append, equal_heads(some, i, done),

@@ -221,6 +221,21 @@ TEST(Transport, RepairsOnceWhatAllHaveMissed) {
   EXPECT_GE(mesh.transport(2).counts().repairs_asked, 1u);
 }
 
+TEST(Transport, StopsAskingTheFormerLeaderOnceItLeads) {
+  Mesh mesh({});
+  mesh.introduce();
+  MeshLeader former(mesh, 1, {2, 3});
+  mesh.carries = [](uint64_t, uint64_t, size_t bytes) { return bytes < 300; };
+  stream(mesh, former, 1, 1000, 50 * kMs);
+  ASSERT_EQ(mesh.log(2).last_index(), 0U);
+  MeshLeader next(mesh, 2, {3}, 2);
+  next.beat();
+  const uint64_t asked = mesh.transport(2).counts().repairs_asked;
+  ASSERT_GT(asked, 0U);
+  mesh.run_for(200 * kMs);
+  EXPECT_EQ(mesh.transport(2).counts().repairs_asked, asked);
+}
+
 TEST(Transport, HealsALostReferenceByTheNext) {
   Mesh mesh({});
   mesh.introduce();

@@ -37,15 +37,23 @@ std::string hunt(const Seeded& seeded) {
     base::probes.mutant = seeded.mutant;
     const uint64_t seeds = test_support::number_from("CASBOOK_SIM_SEEDS", kSeedsMax);
     for (uint64_t seed = 1; seed <= seeds; ++seed) {
-      const SimReport report = simulate({.seed = seed,
-                                         .is_rough = !seeded.is_calm,
-                                         .must_change = seeded.must_change,
-                                         .has_blackouts = seeded.has_blackouts,
-                                         .damages_disks = seeded.damages_disks,
-                                         .forwards = seeded.forwards,
-                                         .bug = seeded.bug});
-      if (!report.violation.empty())
+      SimOptions options{.seed = seed,
+                         .is_rough = !seeded.is_calm,
+                         .must_change = seeded.must_change,
+                         .has_blackouts = seeded.has_blackouts,
+                         .damages_disks = seeded.damages_disks,
+                         .forwards = seeded.forwards,
+                         .bug = seeded.bug};
+      const SimReport report = simulate(options);
+      if (report.violation.empty()) continue;
+      // The violation counts only if the same seed passes without the bug.
+      base::probes.mutant = Mutant::none;
+      options.bug = SimBug::none;
+      const SimReport control = simulate(options);
+      if (control.violation.empty())
         return "seed " + std::to_string(seed) + ": " + report.violation;
+      std::fprintf(stderr, "without the bug: %s\n", describe(control).c_str());
+      break;
     }
     return "";
   });
@@ -86,7 +94,7 @@ TEST(Blackouts, LoseNothingWithoutAMutant) {
 //   forward_read_unconfirmed     forwarded_scenes.cc
 constexpr Seeded kSeeded[] = {
     {.mutant = Mutant::transport_drops_version, .is_calm = true},  // D7
-    {.mutant = Mutant::seal_skipped},
+    {.mutant = Mutant::seal_skipped, .is_calm = true, .forwards = true},
     {.mutant = Mutant::journal_acknowledges_unsynced, .has_blackouts = true},
     {.mutant = Mutant::arena_behind_base_kept},
     {.mutant = Mutant::configuration_not_kept, .must_change = true},

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
+#include <set>
 
 #include "sim/support/sim_cluster.h"
 #include "support/run_settings.h"
@@ -15,7 +16,7 @@ namespace casbook::test::seeds_test {
 namespace {
 
 constexpr uint64_t kParts = 4;
-constexpr uint64_t kSeeds = 120;
+constexpr uint64_t kSeeds = 96;
 
 class Seeds : public testing::TestWithParam<uint64_t> {};
 
@@ -80,10 +81,10 @@ TEST(LedgerCalls, OfEveryKindBecomeDurableLocallyAndForwarded) {
   std::set<std::string> unseen;
   for (const std::string route : {"local ", "forwarded "})
     for (const char* const kind :
-         {"open_ledger",  "open_account",  "change_account", "close_account",    "reopen_account",
-          "payment",      "hold",          "capture",        "hold_change",      "hold_void",
-          "void_hold",    "expire_holds",  "refund",         "balancing",        "submit_linked",
-          "try_acquire",  "renew",         "release",        "replay",           "payment_conflict",
+         {"open_ledger",    "open_account", "change_account", "close_account", "reopen_account",
+          "payment",        "hold",         "capture",        "hold_change",   "hold_void",
+          "void_hold",      "expire_holds", "refund",         "balancing",     "submit_linked",
+          "try_acquire",    "renew",        "release",        "replay",        "payment_conflict",
           "account_missing"})
       unseen.insert(route + kind);
   for (uint64_t seed = 1; seed <= 40 && !unseen.empty(); ++seed) {

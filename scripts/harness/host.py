@@ -73,9 +73,14 @@ class Host:
             mode = "unicast"
             election_timeout = "{election_timeout}" """)
 
+    def launch(self, *wrapper: object) -> Process:
+        """Starts the daemon without waiting. `wrapper` is a command that executes it, such as strace."""
+        self.daemon = Process(self.owner, *wrapper, self.program, "serve", self.config, env=self.env)
+        return self.daemon
+
     def start(self: H) -> H:
         """Starts the daemon. Waits until it serves only if it has no cluster, because a member needs the others."""
-        self.daemon = Process(self.owner, self.program, "serve", self.config, env=self.env)
+        self.launch()
         if not self.node:
             self.daemon.await_words("event=serving")
         return self

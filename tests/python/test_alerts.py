@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from recorded_metrics import RULES, Recording, read_metric
-from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Process, Scene, flip_bit, issue_certificate, main, need,
+from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Scene, flip_bit, issue_certificate, main, need,
                    open_accounts, pay_from_flipped_balance, payment, run, until)
 from terms import skip_to_term
 
@@ -242,10 +242,8 @@ class Cluster(AlertScene):
         running, slow = self.start_majority()
         open_accounts(running)
         # Without io_uring the daemon calls fdatasync, which strace can delay. With -D the daemon stays our child.
-        slow.daemon = Process(self, strace, "-D", "-f", "--seccomp-bpf", "-o", "/dev/null",
-                              "-e", "trace=io_uring_setup,fdatasync", "-e", "inject=io_uring_setup:error=ENOSYS",
-                              "-e", "inject=fdatasync:delay_exit=300ms", slow.program, "serve", slow.config,
-                              env=slow.env)
+        slow.launch(strace, "-D", "-f", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=io_uring_setup,fdatasync",
+                    "-e", "inject=io_uring_setup:error=ENOSYS", "-e", "inject=fdatasync:delay_exit=300ms")
         slow.daemon.await_words("event=serving")
         recording = self.record_sound(slow)
         for id in range(4):

@@ -11,7 +11,7 @@ import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 
 from any_host import TIMEOUT, AnyHostScene, sale
-from scene import BUILD, Process, main, payment, until
+from scene import Process, main, payment, until
 
 import casbook
 from casbook import Level, Payment
@@ -188,8 +188,7 @@ class Failovers(AnyHostScene):
         for point, is_of_leader in steps.items():
             victim = other if is_of_leader else caller
             victim.daemon.stop()
-            victim.daemon = Process(self, BUILD / "tests/casbook-instrumented", "serve", victim.config,
-                                    env={**victim.env, "CASBOOK_FAULT": point})
+            victim.start_with_fault(point)
             self.transfer_lead(other)
             book.balance("alice")
             paying = threading.Thread(target=book.pay, args=[sale(point)], kwargs={"timeout": TIMEOUT})

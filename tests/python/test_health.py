@@ -131,8 +131,7 @@ class Cluster(HealthScene):
         running = Group(host.start() for host in others)
         open_accounts(running)
         # Without io_uring the daemon calls fdatasync, which strace can delay. With -D the daemon stays our child.
-        slow.daemon = Process(self, *strace, "-D", "-I", "1", "-e", "inject=io_uring_setup:error=ENOSYS",
-                              slow.program, "serve", slow.config, env=slow.env)
+        slow.launch(*strace, "-D", "-I", "1", "-e", "inject=io_uring_setup:error=ENOSYS")
         slow.daemon.await_words("event=serving")
         os.kill(read_tracer(slow.daemon), signal.SIGTERM)
         until(lambda: read_tracer(slow.daemon) == 0)

@@ -24,9 +24,7 @@ class LiveResize(Scene):
 
     def restart_with_fault(self, host: Host, fault: str) -> None:
         host.daemon.stop()
-        host.program, host.env["CASBOOK_FAULT"] = BUILD / "tests/casbook-instrumented", fault
-        host.start()
-        del host.env["CASBOOK_FAULT"]
+        host.start_with_fault(fault)
 
     def pause_in_resize(self, host: Host) -> Process:
         """Returns the command, whose daemon has stopped itself with the book sealed."""

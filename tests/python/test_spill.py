@@ -8,7 +8,7 @@ import signal
 import struct
 import time
 
-from scene import BUILD, Group, Scene, main, need, open_accounts, payment, run, until
+from scene import Group, Scene, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 import casbook
@@ -135,16 +135,13 @@ class Spill(Scene):
     def test_the_daemon_is_killed_at_each_step(self):
         host = self.serve()
         host.daemon.stop()
-        host.program = BUILD / "tests/casbook-instrumented"
         points = "spill_before_rename", "spill_after_rename", "spill_before_publish", "spill_after_publish"
         for point, loses_memory in itertools.product(points, (False, True)):
-            host.env["CASBOOK_FAULT"] = f"{point}:5:kill"
-            host.start()
+            host.start_with_fault(f"{point}:5:kill")
             with Book.attach("till", host.shm) as book:
                 while host.daemon.poll() is None:
                     self.fill_table(book)
                     time.sleep(0.01)
-            del host.env["CASBOOK_FAULT"]
             self.assertEqual(host.daemon.returncode, -signal.SIGKILL, host.daemon.said())
             if loses_memory:
                 host.clear_shm()

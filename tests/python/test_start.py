@@ -3,7 +3,7 @@ import os
 import signal
 import time
 
-from scene import Group, Host, Process, Scene, main, run, until
+from scene import Group, Host, Scene, main, run, until
 
 
 class Start(Scene):
@@ -34,7 +34,7 @@ class Start(Scene):
         host.env["CASBOOK_START_COUNT"] = str(starts)
         for _ in range(20):
             host.start().daemon.end()
-        waiting = Process(self, host.program, "serve", host.config, env=host.env)
+        waiting = host.launch()
         waiting.await_words("event=restarting_too_often")
         self.assertNotIn("event=serving", waiting.said())
         self.assertEqual(waiting.stop(), 0)

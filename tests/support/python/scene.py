@@ -56,6 +56,13 @@ class Host(harness.host.Host):
         if self.has_page:
             self.configure_table("metrics", address=f"{self.address}:{METRICS_PORT}")
 
+    def start_with_fault(self, fault: str) -> None:
+        """Starts the instrumented daemon with this CASBOOK_FAULT. Later starts are not affected."""
+        former = self.program, self.env
+        self.program, self.env = BUILD / "tests/casbook-instrumented", {**self.env, "CASBOOK_FAULT": fault}
+        self.start()
+        self.program, self.env = former
+
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
         file = self.folder / "page.password"

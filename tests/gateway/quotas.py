@@ -61,10 +61,11 @@ class Quotas(BookCase):
         self.limit("till nopass pay ids=till-\nslow nopass pay rate=1")
         self.assert_refused(self.log_in("till")(linked("till-1", "other-1")), "^NOPERM")
         self.assertEqual(self.available("alice"), "0.00")
-        slow = self.log_in("slow")
+        slow, free = self.log_in("slow"), self.log_in("free")
         self.assertEqual(len(slow(linked(*(f"s{n}" for n in range(32))))), 32)
         slow.send("PING")
-        time.sleep(1.2)
+        until(lambda: free.info("casbook_delayed_requests") == 1)
+        time.sleep(1.2)  # If the list counted as one payment, the delay would be one second.
         self.assertTrue(slow.is_silent())
 
     def test_a_request_that_waits_for_a_lock_counts_once(self) -> None:

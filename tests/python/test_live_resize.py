@@ -1,7 +1,7 @@
 """`casbook resize` on a single host whose daemon keeps running."""
 import signal
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from scene import BUILD, LARGE_PAYMENT, Host, Process, Scene, flip_bit, main, payment, run, until
@@ -101,8 +101,8 @@ class LiveResize(Scene):
             self.assertEqual(book.balance("alice").available, 1)
             self.assertLess(time.monotonic() - began, 5)
             patient = pool.submit(book.pay, cent("patient"), timeout=60)
-            time.sleep(0.1)
-            self.assertFalse(patient.done())
+            until(lambda: patient.running() or patient.done())
+            self.assertFalse(wait([patient], timeout=0.1).done)
             host.daemon.send_signal(signal.SIGCONT)
             self.assertFalse(patient.result().replayed)
             self.assertEqual(resize.wait(60), 0)

@@ -4,7 +4,6 @@ import re
 import shutil
 import signal
 import socket
-import time
 from pathlib import Path
 from typing import Iterator
 
@@ -55,17 +54,18 @@ class Runbook(Scene):
         for place, block in RUNBOOK[section]:
             hosts = places[place]
             # A busy machine may have an election at any time. An operator would type it again too.
-            tries = 8 if place == "the leader" or section in ("First look", "Back up") else 1
+            may_retry = place == "the leader" or section in ("First look", "Back up")
             for host in hosts[:1] if place == "the leader" else hosts:
-                for earlier in range(tries):
-                    leader = Group(hosts).leader() if tries > 1 and len(hosts) > 1 else host
+                outputs: list[str] = []
+
+                def succeeds() -> bool:
+                    leader = Group(hosts).leader() if may_retry and len(hosts) > 1 else host
                     shell = self.type_on(leader if place == "the leader" else host, block, variables)
+                    outputs.append(shell.said())
                     # A removal whose answer was lost may have been done.
-                    if shell.returncode == 0 or (earlier and "expected a member" in shell.said()):
-                        break
-                    time.sleep(1 + earlier)
-                else:
-                    self.fail(shell.said())
+                    return shell.returncode == 0 or (len(outputs) > 1 and "expected a member" in outputs[-1])
+
+                self.assertTrue(until(succeeds, outputs.pop) if may_retry else succeeds(), outputs[-1])
 
     def expect_paid(self, group: Group, count: int) -> None:
         """Makes the payment of that number, and finds it with those before it on each host."""

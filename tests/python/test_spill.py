@@ -139,9 +139,7 @@ class Spill(Scene):
         for point, loses_memory in itertools.product(points, (False, True)):
             host.start_with_fault(f"{point}:5:kill")
             with Book.attach("till", host.shm) as book:
-                while host.daemon.poll() is None:
-                    self.fill_table(book)
-                    time.sleep(0.01)
+                until(lambda: self.fill_table(book) and host.daemon.poll() is not None, host.daemon.said)
             self.assertEqual(host.daemon.returncode, -signal.SIGKILL, host.daemon.said())
             if loses_memory:
                 host.clear_shm()

@@ -95,7 +95,8 @@ class TableGrowth(Scene):
         last_two = [int(size) for size in re.findall(r"event=book_resized .*bytes=(\d+)", host.daemon.said())[-2:]]
         self.assertTrue(limit - (1 << 20) < sum(last_two) <= limit, last_two)
         full = status(host)
-        time.sleep(2.5)
+        host.daemon.expect("event=table_not_growing.*subject=accounts")
+        time.sleep(2.5)  # The daemon plans again every second.
         host.run(payment("p"))
         self.assertEqual(status(host)["term"], full["term"])
         self.assertEqual(host.daemon.count("event=table_not_growing.*subject=accounts.*arena.memory_max"), 1)
@@ -108,7 +109,7 @@ class TableGrowth(Scene):
         (host.journal / "archive").write_text("not a directory")
         host.run("ledger open till CZK --scale 2")
         host.daemon.expect("event=table_not_growing.*subject=ledgers.*not a directory")
-        time.sleep(2.5)
+        time.sleep(2.5)  # The daemon plans again every second.
         host.run(payment("p"))
         self.assertEqual([host.daemon.count(f"event={name}") for name in ("resize_failed", "table_not_growing")], [1, 1])
         (host.journal / "archive").unlink()

@@ -1,6 +1,5 @@
 """A host whose table of payment IDs is so small that they soon move to disk, and payments for it."""
 import hashlib
-import time
 import uuid
 
 from scene import Host, until
@@ -43,6 +42,5 @@ def patiently(call):
         except casbook.Error as error:
             if error.code not in ("backpressure", "not_leader", "level_unavailable"):
                 raise
-            time.sleep(0.002)
 
-    return (attempt() or until(attempt))[0]
+    return until(attempt)[0]

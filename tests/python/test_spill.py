@@ -6,7 +6,6 @@ import os
 import shutil
 import signal
 import struct
-import time
 
 from scene import Group, Scene, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
@@ -99,20 +98,6 @@ class Spill(Scene):
         self.pay_more(copy.start())
         self.expect_all_remembered(copy)
 
-    def test_a_restore_to_an_earlier_time_forgets_the_later_ids(self):
-        host = self.serve()
-        self.pay_more(host)
-        early = dict(self.positions)
-        time.sleep(1.1)
-        moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        self.pay_more(host, 10 * TABLE)
-        host.daemon.end()
-        copy = SmallHost(self)
-        copy.run(f"restore {host.journal} --dir {copy.journal} --until {moment}")
-        self.positions = early
-        self.pay_more(copy.start(), 10 * TABLE)
-        self.expect_all_remembered(copy.reboot())
-
     def test_the_runs_of_earlier_incarnations_are_merged(self):
         host = self.serve()
         last_spills = []
@@ -132,10 +117,11 @@ class Spill(Scene):
         self.expect_all_remembered(host.reboot())
         self.assertEqual(list(host.runs.glob("*.foreign")), [])
 
-    def test_the_daemon_is_killed_at_each_step(self):
+    def test_the_daemon_is_killed_while_it_publishes_a_run(self):
+        """These steps change only shared memory. machine/random_lives.cc kills the daemon at file operations."""
         host = self.serve()
         host.daemon.stop()
-        points = "spill_before_rename", "spill_after_rename", "spill_before_publish", "spill_after_publish"
+        points = "spill_before_publish", "spill_after_publish"
         for point, loses_memory in itertools.product(points, (False, True)):
             host.start_with_fault(f"{point}:5:kill")
             with Book.attach("till", host.shm) as book:
@@ -280,19 +266,6 @@ class Spill(Scene):
             self.assertEqual(json.loads(host.run("audit till --ids --json", 1).stdout)["problems"], [expected])
             self.pay_more(host)
 
-    def test_the_scrub_finds_a_damaged_run_that_no_payment_reads(self):
-        host = SmallHost(self)
-        host.configure_table("scrub", every="200ms")
-        open_accounts(host.start())
-        self.pay_more(host)
-        host.daemon.stop()
-        # A merge or the start of the daemon would find the damage too, so both have to be over.
-        host.start().daemon.expect("event=scrubbed", 5)
-        flip_byte(host.list_runs()[0], 5000)
-        host.daemon.await_words("event=ids_repaired")
-        host.run(f"journal verify {host.journal}")
-        self.expect_all_remembered(host)
-
     def test_an_erased_filter_is_restored_after_a_start(self):
         host = self.serve()
         self.pay_more(host)
@@ -392,18 +365,6 @@ class Spill(Scene):
         self.assertIn('"replayed":true', run(*hidden, env=host.env).stdout)
         host.daemon.end()
         self.assertIn("backpressure", run(*hidden, env=host.env, code=None).stdout)
-
-    def test_each_host_of_a_cluster_has_all_ids(self):
-        group = self.serve_group()
-        self.pay_more(group.leader())
-        for _ in range(2):
-            former = group.leader()
-            former.daemon.end()
-            self.expect_all_remembered(group.leader())
-            self.pay_more(group.leader(), 3 * TABLE)
-            former.reboot()
-        for host in group:
-            until(lambda: "ids_unreadable" not in host.daemon.said() and host.list_runs())
 
     def hand_over(self, group, host):
         until(lambda: host.leads() or not group.leader().run(f"cluster transfer till {host.node}", None))

@@ -1,4 +1,5 @@
 """With cluster.forward, the gateway of any host serves plain clients."""
+import contextlib
 import re
 import signal
 import sys
@@ -112,17 +113,39 @@ class RealClients(ForwardingCase):
             client.end()
         return {account: client.count("paid") for account, client in clients.items()}
 
-    @needs("haproxy")
-    def test_plain_clients_behind_haproxy_outlast_the_leader(self):
+    def start_haproxy(self):
+        """Returns the process and its address, once it passes requests on."""
         (text,) = (block.text for block in read_blocks("engine/docs/gateway.md") if "http-check" in block.text)
-        endpoint = f"{own_address()}:{REDIS_PORT}"
-        text = re.sub(r"bind \S+", f"bind {endpoint}", text)
+        address = own_address(), REDIS_PORT
+        text = re.sub(r"bind \S+", "bind %s:%d" % address, text)
         for host in self.hosts:
             text = text.replace(f"10.0.0.{host.node}:7379", host.gateway_endpoint)
         (config := self.folder / "haproxy.cfg").write_text(text.replace("port 9464", f"port {METRICS_PORT}"))
-        Process(self, "haproxy", "-db", "-f", config)
-        ip, port = endpoint.split(":")
-        until(lambda: self.is_answering((ip, int(port))))
+        haproxy = Process(self, "haproxy", "-db", "-f", config)
+        until(lambda: self.is_answering(address))
+        return haproxy, address
+
+    @needs("haproxy")
+    def test_haproxy_avoids_a_gateway_that_has_lost_its_daemon(self):
+        haproxy, address = self.start_haproxy()
+        leader = self.leader()
+        leader.daemon.end()
+        until(lambda: str(ask_once(leader, payment("p") + " TIMEOUT 100")).startswith("CLUSTERDOWN"))
+        until(lambda: haproxy.expect(f"pay-{leader.node} is (UP|DOWN)") == "DOWN", haproxy.said)
+
+        def retry():
+            with contextlib.suppress(OSError):  # HAProxy drops new connections during the election.
+                return self.connect(address)(payment("p"))
+
+        # The connections stay open, so HAProxy spreads them over all gateways that it considers ready.
+        for _ in range(2 * len(self.hosts)):
+            self.assertIsInstance(until(retry), list)
+        self.assertIsNone(leader.gateway.poll())
+        self.assertEqual(fields(self.ask_leader("CASBOOK.BALANCE alice"))["available"], "1.00")
+
+    @needs("haproxy")
+    def test_plain_clients_behind_haproxy_outlast_the_leader(self):
+        _, address = self.start_haproxy()
         survivor = self.followers()[0]
 
         def kill_leader():
@@ -130,7 +153,7 @@ class RealClients(ForwardingCase):
             leader.gateway.end()  # first, because a gateway that outlives its daemon replies CLUSTERDOWN
             leader.daemon.end()
 
-        for account, count in self.pay_across("plain", endpoint, kill_leader).items():
+        for account, count in self.pay_across("plain", "%s:%d" % address, kill_leader).items():
             available = fields(ask_once(survivor, f"CASBOOK.BALANCE {account}"))["available"]
             self.assertIn(available, (f"{count}.00", f"{count + 1}.00"))
 

@@ -5,6 +5,7 @@ be right too. If any is missing, the book must report the gap.
 """
 import itertools
 import json
+from bisect import bisect
 from typing import Any, NamedTuple
 
 from stores import Postgres
@@ -78,11 +79,20 @@ class History(State):
                           Record(entry.outcome, entry.position, entry.postings))
 
 
+class Gap(NamedTuple):
+    first_lsn: int
+    place: int  # the number of payments that were delivered before it
+
+
+def lsn_of(position: str) -> int:
+    return int(position) % (1 << 48)
+
+
 class Delivery(NamedTuple):
     """What one run of a feed has added to its target."""
 
     payments: list[tuple[str, tuple[Posting, ...]]]
-    gap_count: int
+    gaps: list[Gap]
 
 
 class Cursor(NamedTuple):
@@ -144,17 +154,25 @@ class Feed(State):
                    and cursor.group in entry.groups.values()]
         actual = [(canonical(id), sorted(each for each in postings if not is_internal(each.account)))
                   for id, postings in delivery.payments if not is_internal(id)]
-        # The archive that a resize leaves can end before the journal begins, so a gap may be anywhere.
         delivered = {id for id, _ in actual}
         is_sent = [entry.index >= model.history_start or canonical(entry.request.id) in delivered for entry in entries]
-        hole_count = sum(not is_run_sent for is_run_sent, _ in itertools.groupby(is_sent))
-        self.trial.scene.assertLessEqual(hole_count, delivery.gap_count, f"the gaps in the feed from {cursor.target}")
+        self._check_gaps(cursor, delivery, is_sent)
         sent = list(itertools.compress(entries, is_sent))
         expected = [(canonical(entry.request.id),
                      sorted(each for each in entry.postings if entry.groups[each.account] == cursor.group))
                     for entry in sent]
         self.trial.expect(self.trial.interfaces["command"], f"the feed from {cursor.target}", lambda: actual, expected)
         return Cursor(cursor.group, model.mark(), target)
+
+    def _check_gaps(self, cursor: Cursor, delivery: Delivery, is_sent: list[bool]) -> None:
+        """Requires a gap in the place of each missing payment. Only the end of an archive may interrupt the payments."""
+        archive = self.trial.deployment.leaders()[cursor.group].journal / "archive"
+        archive_ends = {lsn_of(file.stem.split("-")[2]) for file in archive.glob("records-*-*")}
+        what = f"the gaps {delivery.gaps} in the feed from {cursor.target}"
+        self.trial.scene.assertLessEqual({gap.first_lsn - 1 for gap in delivery.gaps if gap.place}, archive_ends, what)
+        reported = {sum(not is_internal(id) for id, _ in delivery.payments[:gap.place]) for gap in delivery.gaps}
+        holes = {place for place, is_there in zip(itertools.accumulate(is_sent), is_sent) if not is_there}
+        self.trial.scene.assertLessEqual(holes, reported, what)
 
 
 class JsonFeed(Feed):
@@ -172,7 +190,9 @@ class JsonFeed(Feed):
                     for line in lines if line["type"] == "payment"]
         if lines:
             target = f"--after {lines[-1]['position']} --incarnation {lines[-1]['incarnation']}"
-        return Delivery(payments, sum(line["type"] == "gap" for line in lines)), target
+        lsns = [lsn_of(line["position"]) for line in lines if line["type"] == "payment"]
+        gaps = [Gap(line["first_lsn"], bisect(lsns, line["first_lsn"])) for line in lines if line["type"] == "gap"]
+        return Delivery(payments, gaps), target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         """The former cursor is only a number, so it stays usable."""
@@ -195,13 +215,16 @@ class PostgresFeed(Feed):
     def feed(self, host: Server, target: str) -> tuple[Delivery | str, str]:
         if self.run_feed(host, f"--to {self.postgres.url} --schema {target}") is None:
             return "undone", target
-        gap_count, *rows = self.postgres.sql(f"""SELECT count(*) FROM {target}.gaps;
+        gap_row, *rows = self.postgres.sql(f"""SELECT to_json(ARRAY(SELECT first_lsn FROM {target}.gaps ORDER BY 1));
             SELECT position, id, account, amount FROM {target}.statements ORDER BY position, item, line""")
         payments = [(id, tuple(Posting(account, minor_units(amount)) for _, _, account, amount in postings))
                     for (_, id), postings in itertools.groupby(map(str.split, rows), lambda row: row[:2])]
         payments_before, gaps_before = self._row_counts.get(target, (0, 0))
-        self._row_counts[target] = len(payments), int(gap_count)
-        return Delivery(payments[payments_before:], int(gap_count) - gaps_before), target
+        starts = json.loads(gap_row)
+        self._row_counts[target] = len(payments), len(starts)
+        lsns = [lsn_of(position) for (position, _), _ in itertools.groupby(row.split()[:2] for row in rows)]
+        gaps = [Gap(start, bisect(lsns[payments_before:], start)) for start in starts[gaps_before:]]
+        return Delivery(payments[payments_before:], gaps), target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         self.cursors[self.cursors.index(former)] = advanced

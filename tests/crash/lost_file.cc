@@ -48,9 +48,6 @@ class LostFile : public testing::Test {
     uint64_t number = 0;
   };
 
-  bool await_event(const DaemonProcess& daemon, const char* event) const {
-    return await([&] { return daemon.events().find(event) != std::string::npos; });
-  }
   // A copy of the file as it is while payments go on; then more of them, and nobody is left.
   void copy_and_go_on(const std::string& aside) {
     DaemonProcess daemon(served_.place());
@@ -138,7 +135,7 @@ TEST_F(LostFile, ThatIsExchangedWhileTheDaemonIsStopped) {
   options.directory = served_.place().shm;
   must(Book::create("b", options));
   daemon.signal(SIGCONT);
-  ASSERT_TRUE(await_event(daemon, "event=book_recovered")) << daemon.events();
+  ASSERT_TRUE(daemon.await_event("event=book_recovered")) << daemon.events();
   ASSERT_TRUE(await([&] {
     const auto book = Book::attach("b", options.directory);
     return book && book->status().journal.state == "serving";

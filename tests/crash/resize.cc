@@ -1,8 +1,8 @@
 // resize dies at each of its steps: the book is there, once, and the same command ends the work.
 #include <gmock/gmock.h>
-#include <signal.h>
 
 #include "support/command_book.h"
+#include "support/daemon_process.h"
 #include "support/places.h"
 
 namespace casbook::resize_crash_test {
@@ -50,22 +50,15 @@ TEST_F(ResizeDies, BeforeTheNewFileHasTheName) {
 // A book that a daemon keeps.
 class ResizeOfAJournalDies : public testing::Test {
  protected:
-  std::unique_ptr<Started> serve() {
-    auto daemon = std::make_unique<Started>(
-        bench_.program(),
-        Words{"serve", "--in-memory", "--book", "b", "--dir", bench_.directory() + "/journal",
-              "--shm", bench_.directory(), "--accounts", "64", "--payments", "2000", "--sessions",
-              "16", "--records", "1024", "--leases", "8"});
-    EXPECT_TRUE(await([&] {
-      const Ended status = run({"status", "b", "--json"});
-      return status.exit_code == 0 && status.object().at("journal").is_object() &&
-             status.object().at("journal").at("state") == "serving";
-    }));
+  DaemonProcess serve() const {
+    DaemonProcess daemon({.program = bench_.program(),
+                          .shm = bench_.directory(),
+                          .journal = bench_.directory() + "/journal"});
+    EXPECT_TRUE(daemon.await_serving()) << daemon.events();
     return daemon;
   }
-  void stop(Started& daemon) const {
-    daemon.signal(SIGTERM);
-    const Ended ended = daemon.wait();
+  void stop(DaemonProcess& daemon) const {
+    const Ended ended = daemon.stop();
     ASSERT_EQ(ended.exit_code, 0) << ended.err;
   }
   Ended run(const Words& words) const { return bench_.run(words); }
@@ -95,24 +88,23 @@ TEST_F(ResizeOfAJournalDies, AnywhereAndTheNextDaemonHasAllOfIt) {
       {"copy_before_unmark", 5000},     {"replace_before_rename", 5000}};
   for (const auto& [point, accounts] : points) {
     SCOPED_TRACE(point);
-    stop(*daemon);
+    stop(daemon);
     ASSERT_EQ(resize_until(bench_, point), -1);
     daemon = serve();
     expect_book(accounts, (std::to_string(payments) + ".00").c_str());
     EXPECT_EQ(pay("p0").object().at("replayed"), true);
     ASSERT_EQ(pay("p" + std::to_string(payments++)).exit_code, 0);
   }
-  stop(*daemon);
+  stop(daemon);
   ASSERT_EQ(run({"resize", "b", "--accounts", "200"}).exit_code, 0);
   daemon = serve();
   ASSERT_EQ(pay("p" + std::to_string(payments++)).exit_code, 0);
   // What was made since stands in the journal behind the new checkpoint.
-  daemon->signal(SIGKILL);
-  daemon->wait();
+  daemon.kill();
   ASSERT_EQ(unlink((bench_.directory() + "/casbook.b").c_str()), 0);
   daemon = serve();
   expect_book(200, (std::to_string(payments) + ".00").c_str());
-  stop(*daemon);
+  stop(daemon);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "daemon/daemon.h"
+#include "support/process_state.h"
 
 namespace casbook::test_support {
 namespace {
@@ -57,12 +58,11 @@ DaemonProcess::DaemonProcess(const DaemonPlace& place, const std::function<void(
   });
 }
 
-bool DaemonProcess::await_serving() {
-  const bool came = await([this] {
-    return process_->err_so_far().find("event=serving") != std::string::npos ||
-           process_->has_ended();
-  });
-  return came && !process_->has_ended();
+bool DaemonProcess::await_serving() { return await_event("event=serving") && !has_ended(); }
+
+bool DaemonProcess::await_event(std::string_view text) {
+  const auto is_logged = [&] { return events().find(text) != std::string::npos; };
+  return await([&] { return is_logged() || has_ended(); }) && is_logged();
 }
 
 bool answers_stop(pid_t daemon) {
@@ -78,13 +78,7 @@ bool DaemonProcess::await_answering_stop() {
          !process_->has_ended();
 }
 
-bool DaemonProcess::is_stopped() const {
-  std::ifstream file("/proc/" + std::to_string(process_->pid()) + "/stat");
-  std::string text;
-  std::getline(file, text);
-  const size_t end_of_name = text.rfind(") ");
-  return end_of_name != text.npos && text[end_of_name + 2] == 'T';
-}
+bool DaemonProcess::is_stopped() const { return read_process_state(pid()) == 'T'; }
 
 Ended DaemonProcess::stop() {
   signal(SIGTERM);

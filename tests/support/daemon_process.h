@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/probe.h"
@@ -54,10 +55,14 @@ class DaemonProcess {
   explicit DaemonProcess(const DaemonPlace& place, const Strike& strike = {});
   // In a fork of this process, after `before`, which may set probes and clocks. Ends with 0 or 3.
   DaemonProcess(const DaemonPlace& place, const std::function<void()>& before);
+  // For a test whose subject is the command line or the way in which the program is executed.
+  explicit DaemonProcess(std::unique_ptr<Started> process) : process_(std::move(process)) {}
 
   pid_t pid() const { return process_->pid(); }
   // It has said that durable payments are answered. False: it has ended.
   bool await_serving();
+  // Waits until its log contains the text. Returns false if it ends without that.
+  bool await_event(std::string_view text);
   bool await_answering_stop();  // false: it has ended
   bool has_ended() { return process_->has_ended(); }
   bool is_stopped() const;  // by SIGSTOP

@@ -8,6 +8,7 @@
 #include <casbook/casbook.h>
 
 #include "support/command_book.h"
+#include "support/daemon_process.h"
 #include "support/places.h"
 
 namespace casbook::command_serve_test {
@@ -17,6 +18,7 @@ namespace fs = std::filesystem;
 using nlohmann::json;
 using test_support::await;
 using test_support::CommandBench;
+using test_support::DaemonProcess;
 using test_support::Ended;
 using test_support::Started;
 using test_support::Words;
@@ -39,23 +41,11 @@ class CommandServe : public testing::Test {
             "--records",  "1024",
             "--leases",   "8"};
   }
-  std::unique_ptr<Started> serve() { return serve("b", journal()); }
-  std::unique_ptr<Started> serve(const std::string& book, const std::string& directory) {
-    auto daemon = std::make_unique<Started>(bench_.program(), serve_words(book, directory));
-    const bool is_serving = await([&] {
-      const Ended status = run({"status", book, "--json"});
-      return daemon->has_ended() ||
-             (status.exit_code == 0 && state_of(status.object()) == "serving");
-    });
-    EXPECT_TRUE(is_serving && !daemon->has_ended());
+  DaemonProcess serve() { return serve("b", journal()); }
+  DaemonProcess serve(const std::string& book, const std::string& directory) {
+    DaemonProcess daemon(std::make_unique<Started>(bench_.program(), serve_words(book, directory)));
+    EXPECT_TRUE(daemon.await_serving()) << daemon.events();
     return daemon;
-  }
-  static std::string state_of(const json& status) {
-    return status.at("journal").is_null() ? "" : status.at("journal").at("state");
-  }
-  static Ended stop(Started& daemon) {
-    daemon.signal(SIGTERM);
-    return daemon.wait();
   }
   Ended run(const Words& words) const { return bench_.run(words); }
   void expect_done(const Words& words) const {
@@ -91,7 +81,7 @@ TEST_F(CommandServe, ADurablePaymentOutlivesTheArena) {
   EXPECT_EQ(paid.at("level"), "durable");
   EXPECT_GE(std::stoull(journal_status().at("durable").get<std::string>()),
             std::stoull(paid.at("position").get<std::string>()));
-  const Ended ended = stop(*daemon);
+  const Ended ended = daemon.stop();
   EXPECT_EQ(ended.exit_code, 0) << ended.err;
   EXPECT_THAT(ended.err, HasSubstr("event=serving"));
   EXPECT_EQ(journal_status().at("state"), "stopped");
@@ -106,7 +96,7 @@ TEST_F(CommandServe, ADurablePaymentOutlivesTheArena) {
   const json again = pay("p").object();
   EXPECT_EQ(again.at("replayed"), true);
   EXPECT_EQ(again.at("position"), paid.at("position"));
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 // F65, F66: a recovery that lacks the grant would make a second holder.
@@ -114,8 +104,7 @@ TEST_F(CommandServe, ALeaseIsAnsweredOnlyWhenItsGrantIsDurable) {
   auto daemon = serve();
   const Words acquire{"lease", "acquire", "b", "kept", "--ttl", "1h", "--json"};
   const std::string token = run(acquire).object().at("token");
-  daemon->signal(SIGKILL);
-  daemon->wait();
+  daemon.kill();
   Started one(bench_.program(), bench_.words({"lease", "acquire", "b", "x", "--ttl", "1h"}));
   Started several(bench_.program(),
                   bench_.words({"lease", "acquire", "b", "y", "--with", "z", "--ttl", "1h"}));
@@ -127,19 +116,18 @@ TEST_F(CommandServe, ALeaseIsAnsweredOnlyWhenItsGrantIsDurable) {
   ASSERT_TRUE(fs::remove(arena_file()));
   daemon = serve();
   EXPECT_EQ(run(acquire).object().at("outcome"), "lease_held");
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, AKilledDaemonIsDeadUntilTheNextResumes) {
   auto daemon = serve();
   open_accounts();
   ASSERT_EQ(pay("p").exit_code, 0);
-  daemon->signal(SIGSTOP);
+  daemon.signal(SIGSTOP);
   Started waiting(bench_.program(),
                   bench_.words(pay_words("q", {"--durable", "--timeout", "60s"})));
   EXPECT_TRUE(await([&] { return run({"payment", "show", "b", "q"}).exit_code == 0; }));
-  daemon->signal(SIGKILL);
-  daemon->wait();
+  daemon.kill();
   EXPECT_EQ(journal_status().at("state"), "dead");
   const Ended refused = pay("r");
   EXPECT_EQ(refused.exit_code, 1) << refused.err;
@@ -152,7 +140,7 @@ TEST_F(CommandServe, AKilledDaemonIsDeadUntilTheNextResumes) {
   EXPECT_EQ(waiting.wait().exit_code, 0) << "who has paid is answered by the next";
   EXPECT_EQ(pay("r").object().at("replayed"), false);
   EXPECT_EQ(available(), "3.00");
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, ASecondDaemonIsRefused) {
@@ -161,7 +149,7 @@ TEST_F(CommandServe, ASecondDaemonIsRefused) {
   EXPECT_EQ(second.exit_code, 3);
   EXPECT_THAT(second.err, HasSubstr("already_served"));
   EXPECT_EQ(run({"journal", "cut-tail", journal(), "--yes"}).exit_code, 3);
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, WithoutADaemonDurableIsRefusedAndSaysWhy) {
@@ -186,11 +174,10 @@ TEST_F(CommandServe, CheckpointsOfABookThatIsNearlyIdleGoOn) {
     ASSERT_EQ(pay("p" + std::to_string(life)).exit_code, 0);
     const Ended taken = run({"checkpoint", "b"});
     EXPECT_EQ(taken.exit_code, 0) << taken.err;
-    daemon->signal(SIGKILL);
-    daemon->wait();
+    daemon.kill();
     daemon = serve();
   }
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, CheckpointsAndBackupsAreTakenWhileItRuns) {
@@ -226,8 +213,8 @@ TEST_F(CommandServe, CheckpointsAndBackupsAreTakenWhileItRuns) {
   const Position position{std::stoull(paid.at("position").get<std::string>())};
   const auto reached = book->wait(position, Level::durable, std::chrono::seconds(10));
   EXPECT_TRUE(reached) << reached.error().message();
-  EXPECT_EQ(stop(*other).exit_code, 0);
-  EXPECT_EQ(stop(*daemon).exit_code, 0);
+  EXPECT_EQ(other.stop().exit_code, 0);
+  EXPECT_EQ(daemon.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, AJournalIsVerifiedDumpedAndCutWhereItIsDamaged) {
@@ -235,7 +222,7 @@ TEST_F(CommandServe, AJournalIsVerifiedDumpedAndCutWhereItIsDamaged) {
   open_accounts();
   for (const char* id : {"p", "q", "r"}) ASSERT_EQ(pay(id).exit_code, 0);
   const std::string lost = pay("s").object().at("position");
-  ASSERT_EQ(stop(*daemon).exit_code, 0);
+  ASSERT_EQ(daemon.stop().exit_code, 0);
   const json verified = run({"journal", "verify", journal(), "--json"}).object();
   EXPECT_EQ(verified.at("ok"), true);
   const auto dumped = run({"journal", "dump", journal(), "--json"}).objects();
@@ -280,7 +267,7 @@ TEST_F(CommandServe, AJournalIsVerifiedDumpedAndCutWhereItIsDamaged) {
   ASSERT_TRUE(fs::remove(arena_file()));
   auto again = serve();
   EXPECT_EQ(pay("s").object().at("position"), lost) << "answered from the checkpoint";
-  ASSERT_EQ(stop(*again).exit_code, 0);
+  ASSERT_EQ(again.stop().exit_code, 0);
 }
 
 TEST_F(CommandServe, UsageIsChecked) {

@@ -6,9 +6,8 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <grp.h>
-#include <signal.h>
 
-#include "support/command.h"
+#include "support/daemon_process.h"
 #include "support/places.h"
 
 namespace casbook {
@@ -41,16 +40,16 @@ class BookRights : public testing::Test {
         << arena;
     return path;
   }
-  std::unique_ptr<Started> start(uid_t user, const std::string& arena) const {
+  DaemonProcess start(uid_t user, const std::string& arena) const {
     const std::string path = config(arena);
-    return std::make_unique<Started>([user, path] {
+    return DaemonProcess(std::make_unique<Started>([user, path] {
       // Opened before: the clone may lie where others cannot look.
       const int program = open(command_path().c_str(), O_RDONLY | O_CLOEXEC);
       if (setgroups(0, nullptr) != 0 || setgid(user) != 0 || setuid(user) != 0) return 126;
       const char* const words[] = {"casbook", "serve", path.c_str(), nullptr};
       fexecve(program, const_cast<char* const*>(words), environ);
       return 127;
-    });
+    }));
   }
   // Serves and stops again; the file of the book as it was meanwhile, and the events.
   struct Served {
@@ -58,21 +57,17 @@ class BookRights : public testing::Test {
     std::string events;
   };
   Served serve(uid_t user, const std::string& arena) const {
-    const auto daemon = start(user, arena);
-    const auto is_serving = [&] {
-      return daemon->has_ended() || daemon->err_so_far().find("event=serving") != std::string::npos;
-    };
-    EXPECT_TRUE(await(is_serving) && !daemon->has_ended()) << daemon->err_so_far();
+    DaemonProcess daemon = start(user, arena);
+    EXPECT_TRUE(daemon.await_serving()) << daemon.events();
     Served served;
     EXPECT_EQ(stat(arena_file().c_str(), &served.file), 0);
-    signal_process(daemon->pid(), SIGTERM);
-    const Ended ended = daemon->wait();
+    const Ended ended = daemon.stop();
     EXPECT_EQ(ended.exit_code, 0) << ended.err;
     served.events = ended.err;
     return served;
   }
   void expect_refused(const std::string& arena, const std::string& key) const {
-    const Ended ended = start(kUnprivileged, arena)->wait();
+    const Ended ended = start(kUnprivileged, arena).wait();
     EXPECT_THAT(ended.exit_code, testing::AnyOf(2, 3));
     EXPECT_THAT(ended.err, HasSubstr(key + ": expected "));
     EXPECT_FALSE(fs::exists(journal())) << "nothing is recorded that was never had";

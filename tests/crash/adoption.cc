@@ -1,7 +1,7 @@
 // A daemon that comes to a book without a journal, and fails before the book is durable: the book
 // is as it was found, open or shut, in the same term, and the next daemon adopts it.
-#include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <set>
 
 #include <fcntl.h>
@@ -24,6 +24,16 @@ using base::FaultPoint;
 using testing::HasSubstr;
 
 void unstruck() {}
+
+// Holds a thread of the daemon until the main thread has given up.
+void await_own_stop() {
+  const auto has_stopped = [] {
+    std::string events;
+    std::getline(std::ifstream("/proc/self/fd/2"), events, '\0');
+    return events.find("event=stopped") != std::string::npos;
+  };
+  require(await(has_stopped), "the daemon did not stop");
+}
 
 class Adoption : public testing::Test {
  protected:
@@ -112,7 +122,6 @@ TEST_F(Adoption, OfAQuarantinedBookLeavesItSo) {
   EXPECT_EQ(code_of(pay()), Code::quarantined);
 }
 
-std::atomic<bool> entry_is_made{false};
 
 // In the daemon: its first entry is refused by the system, and the checkpoint waits for that.
 void fail_the_first_entry(FaultPoint point) {
@@ -121,21 +130,23 @@ void fail_the_first_entry(FaultPoint point) {
     for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd"))
       if (std::filesystem::read_symlink(fd, closed).filename().string().starts_with("segment-"))
         dup2(open(fd.path().c_str(), O_RDONLY), std::stoi(fd.path().filename()));
-    entry_is_made = true;
   }
-  if (point == FaultPoint::checkpoint_cells_written)
-    await([] { return entry_is_made.load(); }), sleep_us(200'000);
+  if (point == FaultPoint::checkpoint_cells_written) await_own_stop();
 }
 
 TEST_F(Adoption, OfWhichTheJournalFailsLeavesTheBookOpen) {
   DaemonProcess daemon(place_, [] {
     base::probes.fault = fail_the_first_entry;
   });
-  ASSERT_TRUE(await([&] { return daemon.events().find("book_adopted") != std::string::npos; }));
-  while (!daemon.has_ended()) {
-    EXPECT_EQ(code_of(pay()), kDone);
-    sleep_us(1000);
-  }
+  ASSERT_TRUE(daemon.await_event("book_adopted"));
+  // The payments are few, so that they cannot fill the ring while the daemon waits for a processor.
+  int payments = 0;
+  ASSERT_TRUE(await([&] {
+    if (++payments <= 1000) {
+      EXPECT_EQ(code_of(pay()), kDone);
+    }
+    return daemon.has_ended();
+  }));
   EXPECT_THAT(expect_failure(daemon).err, HasSubstr("event=journal_failed"));
   EXPECT_EQ(code_of(pay()), kDone);
   expect_adopted_by_the_next();
@@ -146,7 +157,7 @@ TEST_F(Adoption, ThatIsToldToStopLeavesTheBookOpen) {
     base::probes.fault = [](FaultPoint point) {
       if (point != FaultPoint::checkpoint_cells_written) return;
       kill(getpid(), SIGTERM);
-      sleep_us(200'000);
+      await_own_stop();
     };
   });
   EXPECT_THAT(expect_failure(daemon).err, HasSubstr("event=stopping"));

@@ -9,6 +9,7 @@
 #include "arena/event.h"
 #include "base/probe.h"
 #include "support/child_process.h"
+#include "support/process_state.h"
 #include "support/run_settings.h"
 
 namespace casbook::arena::arena_event_test {
@@ -92,7 +93,7 @@ TEST(EventCount, WakeOfADeadWakerIsRepeatedByTheNext) {
   Shared<Signal> signal;
   Child waiter([&] { require(signal->wait_for(2, 20 * kSecondNs), "lost"); });
   ASSERT_TRUE(await([&] { return signal->event.wanted.load_relaxed() == 1; }));
-  sleep_us(20'000);
+  ASSERT_TRUE(await_asleep(waiter.pid()));
   Child waker([&] {
     base::probes.fault = [](base::FaultPoint point) {
       if (point == base::FaultPoint::notify_before_wake) kill(getpid(), SIGKILL);

@@ -57,7 +57,7 @@ TEST(DaemonStopped, HoldsUpNoPaymentOfLevelMemory) {
       for (;;)
         if (!served.take_checkpoint(daemon) || !served.rotate(daemon)) sleep_us(1000);
     });
-    if (!await([&] { return daemon.is_stopped(); }, 4)) {
+    if (!await([&] { return daemon.is_stopped(); })) {
       ADD_FAILURE() << "it is never passed";
       continue;
     }

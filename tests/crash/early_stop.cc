@@ -87,11 +87,14 @@ TEST_F(EarlyStop, ComesWhileTheConfigurationIsRead) {
   std::filesystem::remove(at.config_file());
   ASSERT_EQ(mkfifo(at.config_file().c_str(), 0600), 0);
   Started daemon(at.program, {"serve", at.config_file()});
-  EXPECT_TRUE(await([&] { return answers_stop(daemon.pid()); }, 5));
+  EXPECT_TRUE(await([&] { return answers_stop(daemon.pid()); }));
   signal_process(daemon.pid(), SIGTERM);
   signal_process(daemon.pid(), SIGINT);  // and who is impatient asks twice
-  sleep_us(20'000);
-  const int pipe = open(at.config_file().c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+  int pipe = -1;
+  await([&] {
+    pipe = open(at.config_file().c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    return pipe >= 0 || daemon.has_ended();
+  });
   ASSERT_GE(pipe, 0) << "nobody reads any more";
   ASSERT_EQ(write(pipe, text.data(), text.size()), static_cast<ssize_t>(text.size()));
   close(pipe);

@@ -15,6 +15,7 @@
 #include "support/faulty_storage.h"
 #include "support/forbidden_calls.h"
 #include "support/loop_disk.h"
+#include "support/process_state.h"
 #include "support/served_book.h"
 #include "support/small_book.h"
 
@@ -102,12 +103,8 @@ class TaskLimit : public HostLimits {
     place().write_config();
     fs::permissions(place().config_file(), fs::perms(0644));
     ASSERT_TRUE(start_with(RLIM_INFINITY).await_serving() && is_paid_through());
-    // The least of several counts, because a thread of the start may still be ending.
-    needed_ = RLIM_INFINITY;
-    for (int i = 0; i < 10; ++i) {
-      needed_ = std::min(needed_, count_lasting_threads());
-      std::this_thread::sleep_for(30ms);
-    }
+    ASSERT_TRUE(await_asleep(daemon_->pid()));  // A thread of the start may still be ending.
+    needed_ = count_lasting_threads();
     daemon_->kill();
     served_.lose_arena();  // so that a recovery meets the limit too
   }
@@ -363,8 +360,7 @@ TEST_F(HostLimits, AClockThatStepsIsSaidAndStopsNoPayment) {
   ASSERT_TRUE(is_paid_through());
   daemon_->signal(SIGUSR1);
   // The trouble itself may be over at once: a book believes a clock that is synchronised.
-  EXPECT_TRUE(
-      await([&] { return daemon_->events().find("this host's clock") != std::string::npos; }));
+  EXPECT_TRUE(daemon_->await_event("this host's clock"));
   EXPECT_TRUE(is_paid_through());
 }
 

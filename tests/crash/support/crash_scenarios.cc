@@ -4,6 +4,7 @@
 
 #include "arena/arena.h"
 #include "commit/executor.h"
+#include "support/process_state.h"
 
 namespace casbook::test_support {
 
@@ -302,7 +303,7 @@ Scenario lease_notify() {
             Session session = must_open(book);
             const Lease door = must_hold(session, "door");
             require(await([&] { return book.lease("door")->waiters == 1; }), "nobody waits");
-            sleep_us(3000);  // until it sleeps
+            require(await_asleep(stage.waiter->pid()), "the waiter does not sleep");
             stage.begin();
             (void)!session.release(door);
           },

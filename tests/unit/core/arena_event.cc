@@ -11,6 +11,7 @@
 
 #include "arena/event.h"
 #include "support/child_process.h"
+#include "support/process_state.h"
 
 namespace casbook::arena::arena_event_test {
 namespace {
@@ -67,7 +68,7 @@ TEST_F(Event, ManyWaitersAreWokenByOneNotify) {
       EXPECT_EQ(wait(*event_, ticket, in_seconds(20)), WaitEnd::notified);
     });
   ASSERT_TRUE(await([&] { return prepared.load_relaxed() == 5; }));
-  sleep_us(20'000);
+  EXPECT_TRUE(await_asleep());
   notify(*event_);
   for (std::thread& waiter : waiters) waiter.join();
   EXPECT_EQ(sequence(), 1u);
@@ -119,11 +120,11 @@ TEST_F(Event, AWakeForAnEarlierTicketDoesNotEndAWait) {
     end->store_relaxed(1 + static_cast<uint64_t>(wait(*event_, ticket, in_seconds(20))));
   });
   ASSERT_TRUE(await([&] { return event_->wanted.load_relaxed() == 1; }));
-  sleep_us(20'000);
+  ASSERT_TRUE(await_asleep(waiter.pid()));
   // As a waker does that counted for the ticket before this one and comes late.
   for (int i = 0; i < 20; ++i) {
     EXPECT_LE(syscall(SYS_futex, &*event_, FUTEX_WAKE, 1, nullptr, nullptr, 0), 1);
-    sleep_us(500);
+    ASSERT_TRUE(await_asleep(waiter.pid()));
   }
   EXPECT_EQ(end->load_relaxed(), 0u);
   notify(*event_);

@@ -8,6 +8,7 @@
 #include "log/terms.h"
 #include "support/child_process.h"
 #include "support/id_table.h"
+#include "support/process_state.h"
 #include "support/small_book.h"
 
 namespace casbook::book_levels_test {
@@ -171,7 +172,7 @@ TEST_F(Levels, WhoHasPaidWaitsOnForTheNextDaemon) {
   EXPECT_EQ(code_of(book_.book.wait(at, Level::durable, milliseconds(40))), Code::outcome_unknown);
   EXPECT_GE(monotonic_ns() - begun_ns, 40'000'000) << "it may come back";
   std::thread waiter([&] { must(book_.book.wait(at, Level::durable, std::chrono::seconds(20))); });
-  sleep_us(20'000);
+  EXPECT_TRUE(await_asleep());
   const Child next = start_daemon();
   publish(at);
   waiter.join();

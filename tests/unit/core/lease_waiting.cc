@@ -8,6 +8,7 @@
 
 #include "base/atomic.h"
 #include "support/child_process.h"
+#include "support/process_state.h"
 #include "support/small_book.h"
 #include "unit/support/interruption.h"
 
@@ -82,7 +83,7 @@ TEST_F(LeaseWaiting, TakesTheTimeAsAnArgument) {
 TEST_F(LeaseWaiting, IsWokenByTheRelease) {
   Waiter waiter(book_, {.wait = 60s});
   await_waiters(1);
-  sleep_us(30'000);
+  EXPECT_TRUE(await_asleep());
   const int64_t released = monotonic_ns();
   must(session_.release(held_.lease));
   ASSERT_EQ(waiter.join(), kDone);
@@ -115,7 +116,7 @@ TEST_F(LeaseWaiting, IsCancelledSoon) {
   std::stop_source stop;
   Waiter waiter(book_, {.wait = 60s, .stop = stop.get_token()});
   await_waiters(1);
-  sleep_us(5'000);
+  EXPECT_TRUE(await_asleep());
   const int64_t asked = monotonic_ns();
   stop.request_stop();
   EXPECT_EQ(waiter.join(), Code::wait_cancelled);
@@ -168,7 +169,7 @@ TEST_F(LeaseWaiting, SignalsDoNotEndIt) {
   await_waiters(1);
   for (int i = 0; i < 50; ++i) {
     pthread_kill(waiter.thread.native_handle(), SIGUSR1);
-    sleep_us(2000);
+    EXPECT_TRUE(await_asleep());
   }
   must(session_.release(held_.lease));
   EXPECT_EQ(waiter.join(), kDone);

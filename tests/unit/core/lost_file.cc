@@ -15,6 +15,7 @@
 
 #include "arena/life_lock.h"
 #include "support/child_process.h"
+#include "support/process_state.h"
 #include "support/small_book.h"
 
 namespace {
@@ -166,7 +167,7 @@ TEST_F(LostFile, IsNeverSeenWhereItIsNot) {
     pass();
     require(pays(2) == kDone, "descriptors used again");
     *step = 1;
-    while (*step != 2) sleep_us(1000);
+    require(await([&] { return *step == 2; }), "the file was not removed");
     pass();
     require(pays(3) == Code::book_moved, "it is lost, and seen without a descriptor");
   });
@@ -188,7 +189,7 @@ TEST_F(LostFile, AProcessThatChangesItsRootPaysOnUntilItIsLost) {
     pass();
     require(code_of(session.pay(payment(1))) == kDone, "the file is there still");
     *step = 1;
-    while (*step != 2) sleep_us(1000);
+    require(await([&] { return *step == 2; }), "the file was not removed");
     pass();
     require(code_of(session.pay(payment(2))) == Code::book_moved, "it is lost");
   });
@@ -202,7 +203,7 @@ TEST_F(LostFile, WhoWaitsForALeaseIsToldSo) {
   must(book_.session.try_acquire("till", {.ttl = 1h}));
   Session other = must(book_.book.open_session());
   std::jthread later([&] {
-    sleep_us(30'000);
+    EXPECT_TRUE(await_asleep());
     fs::remove(file());
   });
   const int64_t began = monotonic_ns();

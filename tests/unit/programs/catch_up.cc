@@ -135,11 +135,7 @@ class CatchUpTest : public testing::Test {
   // What becomes of the connections is noted by threads of their own.
   template <class Condition>
   bool comes_true(Condition condition) {
-    for (int i = 0; i < 500; ++i) {
-      if (condition(server_->counts())) return true;
-      sleep_us(10'000);
-    }
-    return false;
+    return await([&] { return condition(server_->counts()); });
   }
 
   FaultyStorage from_{1}, to_{2};

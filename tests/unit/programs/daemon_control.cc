@@ -31,7 +31,7 @@ class Control : public testing::Test {
     });
     commands.add("wait", [this](const Json&, const ControlCommands::MustStop& must_stop) {
       is_waiting_ = true;
-      while (!must_stop()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      EXPECT_TRUE(test_support::await(must_stop));
       return Result<Json>(Code::outcome_unknown);
     });
     commands_ = commands;

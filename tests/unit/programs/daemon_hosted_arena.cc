@@ -17,6 +17,7 @@
 #include "support/cluster_book.h"
 #include "support/faulty_storage.h"
 #include "support/follower_rebuild.h"
+#include "support/process_state.h"
 #include "unit/support/web_client.h"
 
 namespace casbook::daemon::daemon_hosted_arena_test {
@@ -256,7 +257,7 @@ TEST_F(Hosted, ACheckpointWaitsForTheJournalOfItsOwnNode) {
   lines.journal->checkpoint_asked.add_relaxed(1);
   const auto answered = [&] { return lines.journal->checkpoint_answered.load_relaxed() != 0; };
   arena.served()->look_after(0, false);
-  sleep_us(50'000);
+  EXPECT_TRUE(await_asleep());
   EXPECT_FALSE(answered()) << "records that are not on this disk yet";
   for (const std::string& name : must(disk_.list()))
     if (journal::segment_number(name)) must(disk_.remove(name));
@@ -295,7 +296,7 @@ class KeptSegments : public Hosted {
   uint64_t base() const { return segments().front().header.first_index - 1; }
   void look(uint64_t log_base) {
     host_->served()->keep_segments(++looks_, log_base);
-    sleep_us(20'000);
+    EXPECT_TRUE(await_asleep());
   }
   // A look does nothing while the one before is at work, so a daemon repeats it.
   bool comes_to_base(uint64_t log_base) {
@@ -365,8 +366,7 @@ TEST_F(KeptSegments, AreThoseThatSomebodyReads) {
   look(UINT64_MAX);
   EXPECT_EQ(segments().size(), before_);
   hold.reset();
-  look(UINT64_MAX);
-  EXPECT_TRUE(await([this] { return base() > kBarriers; }));
+  EXPECT_TRUE(await([this] { return look(UINT64_MAX), base() > kBarriers; }));
   host_.reset();
 }
 

@@ -11,6 +11,7 @@
 #include "arena/event.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
+#include "support/process_state.h"
 
 namespace casbook::cluster_sessions_test {
 namespace {
@@ -107,7 +108,7 @@ TEST_F(Cluster, WhoWaitsForALeaseLearnsThatItMovedOn) {
   must(book_.session.try_acquire("till", {.ttl = std::chrono::hours(1)}));
   Session other = must(book_.book.open_session());
   std::jthread later([&] {
-    sleep_us(30'000);
+    EXPECT_TRUE(await_asleep());
     announce_leading_until(store(), 1);
   });
   EXPECT_EQ(code_of(other.wait_acquire("till", {.owner_id = 7, .wait = std::chrono::seconds(20)})),
@@ -150,7 +151,8 @@ TEST_F(Cluster, WaitersForQuorumAreWokenAndCounted) {
   std::jthread majority([&, ticket = arena::prepare_wait(demand)] {
     EXPECT_EQ(arena::wait(demand, ticket, monotonic_ns() + 20'000'000'000),
               arena::WaitEnd::notified);
-    sleep_us(30'000);
+    EXPECT_TRUE(await_asleep());
+    sleep_us(30'000);  // the duration that is to be counted
     log::publish_quorum(store(), book_.book.position());
   });
   const int64_t began = monotonic_ns();
@@ -196,7 +198,7 @@ TEST_F(Cluster, AFollowerWaitsByPositionToo) {
   const Position at = book_.book.position();
   EXPECT_EQ(code_of(book.wait(at, Level::quorum, milliseconds(5))), Code::outcome_unknown);
   std::jthread applier([&] {
-    sleep_us(20'000);
+    EXPECT_TRUE(await_asleep());
     must(replica->apply(must(below_->take(1, 1 << 20))));
     log::publish_quorum(replica.store(), at);
   });
@@ -402,8 +404,8 @@ TEST_F(Moving, WaitersAreAnsweredFromTheNewFile) {
   wait(0, kept_, std::chrono::seconds(20));
   wait(1, undone_, std::chrono::seconds(20));
   wait(2, Position::of(1, undone_.lsn() + 7), std::chrono::seconds(20));
-  sleep_us(20'000);
-  move([] { sleep_us(20'000); });
+  EXPECT_TRUE(await_asleep());
+  move([] { EXPECT_TRUE(await_asleep()); });
   follow();
   waiters.clear();
   EXPECT_EQ(codes[0], kDone);

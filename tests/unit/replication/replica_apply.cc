@@ -272,7 +272,7 @@ TEST(ReplicaBackpressure, OfAUsersFollowerIsAnsweredAndTriedAgain) {
 // Readers of other processes see a book that is whole at every position.
 TEST_F(ReplicaApply, OthersReadMeanwhile) {
   struct Stop {
-    base::AtomicU64 asked;
+    base::AtomicU64 asked, looks[2];
   };
   Shared<Stop> stop;
   const Account world = leader_.book.world;
@@ -280,8 +280,7 @@ TEST_F(ReplicaApply, OthersReadMeanwhile) {
   for (int r = 0; r < 2; ++r)
     readers.emplace_back([&] {
       Book book = r == 0 ? book_.observe() : book_.attach();
-      uint64_t looks = 0;
-      for (; stop->asked.load_relaxed() == 0; ++looks) {
+      for (; stop->asked.load_relaxed() == 0; stop->looks[r].add_relaxed(1)) {
         const auto audited = book.audit();
         require(audited ? audited->ok : audited.error().code == Code::overrun, "audit");
         const auto snapshot = book.snapshot();
@@ -293,9 +292,10 @@ TEST_F(ReplicaApply, OthersReadMeanwhile) {
         const CheckReport report = book.check();
         require(report.ok, report.ok ? "" : report.problems.front().c_str());
       }
-      require(looks > 3, "hardly looked");
     });
-  for (int i = 0; i < 15; ++i) {
+  for (uint64_t i = 0; i < 15; ++i) {
+    for (const base::AtomicU64& looks : stop->looks)
+      ASSERT_TRUE(await([&] { return looks.load_relaxed() > i; }));
     leader_.work(1);
     for (const LogEntry& entry : leader_.entries(900))
       if (entry.first_lsn + entry.count > follower_->next_lsn()) {

@@ -257,7 +257,6 @@ std::string fate_of_seed(uint64_t seed) {
   Shared<Mailbox> mailbox;
   Child receiver = fork_on(hosts, 2, [&] { receive_into(*mailbox, 2); });
   await([&] { return mailbox->is_open != 0; });
-  sleep_us(20'000);  // what its joining sends is over
   hosts.wire().set(1, 2, {.lose = 0.5});
   fork_on(hosts, 1, [] {
     const Socket socket(Hosts::address(1), Socket::Port::any);
@@ -266,7 +265,7 @@ std::string fate_of_seed(uint64_t seed) {
       socket.send(&sent, sizeof(sent), internet(Hosts::address(2)));
     }
   }).wait();
-  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; }, 5);
+  await([&] { return mailbox->received + hosts.wire().counts(1, 2).lost >= 200; });
   mailbox->must_stop = 1;
   receiver.wait();
   std::string fate;

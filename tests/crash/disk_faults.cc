@@ -1,6 +1,7 @@
 // Real disks that are full, read-only or broken, small ones on loop devices. Only root can mount
 // these; elsewhere the tests skip themselves.
 #include <filesystem>
+#include <fstream>
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -9,6 +10,7 @@
 #include <sys/ioctl.h>
 
 #include "journal/directory_storage.h"
+#include "journal/format.h"
 #include "journal/state_file.h"
 #include "support/loop_disk.h"
 #include "support/places.h"
@@ -56,6 +58,18 @@ class Teller {
   uint64_t number_ = 0;
 };
 
+// Returns whether its entries reach into the last block, so that no further entry fits.
+bool is_segment_full(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  uint64_t offset = journal::kBlockBytes;
+  journal::EntryHeader header{};
+  while (file.seekg(static_cast<std::streamoff>(offset))
+             .read(reinterpret_cast<char*>(&header), sizeof(header)) &&
+         header.magic == journal::kEntryMagic)
+    offset += ((header.bytes - 1) / journal::kBlockBytes + 1) * journal::kBlockBytes;
+  return offset == std::filesystem::file_size(path);
+}
+
 class DiskFaults : public testing::Test {
  protected:
   void SetUp() override {
@@ -85,6 +99,12 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
   ServedBook served(2, disk_.path() + "/journal");
   DaemonProcess daemon(served.place());
   ASSERT_TRUE(served.pay_through(daemon)) << daemon.events();
+  const std::string journal = served.place().journal + "/";
+  ASSERT_TRUE(await([&] {
+    std::error_code missing;
+    return std::filesystem::file_size(journal + "segment.new", missing) ==
+           std::filesystem::file_size(journal + served.newest_segment());
+  }));
   Filler filler(disk_.path() + "/filler");
   served.rotate(daemon);  // the segment that was prepared is still there
   Teller teller(served.place());
@@ -94,18 +114,14 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
   EXPECT_EQ(status.object().at("journal").at("state"), "no_space") << status.out;
 
   // The current segment is filled; then durable payments wait, others do not.
-  Position waiting;
   ASSERT_TRUE(await([&] {
-    for (int i = 0; i < 500; ++i) (void)teller.pay();
-    const auto paid = teller.pay(200ms);
-    if (paid) return false;
-    EXPECT_TRUE(paid.error().code == Code::outcome_unknown ||
-                paid.error().code == Code::backpressure)
-        << paid.error().message();
-    waiting = teller.book().position();
-    // A busy machine can also delay a payment or fill the ring, but then the daemon catches up.
-    return !teller.book().wait(waiting, Level::durable, 3s);
-  }));
+    for (int i = 0; i < 20; ++i) (void)teller.pay();
+    (void)teller.pay(200ms);
+    return is_segment_full(journal + served.newest_segment());
+  }, 60));
+  EXPECT_THAT(code_of(teller.pay(200ms)),
+              testing::AnyOf(Code::outcome_unknown, Code::backpressure));
+  const Position waiting = teller.book().position();
   const Ended late =
       Started(command_path(), {"--dir", served.place().shm, "pay", "b", "--id", "late", "--debit",
                                "1000000", "--credit", "8", "--amount", "0.01", "--ledger", "CZK",
@@ -114,6 +130,7 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
   EXPECT_TRUE(late.exit_code == 4 || late.err.find("backpressure") != std::string::npos)
       << late.exit_code << late.err;
   teller.pay_until_backpressure();
+  EXPECT_FALSE(teller.book().wait(waiting, Level::durable, 0s));
   EXPECT_FALSE(daemon.has_ended()) << daemon.events();
 
   filler.remove();

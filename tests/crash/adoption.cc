@@ -122,7 +122,6 @@ TEST_F(Adoption, OfAQuarantinedBookLeavesItSo) {
   EXPECT_EQ(code_of(pay()), Code::quarantined);
 }
 
-
 // In the daemon: its first entry is refused by the system, and the checkpoint waits for that.
 void fail_the_first_entry(FaultPoint point) {
   if (point == FaultPoint::entry_before_write) {

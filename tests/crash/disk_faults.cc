@@ -114,11 +114,13 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
   EXPECT_EQ(status.object().at("journal").at("state"), "no_space") << status.out;
 
   // The current segment is filled; then durable payments wait, others do not.
-  ASSERT_TRUE(await([&] {
-    for (int i = 0; i < 20; ++i) (void)teller.pay();
-    (void)teller.pay(200ms);
-    return is_segment_full(journal + served.newest_segment());
-  }, 60));
+  ASSERT_TRUE(await(
+      [&] {
+        for (int i = 0; i < 20; ++i) (void)teller.pay();
+        (void)teller.pay(200ms);
+        return is_segment_full(journal + served.newest_segment());
+      },
+      60));
   EXPECT_THAT(code_of(teller.pay(200ms)),
               testing::AnyOf(Code::outcome_unknown, Code::backpressure));
   const Position waiting = teller.book().position();

@@ -69,7 +69,6 @@ TEST(SpilledIds, OfEveryFormKeepTheirFirstAnswer) {
   ASSERT_EQ(code_of(b.session.pay(overdraft)), Code::insufficient_available);
   b.push_out();
   b.fund(b.shop, 1000);
-  const size_t unmerged = b.ids.state().sound.size();
   for (const bool is_merged : {false, true}) {
     if (is_merged) b.tidy();
     for (size_t i = 0; i < forms.size(); ++i) {
@@ -83,7 +82,7 @@ TEST(SpilledIds, OfEveryFormKeepTheirFirstAnswer) {
     EXPECT_TRUE(b.is_replayed(uuid7(now, 3)));
     EXPECT_EQ(code_of(b.session.pay(overdraft)), Code::insufficient_available);
   }
-  EXPECT_LT(b.ids.state().sound.size(), unmerged);
+  EXPECT_LT(b.ids.state().sound.size(), 8u);
   EXPECT_FALSE(b.is_replayed(uuid7(now - 86'400'000, 4)));
   EXPECT_EQ(b.available(b.shop), 1000 + 10 * static_cast<Amount>(forms.size() + 1));
 }

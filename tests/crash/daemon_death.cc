@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "api/book_impl.h"
+#include "book/ids/age.h"
 #include "support/served_book.h"
 #include "support/small_book.h"
 
@@ -45,11 +47,24 @@ struct SmallServedBook : ServedBook {
 void create_unjournaled(const ServedBook& served) {
   CreateOptions options;
   options.directory = served.place().shm;
-  options.accounts = 64, options.payments = kPayments, options.sessions = 16;
+  options.accounts = 64, options.sessions = 16;
+  options.payments = std::stoull(served.place().limits[3]);
   options.records = 4096, options.leases = 32, options.ledgers = 4;
   Book book = must(Book::create(served.place().book, options));
   Session session = must(book.open_session());
   ASSERT_TRUE(workload::Clients::open(session, kPayersMax));
+}
+
+// The daemon or the first payer commits the first tick of a book's age. The payers wait for it, so
+// that the daemon passes the fault points of that commit in every life and not only in some.
+void await_first_tick(const ServedBook& served, DaemonProcess& daemon) {
+  if (!daemon.await_serving()) return;
+  const Book observer = must(Book::observe(served.place().book, served.place().shm));
+  const auto core = BookAccess::core_of(observer);
+  EXPECT_TRUE(await([&] {
+    return daemon.has_ended() ||
+           commit::peek_word(core->store, core->tables.book(), book::kAge).version != 0;
+  }));
 }
 
 // Up to where the daemon of that course begins.
@@ -69,10 +84,12 @@ struct Passage {
 
 std::vector<Passage> passages_of(Course course) {
   Shared<PointCounts> counts;
-  SmallServedBook served;
+  ServedBook served;  // A slow life would fill a small table, and add the points of a spill.
   prepare(served, course);
+  served.payers().stop();  // The check of a reopened book would help them by chance.
   {
     DaemonProcess daemon(served.place(), [&] { count_points(*counts); });
+    await_first_tick(served, daemon);
     served.live_through(daemon);
     EXPECT_EQ(daemon.wait().exit_code, 0) << daemon.events();
   }
@@ -94,6 +111,8 @@ class DaemonDeath : public testing::TestWithParam<Course> {
     bool is_dead = false;
     {
       DaemonProcess daemon(served.place(), {point, nth});
+      // The wait can take a second, and the points of the journal do not depend on it.
+      if (point < FaultPoint::segment_after_create) await_first_tick(served, daemon);
       served.live_through(daemon);
       EXPECT_TRUE(daemon.has_ended()) << "it neither died nor came to its end";
       is_dead = daemon.kill().exit_code == -1;
@@ -118,29 +137,21 @@ class DaemonDeath : public testing::TestWithParam<Course> {
   static constexpr int kFirstsMax = 2;
 };
 
-// A daemon that commits nothing of its own passes these points only if it helps a payer.
-bool is_passed_by_helping(FaultPoint point) {
-  return std::string_view(base::fault_point_name(point)).starts_with("commit_");
-}
-
 TEST_P(DaemonDeath, LosesNothingThatWasDurable) {
-  uint64_t deaths = 0, strikes = 0, misses = 0;
+  uint64_t deaths = 0, strikes = 0;
   std::string missed;
   for (const Passage& passage : passages_of(GetParam()))
     for (const uint64_t nth : {uint64_t{1}, passage.times / 2}) {
       if (nth == 0 || (nth == 1 && passage.times / 2 == 1 && strikes % 2)) continue;
       const bool is_lost = ++strikes % 2;
-      if (strike_until_death(passage.point, nth, is_lost)) {
+      if (strike_until_death(passage.point, nth, is_lost))
         ++deaths;
-      } else {
-        misses += GetParam() != Course::adopt || !is_passed_by_helping(passage.point);
+      else
         missed += std::string(" ") + base::fault_point_name(passage.point);
-      }
       if (HasFatalFailure()) return;
     }
   // Others may have helped or waited once by chance: some points are not met again.
-  EXPECT_LE(misses, strikes - strikes * 9 / 10) << "not met again:" << missed;
-  EXPECT_GE(deaths, strikes / 2) << "not met again:" << missed;
+  EXPECT_GE(deaths, strikes * 9 / 10) << "not met again:" << missed;
   std::printf("%llu deaths, not met again:%s\n", static_cast<unsigned long long>(deaths),
               missed.c_str());
 }

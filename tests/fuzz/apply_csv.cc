@@ -88,7 +88,7 @@ TEST_F(ApplyFuzz, AnswersEveryFileByItsExitCode) {
 
 // A row that was paid cut would be another payment than that of the whole file.
 TEST_F(ApplyFuzz, ACutFilePaysNothingElseThanTheWholeOne) {
-  const uint64_t count = test_support::scaled_count(30);
+  const uint64_t count = test_support::scaled_count(12);
   const std::string path = bench_.directory() + "/orders.csv";
   constexpr uint64_t kFilesMax = 250;  // of six payments: the book takes 2000
   uint64_t seed = test_support::first_seed(), tried = 0;

@@ -64,11 +64,13 @@ Result<void> RecordEntries::take(log::Record& record, const arena::FixedHeader& 
   entries_.clear();
   if (record.kind == log::Kind::move_horizon || record.kind == log::Kind::forget_refunds) return {};
   auto buckets = read_written_cells(record, layout, arena::CellTable::payments);
-  const auto holds = read_written_cells(record, layout, arena::CellTable::holds);
+  auto holds = read_written_cells(record, layout, arena::CellTable::holds);
   past::move_changes(record, layout, core_.mapping->header());
   const bool forgets = base::mutated(base::Mutant::rebuilt_run_forgets) && scope_ == Scope::all;
-  if (forgets)
+  if (forgets) {
     buckets = read_written_cells(record, core_.mapping->header(), arena::CellTable::payments);
+    holds = read_written_cells(record, core_.mapping->header(), arena::CellTable::holds);
+  }
   payments_ = book::read_payments(core_.tables, record);
   for (const commit::CellImage& bucket : buckets) take_ids(bucket);
   bool has_spent_cell = false;

@@ -42,6 +42,8 @@ bool Client::try_connect(Host& host) {
   if (!host.daemon().is_running()) return false;
   auto core = api::open_core(host.shared_memory(), host.config().book, arena::Access::read_write);
   if (!core || !accepts_commits(**core)) return false;
+  require(api::read_journal_status(**core, {}).directory == host.journal(),
+          "the book does not say where its history is");
   // Such a Book does not wait for a resize, so no daemon runs between a call and its comparison.
   Book book = BookAccess::wrap(*core);
   if (book.durable_position().term() != book.position().term()) return false;

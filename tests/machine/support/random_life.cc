@@ -19,6 +19,8 @@ class RandomLife {
     site_.await_jobs();
     check_book(site_);
     check_history(site_);
+    if (site_.client().book().status().accounts_max > options_.site.config.create.accounts)
+      note("table grown");
   }
 
  private:

@@ -7,6 +7,7 @@
 #include "commit/executor.h"
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/clock_watch.h"
+#include "daemon/serving/introduction.h"
 #include "daemon/serving/new_incarnation.h"
 #include "daemon/serving/next_file.h"
 #include "daemon/serving/spilling.h"
@@ -144,6 +145,7 @@ Result<Replayed> load_arena(const Storage& storage, const ArenaSource& source,
   if (!loaded) return loaded;
   if (use == BookUse::served)
     if (auto settled = runs.settle(store, source.request); !settled) return settled.error();
+  publish_journal_directory(mapping.journal(), storage.describe());
   const Position last = loaded->last;
   // A group's empty book is of the first term, in which no host leads; a host alone opens that one.
   if (last.value == 0 && source.to_lsn != kWholeJournal) {

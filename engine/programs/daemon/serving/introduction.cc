@@ -29,12 +29,16 @@ void count_lost_file(std::string_view book, const arena::Mapping& file) {
   notify_status("rebuilding the book because its file was lost");
 }
 
-void introduce_daemon(arena::JournalLines& lines, std::string_view journal_directory) {
+void publish_journal_directory(arena::JournalLines& lines, std::string_view journal_directory) {
   constexpr size_t kWords = sizeof lines.directory / sizeof(uint64_t);
   uint64_t words[kWords] = {};
   std::memcpy(words, journal_directory.data(),
               std::min(journal_directory.size(), sizeof words - 1));
   for (size_t i = 0; i < kWords; ++i) lines.directory[i].store_relaxed(words[i]);
+}
+
+void introduce_daemon(arena::JournalLines& lines, std::string_view journal_directory) {
+  publish_journal_directory(lines, journal_directory);
   lines.files_lost.store_relaxed(files_lost.load_relaxed());
   lines.pid.store_relaxed(static_cast<uint64_t>(getpid()));
   lines.started_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms()));

@@ -7,6 +7,8 @@
 
 namespace casbook::daemon {
 
+// Tells readers where the history is. A rebuilt book needs that before it gets its name.
+void publish_journal_directory(arena::JournalLines& lines, std::string_view journal_directory);
 // Its process, when it began, where the journal is, and how many files of this book it has lost.
 void introduce_daemon(arena::JournalLines& lines, std::string_view journal_directory);
 // A file that this process served has lost its name.

@@ -106,6 +106,7 @@ class AnyHostTurns {
 
 double median_of(const std::vector<HostFigures>& turns, double HostFigures::*figure) {
   std::vector<double> values;
+  values.reserve(turns.size());
   for (const HostFigures& turn : turns) values.push_back(turn.*figure);
   return median(values);
 }

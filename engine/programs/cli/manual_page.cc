@@ -97,7 +97,8 @@ std::string format_command(const CLI::App& command) {
 }  // namespace
 
 std::string make_manual_page(const CLI::App& root) {
-  const std::string name = root.get_name(), purpose = root.get_description();
+  const std::string& name = root.get_name();
+  const std::string purpose = root.get_description();
   std::string page = ".TH CASBOOK 1 \"\" \"casbook " CASBOOK_VERSION
                      "\" \"User Commands\"\n.SH NAME\n" +
                      name + " \\- " + escape(purpose.substr(purpose.find(' ') + 1)) +

@@ -45,7 +45,7 @@ Result<Candidates> find_candidates(CommandContext& context,
     if (!book) return book.error();
     if (book->membership != book::Membership::placed || book->group != group ||
         (layout.cluster != 0 && book->cluster != layout.cluster))
-      return base::bad_argument("the book at " + hosts + " was not restored from " + name);
+      return base::bad_argument(("the book at " + hosts + " was not restored from ").append(name));
     if (layout.cluster == 0) restore_layout(layout, group, *book);
     const bool is_listed = context.stored.layout && context.stored.layout->groups.contains(group) &&
                            context.stored.layout->groups.at(group).hosts == hosts;

@@ -81,6 +81,10 @@ class CheckTidy(unittest.TestCase):
             self.append(name, "static int Same() { return 0; }")
         self.assertEqual(self.expect(1, "2 read, 0 unread"), {"a.cc:2", "b.cc:2"})
 
+    def test_only_points_out_a_long_function(self) -> None:
+        self.append("a.cc", "void grow(int& a) {\n" + "  a += 1;\n" * 80 + "}")
+        self.assertEqual(self.expect(0, "1 read"), {"a.cc:2"})
+
     def test_fails_if_a_source_is_left_unread(self) -> None:
         self.append("unbuilt.cc", "int good();")
         self.expect(1, "1 unread", "--record")

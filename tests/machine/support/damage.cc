@@ -76,7 +76,7 @@ void damage_file(Site& site) {
   const std::vector<Paths> kinds = list_repairable(site, host);
   if (kinds.empty()) return;
   const Paths& paths = kinds[random.one_in(3) ? 0 : random.below(kinds.size())];
-  const std::string path = paths[random.below(paths.size())];
+  const std::string& path = paths[random.below(paths.size())];
   const bool is_segment = name_kind(path) == "segment-N";
   // A single host has no second copy of a segment's entries.
   const size_t bytes = is_segment && !site.is_cluster() ? journal::kBlockBytes : SIZE_MAX;

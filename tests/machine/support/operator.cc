@@ -57,7 +57,7 @@ Result<void> Operator::run_beside_client(Host& host, const std::string& name,
   const Command& command = host.run(name, std::move(main));
   for (uint64_t i = 0; i < kRequestsMax && command.is_running(); ++i) site_.send_requests(1);
   site_.await(name, [&] { return command.is_running() ? Code::wait_timeout : Result<void>(); });
-  const Result<void> result = command.result.value_or(Code::wait_cancelled);
+  Result<void> result = command.result.value_or(Code::wait_cancelled);
   note(name + (result ? " done" : std::string(" failed with ") + code_name(result.error().code)));
   return result;
 }

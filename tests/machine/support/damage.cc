@@ -96,9 +96,12 @@ void damage_file(Site& site) {
     return content.substr(std::min(first, content.size()), journal::kBlockBytes);
   };
   const std::string damaged = read_block();
-  // An entry can be mended only while another host has it in its journal.
+  // An entry can be mended only while another host has it in its journal. One that is no longer
+  // needed stays until checkpoints remove its segment.
+  const int64_t resume_ns = scheduler().now_ns() + 10 * kSecond;
   if (is_segment && bit / 8 >= journal::kBlockBytes) scheduler().pause("checkpoint");
   site.await("the repair", [&]() -> Result<void> {
+    if (scheduler().now_ns() > resume_ns) scheduler().resume("checkpoint");
     site.send_requests(3);
     return read_block() == damaged ? base::error_of(Code::damaged, path) : Result<void>();
   });

@@ -60,7 +60,11 @@ void Site::restart_daemons() {
     if (former.is_running() || &host == kept_down_) continue;
     const bool had_errors =
         std::exchange(errors_at_start_[&host], faults_.errors()) != faults_.errors();
-    if (former.result && !had_errors) must(*former.result, "the daemon, on a healthy disk");
+    // A resize that finds no daemon takes the book's lock itself.
+    const bool was_locked_out =
+        former.result && !*former.result && former.result->error().code == Code::already_served;
+    if (former.result && !had_errors && !was_locked_out)
+      must(*former.result, "the daemon, on a healthy disk");
     host.start_daemon();
   }
 }

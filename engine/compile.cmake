@@ -56,7 +56,7 @@ function(casbook_add_sources target root)
   set(units)
   foreach(source IN LISTS ARGN)
     set(kind cold)
-    if(CASBOOK_SANITIZE OR target MATCHES "_instrumented$")
+    if(target MATCHES "_instrumented$")
       set(kind all)  # these targets have one level of optimisation
     elseif(source MATCHES "^(${folders})/[^/]+$")
       set(kind hot)

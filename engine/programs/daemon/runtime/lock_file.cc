@@ -42,7 +42,9 @@ Result<LockFile> LockFile::hold(const arena::Mapping& mapping) {
   OsFile file(open(mapping.path().c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   if (!file.is_open()) return arena::os_error(errno, "open", mapping.path());
   if (!arena::try_lock_byte(file, arena::kDaemonLockOffset))
-    return served(mapping.path() + " is already served by a daemon with another journal directory");
+    return served(mapping.path() +
+                  " is already served by a daemon with another journal directory, or is being "
+                  "resized");
   return LockFile(std::move(file));
 }
 

@@ -271,6 +271,14 @@ class Scrub(Damage):
         self.await_all_paid(host.start())
         host.run("audit till")
 
+    def test_a_corrected_segment_header_is_still_reported(self):
+        host = self.serve_alone(scrub="200ms")
+        segment = max(host.journal.glob("segment-*"))
+        flip_bit_at(segment, 20)
+        report = f"the header of {segment.name} has a flipped bit"
+        host.daemon.await_words(report)
+        self.assertIn(report, host.run(f"journal verify {host.journal}", 3).stderr)
+
     def test_a_damaged_older_checkpoint_is_removed(self):
         host = self.serve_alone(scrub="200ms")
         for _ in range(2):

@@ -12,6 +12,7 @@
 #include "history/index/index.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/header_damage.h"
 #include "journal/resize_order.h"
 #include "journal/segment_records.h"
 #include "journal/state_file.h"
@@ -93,6 +94,7 @@ struct Walked {
   uint64_t segments = 0, entries = 0, records = 0;
   journal::JournalEnd end;
   bool was_torn = false;
+  Result<void> headers;
 };
 
 // `show` returns false when nobody reads any more.
@@ -102,7 +104,7 @@ Result<Walked> walk(const Storage& storage, uint64_t from_lsn,
   if (!id) return id.error();
   auto segments = journal::list_segments(storage, *id, from_lsn);
   if (!segments) return segments.error();
-  Walked walked{.segments = segments->size()};
+  Walked walked{.segments = segments->size(), .headers = journal::check_headers(*segments)};
   journal::EntryReader reader(storage, std::move(*segments));
   for (;;) {
     auto entry = reader.next();
@@ -177,6 +179,7 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
     for (const past::Range& gap : archive->gaps)
       object["gaps"].push_back({{"first_lsn", gap.first}, {"last_lsn", gap.last}});
   }
+  if (!walked->headers) return refuse(common, walked->headers.error());
   print_object(object, common.json);
   return ExitCode::done;
 }

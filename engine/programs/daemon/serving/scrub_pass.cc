@@ -12,6 +12,7 @@
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
+#include "journal/header_damage.h"
 #include "spill/run_directory.h"
 
 namespace casbook::daemon {
@@ -148,12 +149,9 @@ Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uin
 void ScrubPass::check_segment_headers() {
   const auto segments = journal::list_segments(storage_, journal_id_);
   if (!segments) return;
-  const auto flipped = std::ranges::find_if(*segments, &journal::Segment::has_flipped_bit);
-  if (flipped == segments->end()) return clear_troubles("journal_damaged");
-  report({.name = "journal_damaged",
-          .severity = Severity::warn,
-          .text = "the header of " + journal::segment_name(flipped->number) +
-                  " has a flipped bit, which every reader corrects"});
+  const auto checked = journal::check_headers(*segments);
+  if (checked) return clear_troubles("journal_damaged");
+  report({.name = "journal_damaged", .severity = Severity::warn, .text = checked.error().detail});
 }
 
 void ScrubPass::check_journal() {

@@ -198,7 +198,7 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   if (names->empty())
     return error_in(
         backup, Code::book_missing,
-        "the directory contains no checkpoint. Give a directory that casbook backup wrote");
+        "the directory contains no checkpoint. It is not a backup, or the backup was interrupted");
   const std::string& name = request.checkpoint.empty() ? names->front() : request.checkpoint;
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();

@@ -36,6 +36,7 @@ class FailureLogger {
  public:
   FailureLogger(const char* event, uint32_t group) : event_(event), group_(group) {}
 
+  bool is_failing() const { return tell_at_ != kNever; }
   bool has_lasted() const { return told_ != Code{}; }
 
   template <class Value>
@@ -148,8 +149,12 @@ class Courier {
     if (binding_.core() && PeerThreadClock::now() >= poll_at_) poll();
     const bool is_paused = publish_backlog();
     if (!binding_.role() || is_paused || is_removed_) return kWorkPeriod;
-    const auto delivered = peer_state_.is_down(group_) ? group_unavailable(group_)
-                                                       : binding_.role()->deliver(wake_loop_);
+    // A delivery to a silent group would delay the polls that declare it down, and waiting payments
+    // would meanwhile fail with book_full. The own group is never down.
+    const bool is_silent =
+        unreachable_.is_failing() && group_ != binding_.session()->slots().head().group;
+    const auto delivered =
+        is_silent ? group_unavailable(group_) : binding_.role()->deliver(wake_loop_);
     if (has_backlog_ || delivered) stuck_.note(delivered);
     if (delivered) return *delivered != 0 ? 0ms : kWorkPeriod;
     return delivered.error().code == Code::slot_moving ? 1ms : kWorkPeriod;

@@ -3,8 +3,10 @@
 #include <string>
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include "crash/support/crash_scenarios.h"
+#include "support/run_settings.h"
 
 namespace casbook::stopped_test {
 namespace {
@@ -13,10 +15,8 @@ using namespace test_support;
 using base::FaultPoint;
 
 // Payments of a process beside the stopped one: enough to lap the ring of records several times.
-constexpr uint64_t kPayments = 3000;
-// A machine that is shared is unfair now and then: so often may the rate fail before the test does.
-constexpr int kTriesMax = 3;
-constexpr int64_t kRatePercentMin = 30;
+// The laps are whole, because the victim's fault points depend on its place in the ring.
+const uint64_t kPayments = scaled_count(640);
 
 // On the accounts of the stopped one, which is helped then; or on others, and then nobody meets
 // what it has begun until it wakes.
@@ -39,44 +39,55 @@ void expect_an_answer(Stage& stage, uint64_t& next) {
       << answer.error().message();
 }
 
-// How long the next payments take.
-int64_t pay_ns(Stage& stage, Others others, uint64_t& next) {
-  const int64_t start_ns = monotonic_ns();
-  for (uint64_t i = 0; i < kPayments; ++i, ++next)
-    stage.book.settle(next_payment(stage, others, next));
-  return monotonic_ns() - start_ns;
+// A payer that waited for another process would spin on shared memory, or sleep.
+struct Effort {
+  uint64_t accesses = 0;
+  uint64_t sleeps = 0;
+};
+
+uint64_t count_sleeps() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return static_cast<uint64_t>(usage.ru_nvcsw);
 }
 
-// Whether the rate held; tells the times.
-bool stop_and_wake(const Scenario& scenario, FaultPoint point, Others others, std::string& times) {
+Effort pay_next(Stage& stage, Others others, uint64_t& next) {
+  static uint64_t accesses;
+  accesses = 0;
+  const uint64_t sleeps = count_sleeps();
+  base::probes.access = [](const void*) { ++accesses; };
+  for (uint64_t i = 0; i < kPayments; ++i, ++next)
+    stage.book.settle(next_payment(stage, others, next));
+  base::probes.access = nullptr;
+  return {accesses, count_sleeps() - sleeps};
+}
+
+// Returns whether the victim came to the point.
+bool stop_and_wake(const Scenario& scenario, FaultPoint point, Others others) {
   Stage stage(4 * kPayments);
   stage.strike = {point, 1, SIGSTOP};
   uint64_t next = 1'000'000;
-  int64_t before_ns = 0, during_ns = 0;
-  if (!scenario.refuses) {
-    pay_ns(stage, others, next);  // warm
-    before_ns = pay_ns(stage, others, next);
-  }
+  const Effort before = scenario.refuses ? Effort{} : pay_next(stage, others, next);
   scenario.prepare(stage);
   Child victim([&] { scenario.act(stage); });
   if (!victim.await_stopped()) {
     EXPECT_TRUE(victim.succeeded()) << "the victim failed by itself";
     scenario.settle(stage);
-    times += "not stopped; ";
     return false;
   }
   if (scenario.refuses) {
     expect_an_answer(stage, next);
   } else {
-    during_ns = pay_ns(stage, others, next);
-    times += std::to_string(before_ns) + " ns before, " + std::to_string(during_ns) + " during; ";
+    const Effort during = pay_next(stage, others, next);
+    EXPECT_LT(during.accesses, 2 * before.accesses);
+    EXPECT_LT(during.sleeps, kPayments / 20);  // A page fault can sleep too.
   }
   victim.signal(SIGCONT);
   EXPECT_TRUE(victim.succeeded()) << "it did not finish what it was at";
   scenario.settle(stage);
   stage.others.clear();
   stage.book.check();
-  return during_ns * kRatePercentMin <= before_ns * 100;
+  return true;
 }
 
 class Stopped : public testing::TestWithParam<Scenario> {};
@@ -91,11 +102,7 @@ TEST_P(Stopped, DelaysNobodyAndHarmsNothingWhenItWakes) {
     for (const Others others : {Others::on_its_accounts, Others::elsewhere}) {
       SCOPED_TRACE(std::string(base::fault_point_name(point)) +
                    (others == Others::elsewhere ? ", elsewhere" : ", on its accounts"));
-      std::string times;
-      bool has_rate_held = false;
-      for (int tries = 0; tries < kTriesMax && !has_rate_held && !HasFailure(); ++tries)
-        has_rate_held = stop_and_wake(scenario, point, others, times);
-      EXPECT_TRUE(has_rate_held) << times;
+      EXPECT_TRUE(stop_and_wake(scenario, point, others));
       if (HasFailure()) return;
       if (scenario.refuses) break;
     }

@@ -43,7 +43,7 @@ struct Seen {
   const Row* row;
 
   std::string name() const {
-    return place.file + " " + function + " " + effect_name(place.effect) + " " +
+    return std::string(place.file) + " " + function + " " + effect_name(place.effect) + " " +
            std::to_string(nth);
   }
 };
@@ -69,7 +69,7 @@ std::vector<Seen> all_places() {
   std::vector<Seen> places;
   for (const auto& [place, count] : visits) {
     if (!place.file.starts_with("commit/") && !place.file.starts_with("log/")) continue;
-    Seen seen{place, place.function.substr(0, place.function.find('<')), 1, nullptr};
+    Seen seen{place, std::string(place.function.substr(0, place.function.find('<'))), 1, nullptr};
     for (const Seen& other : places)
       seen.nth += other.place.effect == place.effect && other.place.file == place.file &&
                   other.function == seen.function;

@@ -19,7 +19,21 @@ T& at(std::vector<T>& list, size_t index) {
 
 void raise(std::vector<uint32_t>& mine, const std::vector<uint32_t>& other) {
   if (mine.size() < other.size()) mine.resize(other.size());
-  for (size_t i = 0; i < other.size(); ++i) mine[i] = std::max(mine[i], other[i]);
+  // Exploration spends most of its time here, and the tests' optimisation level does not vectorise.
+  using Lanes [[gnu::vector_size(16)]] = uint32_t;
+  uint32_t* const to = mine.data();
+  const uint32_t* const from = other.data();
+  const size_t count = other.size();
+  size_t i = 0;
+  for (; i + 4 <= count; i += 4) {
+    Lanes own;
+    Lanes theirs;
+    std::memcpy(&own, to + i, sizeof own);
+    std::memcpy(&theirs, from + i, sizeof theirs);
+    own = own > theirs ? own : theirs;
+    std::memcpy(to + i, &own, sizeof own);
+  }
+  for (; i < count; ++i) to[i] = std::max(to[i], from[i]);
 }
 
 const char* below_engine(const char* file) {
@@ -160,7 +174,7 @@ void WeakMemory::put(uint64_t* address, uint32_t word, uint64_t value, SharedVie
 // Whether the order asked for at this place is in force.
 bool WeakMemory::has(Effect effect, const Caller& caller) {
   if (weakness.visits)
-    ++(*weakness.visits)[{effect, below_engine(caller.file), caller.function, caller.line}];
+    ++(*weakness.visits)[{effect, caller.line, below_engine(caller.file), caller.function}];
   const OrderedPlace* dropped = weakness.dropped;
   return !dropped || dropped->line != caller.line || dropped->effect != effect ||
          dropped->file != below_engine(caller.file);

@@ -39,8 +39,8 @@ struct OrderedPlace {
     none, load_acquire, store_release, cas_acquire, cas_release, acquire_fence, release_fence,
   };
   Effect effect = Effect::none;
-  std::string file, function;  // file: below engine/core/
   int line = 0;
+  std::string_view file, function;  // file: below engine/core/
   auto operator<=>(const OrderedPlace&) const = default;
 };
 const char* effect_name(OrderedPlace::Effect effect);

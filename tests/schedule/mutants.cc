@@ -25,7 +25,8 @@ std::string hunt() {
 }
 
 std::string hunt_with(Mutant mutant) {
-  return hunt_in_child(20, [mutant] {
+  // Without a mutant, all schedules run to their end.
+  return hunt_in_child(mutant == Mutant::none ? 200 : 20, [mutant] {
     base::probes.mutant = mutant;
     return hunt();
   });

@@ -45,7 +45,8 @@ bool ServedBook::pay_through(DaemonProcess& daemon) {
 
 bool ServedBook::take_checkpoint(DaemonProcess& daemon) {
   auto book = Book::attach(place_.book, place_.shm);
-  return await([&] { return daemon.has_ended() || (book && book->request_checkpoint(200ms)); }) &&
+  // A request that timed out would be repeated, and each one causes a checkpoint of its own.
+  return await([&] { return daemon.has_ended() || (book && book->request_checkpoint(30s)); }) &&
          !daemon.has_ended();
 }
 

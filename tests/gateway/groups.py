@@ -1,5 +1,6 @@
 """Two groups of one host each with etcd: `casbook groups`, redirects, and payments across."""
 import base64
+import itertools
 import json
 import shutil
 import signal
@@ -219,16 +220,34 @@ class Across(ClusterCase):
         until(lambda: self.funds(BANK) == "-6.00/0.00")
         self.assertEqual(self.funds(ALICE), "5.00/0.00")
 
-    def test_nothing_is_credited_or_answered_before_the_other_side_is_durable(self) -> None:
+    def test_nothing_is_credited_before_the_hold_is_durable(self) -> None:
         self.found()
         wire = self.two.gateway.connect()
-        for stopped, credited in ((self.two, "0.00"), (self.one, "2.00")):
-            stopped.daemon.pause()
-            self.assert_refused(wire(payment(credited) + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
-            until(lambda: self.one.ask_one(f"balance b {ALICE}")["available"] == credited)
+        self.two.daemon.pause()
+        self.assert_refused(wire(payment("p") + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
+        self.assertEqual(self.one.ask_one(f"balance b {ALICE}")["available"], "0.00")
+        self.assertEqual(self.two.ask_one(f"balance b {BANK}")["held"], "1.00")
+        self.two.daemon.send_signal(signal.SIGCONT)
+        fields(wire(payment("p")))
+
+    def test_nothing_is_answered_before_the_credit_is_durable(self) -> None:
+        self.found()
+        wire = self.two.gateway.connect()
+        numbers = itertools.count(1)
+
+        def credit_while_paused() -> bool:
+            number = next(numbers)
+            self.one.daemon.pause()
+            self.assert_refused(wire(payment(number) + " LEVEL memory"), "outcome_unknown.*group 1 is available again")
+            was_credited = self.one.ask_one(f"balance b {ALICE}")["available"] == f"{number}.00"
             self.assertEqual(self.two.ask_one(f"balance b {BANK}")["held"], "1.00")
-            stopped.daemon.send_signal(signal.SIGCONT)
-            fields(wire(payment(credited)))
+            self.one.daemon.send_signal(signal.SIGCONT)
+            until(lambda: self.funds(BANK) == f"-{number}.00/0.00")
+            fields(wire(payment(number)))
+            return was_credited
+
+        # If the pause keeps an earlier commit from the disk, the group falls silent before it gets the credit.
+        until(credit_while_paused)
 
 
 class Placement(ClusterCase):

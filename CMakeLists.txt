@@ -61,6 +61,10 @@ if(CASBOOK_SANITIZE)
   if(CASBOOK_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)  # "atomic_thread_fence is not supported"
   endif()
+  if(CASBOOK_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # The same checks compile a fifth faster as calls than as inline code.
+    add_compile_options(--param=asan-instrumentation-with-call-threshold=0)
+  endif()
 endif()
 
 find_package(Boost 1.74 REQUIRED)  # headers only: Interprocess

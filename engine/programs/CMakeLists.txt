@@ -1,5 +1,11 @@
 # Everything with a main(), and the libraries that programs share.
 
+# These checks of every pointer cost a quarter of the compile time. The layers below keep them, because they
+# lay out shared memory and files. In the programs, AddressSanitizer finds a null, stale or stray pointer.
+if(CASBOOK_SANITIZE STREQUAL "address,undefined")
+  add_compile_options(-fno-sanitize=null,alignment,vptr,pointer-overflow,object-size)
+endif()
+
 find_package(tomlplusplus REQUIRED)
 find_package(spdlog REQUIRED)
 set(programs ${CMAKE_CURRENT_SOURCE_DIR})

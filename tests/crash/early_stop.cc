@@ -5,12 +5,11 @@
 #include <fstream>
 #include <random>
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/socket.h>
 
 #include "support/daemon_process.h"
+#include "support/own_address.h"
 #include "support/places.h"
 #include "support/random.h"
 #include "support/run_settings.h"
@@ -30,7 +29,7 @@ class EarlyStop : public testing::Test {
     place.journal = disk_.path() + "/journal";
     return place;
   }
-  // One node of three, alone; at ports that were free just now.
+  // One node of three, alone.
   DaemonPlace place_of_node() {
     DaemonPlace node = place();
     const std::string key = disk_.path() + "/key";
@@ -38,21 +37,10 @@ class EarlyStop : public testing::Test {
     std::string nodes;
     for (const char* id : {"1", "2", "3"})
       nodes += std::string(nodes.empty() ? "" : ", ") + "{id = " + id +
-               ", address = \"127.0.0.1:" + std::to_string(free_port()) + "\"}";
+               ", address = \"" + next_own_address() + "\"}";
     node.more_config = "[cluster]\nid = \"early\"\nnode = 1\nmode = \"unicast\"\nnodes = [" +
                        nodes + "]\nkey_file = \"" + key + "\"\n";
     return node;
-  }
-  static uint16_t free_port() {
-    const int socket = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    bind(socket, reinterpret_cast<sockaddr*>(&address), size);
-    getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-    close(socket);
-    return ntohs(address.sin_port);
   }
   void stop_at_random_moments(const DaemonPlace& place, int64_t start_us) {
     const uint64_t seed = test_support::seed_of_run();

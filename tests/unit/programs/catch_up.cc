@@ -14,6 +14,7 @@
 #include "support/child_process.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"
+#include "support/own_address.h"
 #include "support/random.h"
 #include "transport/udp_address.h"
 
@@ -33,18 +34,6 @@ ClusterKey key_of(uint8_t first) {
   ClusterKey key;
   key.bytes[0] = static_cast<std::byte>(first);
   return key;
-}
-
-// A port of loopback that nobody has.
-std::string free_address() {
-  const OsFile probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET, address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  if (bind(probe.fd(), reinterpret_cast<sockaddr*>(&address), size) != 0 ||
-      getsockname(probe.fd(), reinterpret_cast<sockaddr*>(&address), &size) != 0)
-    std::abort();
-  return transport::text_of(address);
 }
 
 OsFile connect_to(const std::string& address) {
@@ -100,7 +89,7 @@ class Between {
     }
   }
 
-  const std::string server_, address_ = free_address();
+  const std::string server_, address_ = next_own_address();
   const uint64_t cut_at_, flip_at_;
   uint64_t passed_ = 0;
   OsFile listening_;
@@ -115,7 +104,7 @@ class CatchUpTest : public testing::Test {
     must(source_.drive());
     supply_.storage = &from_, supply_.journal_id = 7, supply_.holds = &holds_;
     supply_.end = [this] { return source_.end(); };
-    options_.address = free_address();
+    options_.address = next_own_address();
     options_.cluster = kCluster, options_.node = kServer, options_.shape = kShape;
     options_.channel.handshake_time = std::chrono::milliseconds(2000);
     question_.address = options_.address;

@@ -9,6 +9,7 @@
 #include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/members_file.h"
 #include "daemon/runtime/troubles.h"
+#include "support/own_address.h"
 #include "support/scratch_directory.h"
 
 namespace casbook::daemon::daemon_addresses_test {
@@ -61,13 +62,11 @@ TEST(BindAddress, IsCheckedWithTheConfiguration) {
 class NamedPeer : public testing::Test {
  protected:
   void SetUp() override {
-    for (int port = 20'000; !network_ && port < 21'000; ++port) {
-      auto opened = transport::UdpNetwork::open({.address = "127.0.0.1:" + std::to_string(port),
-                                                 .peers = {{2, "pay-2.invalid:7400"}},
-                                                 .is_multicast = false});
-      if (opened) network_ = std::move(*opened);
-    }
-    ASSERT_TRUE(network_);
+    auto opened = transport::UdpNetwork::open({.address = test_support::next_own_address(),
+                                               .peers = {{2, "pay-2.invalid:7400"}},
+                                               .is_multicast = false});
+    ASSERT_TRUE(opened) << opened.error().message();
+    network_ = std::move(*opened);
     step(0);
   }
 

@@ -14,6 +14,7 @@
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/id_table.h"
+#include "support/own_address.h"
 #include "support/small_book.h"
 #include "unit/support/web_client.h"
 
@@ -216,16 +217,16 @@ TEST_F(DaemonMetrics, EveryFigureHasAHelpText) {
 
 TEST_F(DaemonMetrics, AnAddressInUseIsATroubleUntilItIsFree) {
   auto other = std::make_unique<PageServer>(nullptr);
-  must(other->listen("127.0.0.1:0"));
+  const std::string address = next_own_address();
+  must(other->listen(address));
   const uint16_t port = other->port();
-  const std::string address = "127.0.0.1:" + std::to_string(port);
   const auto server = serve(address);
   ASSERT_EQ(standing_troubles().size(), 1u);
   EXPECT_THAT(standing_troubles()[0].text,
               HasSubstr("cannot listen on " + address + ": Address already in use"));
   other.reset();
   ASSERT_TRUE(await([] { return standing_troubles().empty(); }));
-  EXPECT_THAT(get_page(port, "/healthz"), HasSubstr("200 OK"));
+  EXPECT_THAT(get_page(port, "/healthz", own_ip()), HasSubstr("200 OK"));
 }
 
 TEST(ListenAddress, KnowsTheLoopbackInterface) {

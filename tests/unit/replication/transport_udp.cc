@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/clock.h"
+#include "support/own_address.h"
 #include "transport/transport.h"
 #include "transport/udp_address.h"
 
@@ -19,23 +20,18 @@ using namespace transport;
 
 constexpr int64_t kSecond = 1'000'000'000;
 
-// Ports that nobody has: by binding to 0 and letting go again.
-uint16_t free_port() {
-  const arena::OsFile probe(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET, address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  if (bind(probe.fd(), reinterpret_cast<sockaddr*>(&address), size) != 0 ||
-      getsockname(probe.fd(), reinterpret_cast<sockaddr*>(&address), &size) != 0)
-    std::abort();
-  return ntohs(address.sin_port);
+// Returns a multicast group that no other test process joins.
+std::string own_group(char last_digit) {
+  std::string ip = test_support::own_ip().replace(0, 3, "239");
+  ip.back() = last_digit;
+  return ip + ":17401";
 }
 
 class Sockets : public testing::Test {
  protected:
-  Sockets() : group_("239.192.7.1:" + std::to_string(free_port())) {
+  Sockets() : group_(own_group('1')) {
     for (uint64_t node = 1; node <= 3; ++node)
-      addresses_[node] = "127.0.0.1:" + std::to_string(free_port());
+      addresses_[node] = test_support::next_own_address();
   }
   UdpOptions options(uint64_t node, bool is_multicast = true) const {
     UdpOptions options{.address = addresses_[node],
@@ -178,7 +174,7 @@ TEST_F(Sockets, CarryWhatTheKernelJoinsOneByOne) {
 TEST_F(Sockets, AreNotWokenByAnotherGroupOnTheSamePort) {
   const auto a = open(1);
   auto other = options(2);
-  other.group.replace(0, 11, "239.192.7.2");
+  other.group = own_group('2');
   const auto b = UdpNetwork::open(other);
   ASSERT_TRUE(b);
   a->multicast(datagram("not for b"));

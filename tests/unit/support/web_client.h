@@ -3,16 +3,16 @@
 
 #include <string>
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <sys/socket.h>
 
 #include "arena/os_file.h"
 
 namespace casbook::test_support {
 
-inline arena::OsFile connect_to_port(uint16_t port) {
+inline arena::OsFile connect_to_port(uint16_t port, const std::string& ip = "127.0.0.1") {
   arena::OsFile file(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
+  const sockaddr_in address{AF_INET, htons(port), {inet_addr(ip.c_str())}, {}};
   const timeval patience{30, 0};
   setsockopt(file.fd(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
   if (connect(file.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
@@ -30,8 +30,10 @@ inline std::string ask_server(const arena::OsFile& socket, const std::string& re
   return answer;
 }
 
-inline std::string get_page(uint16_t port, const std::string& path) {
-  return ask_server(connect_to_port(port), "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
+inline std::string get_page(uint16_t port, const std::string& path,
+                            const std::string& ip = "127.0.0.1") {
+  return ask_server(connect_to_port(port, ip),
+                    "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
 }
 
 }  // namespace casbook::test_support

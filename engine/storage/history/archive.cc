@@ -1,8 +1,10 @@
 #include "history/archive.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/error.h"
+#include "history/retention.h"
 #include "journal/directory_storage.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
@@ -37,13 +39,16 @@ class ArchiveFiller {
   Result<void> fill(uint64_t last_lsn) {
     const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
     // Bounded by the stretches.
-    for (uint64_t next = 1; next <= last_lsn;) {
+    for (uint64_t next = from_.dropped_lsn() + 1; next <= last_lsn;) {
       const Stretch* const stretch = from_.find(next);
       if (!stretch || stretch->range.first > last_lsn) break;
       const Range range{std::max(next, stretch->range.first),
                         std::min(last_lsn, stretch->range.last)};
       next = range.last + 1;
       if (stretch->file && is_own) continue;
+      // Damage in the archive must not keep the journal's records out of it.
+      if (stretch->fault && is_own && stretch->range.last != UINT64_MAX) continue;
+      if (stretch->fault) return *stretch->fault;
       if (auto written = write(*stretch, range); !written) return written;
     }
     // Also for a file whose writer died between its rename and this.
@@ -90,6 +95,28 @@ class ArchiveFiller {
   const std::unique_ptr<log::EncodedRecord> rewritten_ = std::make_unique<log::EncodedRecord>();
 };
 
+// Skips the files in `verified`, and adds the others.
+Result<ArchiveReport> verify_stretches(const Stored& stored, std::set<std::string>& verified) {
+  ArchiveReport report{.dropped_lsn = stored.dropped_lsn()};
+  std::vector<Range> archived;
+  uint64_t last_start = 0;
+  for (const Stretch& stretch : stored.stretches()) {
+    if (stretch.fault) return *stretch.fault;
+    last_start = std::max(last_start, stretch.range.first);
+    if (!stretch.file) continue;
+    if (verified.insert(stretch.storage->describe() + "/" + stretch.name).second)
+      if (auto whole = verify_archive_file(*stretch.storage, *stretch.file); !whole)
+        return whole.error();
+    archived.push_back(stretch.range);
+    ++report.files;
+    report.bytes += stretch.file->file_bytes;
+    report.record_bytes += stretch.file->record_bytes;
+  }
+  for (const Range& run : join_ranges(archived)) report.records += run.count();
+  report.gaps = stored.list_gaps(last_start);
+  return report;
+}
+
 }  // namespace
 
 bool is_archive_active(const std::string& journal_directory) {
@@ -114,8 +141,9 @@ Result<void> ensure_archive(const std::string& journal_directory) {
 }
 
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
-                            Position last, const std::function<bool()>& must_stop) {
-  const auto stored = Stored::open(journal_directory, last);
+                            Position last, const std::function<bool()>& must_stop,
+                            ListingCache* cache) {
+  const auto stored = Stored::open(journal_directory, last, cache);
   if (!stored) return stored.error();
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
   if (!archive) return archive.error();
@@ -154,30 +182,19 @@ Result<void> copy_history(const std::string& from, const std::string& to, Positi
     return made;
   const auto archive = journal::DirectoryStorage::open(archive_path(to));
   if (!archive) return archive.error();
+  if (auto marked = mark_dropped(to, (*stored)->dropped_lsn()); !marked) return marked;
   return ArchiveFiller(**stored, **archive, nullptr, {}, rewrite).fill(last.lsn());
 }
 
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last) {
-  const auto stored = Stored::open(journal_directory, last);
-  if (!stored) return stored.error();
-  ArchiveReport report;
-  std::vector<Range> archived, all;
-  for (const Stretch& stretch : (*stored)->stretches()) {
-    all.push_back(stretch.range);
-    if (!stretch.file) continue;
-    if (auto whole = verify_archive_file(*(*stored)->archive(), *stretch.file); !whole)
-      return whole.error();
-    archived.push_back(stretch.range);
-    ++report.files;
-    report.bytes += stretch.file->file_bytes, report.record_bytes += stretch.file->record_bytes;
+  std::set<std::string> verified;
+  // Each further round follows a merge or a move by the daemon.
+  for (ListingCache cache;;) {
+    const auto stored = Stored::open(journal_directory, last, &cache);
+    if (!stored) return stored.error();
+    auto report = verify_stretches(**stored, verified);
+    if (report || report.error().code != Code::book_missing) return report;
   }
-  for (const Range& run : join_ranges(archived)) report.records += run.last - run.first + 1;
-  uint64_t next = 1;
-  for (const Range& run : join_ranges(all)) {
-    if (run.first > next) report.gaps.push_back({next, run.first - 1});
-    next = run.last + 1;
-  }
-  return report;
 }
 
 }  // namespace casbook::past

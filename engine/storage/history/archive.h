@@ -16,7 +16,8 @@ Result<void> ensure_archive(const std::string& journal_directory);
 // Archives the journal's records up to `last`, which is committed and on this disk. The caller
 // holds the journal's lock. Errors: those of Stored::open() and of the disk; wait_cancelled.
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
-                            Position last, const std::function<bool()>& must_stop = {});
+                            Position last, const std::function<bool()>& must_stop = {},
+                            ListingCache* cache = nullptr);
 // Archives the records before `end_lsn` that only the ring has, because they are older than the
 // journal. Records that the ring has lost are skipped. The caller holds the journal's lock.
 Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,
@@ -31,7 +32,8 @@ Result<void> copy_history(const std::string& from, const std::string& to, Positi
 
 struct ArchiveReport {
   uint64_t files = 0, bytes = 0, record_bytes = 0, records = 0;
-  std::vector<Range> gaps;  // that neither archive nor journal has
+  uint64_t dropped_lsn = 0;
+  std::vector<Range> gaps{};  // that neither archive nor journal has
 };
 // Reads and checks all of it. `last`: where the journal ends.
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last);

@@ -9,10 +9,8 @@
 #include <zstd.h>
 
 #include "arena/header.h"
-#include "base/assert.h"
 #include "base/error.h"
-#include "base/hash.h"
-#include "log/record.h"
+#include "history/archive_format.h"
 
 namespace casbook::past {
 
@@ -20,39 +18,15 @@ using journal::kBlockBytes;
 
 namespace {
 
-constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
-constexpr uint32_t kArchiveFormat = 2;                // bump when a byte changes its meaning
-constexpr const char* kUnfinishedName = "records.new";
-constexpr uint64_t kFrameBytesMax = 1 << 20;     // of records, as release 0.2 filled it
-constexpr uint64_t kFrameBytes = 128 << 10;      // of records: unpacked to find one
-constexpr uint64_t kArchiveBytesMax = 64 << 20;  // of records: unpacked to find a time
-constexpr int kCompressionLevel = 1;
-
+// Begins a section in formats 1 and 2.
 struct FrameHeader {
   uint64_t last_lsn;
-  uint32_t packed_bytes, record_bytes;
-  uint64_t body_checksum, checksum;
+  uint32_t compressed_bytes;
+  uint32_t body_bytes;
+  uint64_t body_checksum;
+  uint64_t checksum;
 };
 static_assert(sizeof(FrameHeader) == 32 && std::has_unique_object_representations_v<FrameHeader>);
-
-struct alignas(kBlockBytes) DiskBlock {
-  std::byte bytes[kBlockBytes];
-};
-
-std::span<std::byte> make_room(std::vector<DiskBlock>& blocks, uint64_t bytes) {
-  blocks.resize(journal::round_up_to_block(bytes) / kBlockBytes);
-  return std::as_writable_bytes(std::span(blocks));
-}
-
-template <class Header>
-uint64_t sum_header(const Header& header, uint64_t seed) {
-  return base::hash_bytes(&header, offsetof(Header, checksum), seed);
-}
-
-uint64_t sum_incarnation(const ArchiveHeader& header) {
-  if (header.incarnation == 0) return 0;
-  return base::hash_bytes(&header.incarnation, sizeof header.incarnation, header.checksum);
-}
 
 Error damage_in(const journal::Storage& storage, const std::string& name, const std::string& what) {
   return base::error_of(Code::damaged, storage.describe() + "/" + name + ": " + what +
@@ -60,8 +34,7 @@ Error damage_in(const journal::Storage& storage, const std::string& name, const 
                                            "the archive and accept a gap in the history");
 }
 
-Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
-                                          const std::string& name) {
+Result<ArchiveHeader> read_any_header(const journal::Storage& storage, const std::string& name) {
   const auto file = storage.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
   if ((*file)->bytes() < kBlockBytes)
@@ -91,87 +64,177 @@ class FrameReader {
               const ArchiveHeader& header)
       : storage_(storage), file_(file), header_(header), lsn_(header.first.lsn()) {}
 
+  // Reads only the frames that have wanted records, through the page cache.
   Result<void> read(Selection& wanted, const WordSink& sink) {
-    if (auto read = read_frame_table(); !read) return read;
-    // Bounded by the file.
-    while (wanted.has_next_in(header_.records())) {
-      skip_to(wanted.next());
-      if (auto begun = read_frame_header(); !begun) return begun;
-      if (wanted.next() <= frame_.last_lsn) {
-        if (auto unpacked = unpack(); !unpacked) return unpacked;
-        const auto body = std::as_bytes(std::span(words_)).first(frame_.record_bytes);
-        const BodyEnd end = read_body(body, {lsn_, frame_.last_lsn}, wanted, sink);
-        if (end == BodyEnd::malformed) return damage("a record");
-        if (end == BodyEnd::stopped) return {};
-      }
-      lsn_ = frame_.last_lsn + 1;
-      offset_ += frame_bytes();
+    if (auto read = read_table(); !read) return read;
+    // Each round passes a frame.
+    for (; wanted.has_next_in(header_.records()); pass_frame()) {
+      skip_sections_before(wanted.next());
+      if (auto found = find_frame(); !found) return found;
+      if (!wanted.has_next_in(frame_records())) continue;
+      const auto stored = read_frame();
+      const auto end = stored ? decode_frame(*stored, wanted, sink) : stored.error();
+      if (!end) return end.error();
+      if (*end == BodyEnd::stopped) break;
+    }
+    return {};
+  }
+
+  // Reads every frame from the disk.
+  Result<void> verify(bool decodes) {
+    reads_ahead_ = true;
+    if (auto read = read_table(); !read) return read;
+    for (Selection all(header_.records()); lsn_ <= header_.last.lsn(); pass_frame()) {
+      skip_sections_before(lsn_);
+      if (auto found = find_frame(); !found) return found;
+      const auto stored = read_frame();
+      if (!stored) return stored.error();
+      if (!decodes) continue;
+      if (auto end = decode_frame(*stored, all, [](auto) { return true; }); !end)
+        return end.error();
     }
     return {};
   }
 
  private:
-  uint64_t frame_bytes() const {
-    return journal::round_up_to_block(sizeof frame_ + frame_.packed_bytes);
+  using Bytes = std::span<const std::byte>;
+
+  const FrameDirectory::Frame& frame() const { return directory_.frames[next_frame_]; }
+  Range frame_records() const { return {lsn_, lsn_ + frame().records - 1}; }
+  void pass_frame() {
+    lsn_ += frame().records;
+    offset_ += frame().stored_bytes;
+    ++next_frame_;
   }
   Error damage(const std::string& what) const {
     return damage_in(storage_, file_.name(),
                      "at offset " + std::to_string(offset_) + ": " + what + " is damaged");
   }
-  Result<void> read_frame_table() {
-    const auto bytes = std::as_writable_bytes(std::span(&table_, 1));
-    if (auto read = file_.read(sizeof header_, bytes); !read) return read;
+
+  // The bytes are valid until the next call. Whole blocks come from the disk, and anything else
+  // comes from the page cache.
+  Result<Bytes> fetch(uint64_t offset, uint64_t bytes) {
+    constexpr uint64_t kReadAheadBytes = 1 << 20;
+    if (offset + bytes > header_.file_bytes) return damage("the size of a frame");
+    if (offset < window_offset_ || offset + bytes > window_offset_ + window_.size()) {
+      window_offset_ = reads_ahead_ ? offset / kBlockBytes * kBlockBytes : offset;
+      const uint64_t end = reads_ahead_
+                               ? journal::round_up_to_block(offset + bytes + kReadAheadBytes)
+                               : offset + bytes;
+      const uint64_t size = std::min(end, header_.file_bytes) - window_offset_;
+      window_ = blocks_.resize(size).first(size);
+      if (auto read = file_.read(window_offset_, window_); !read) return read.error();
+    }
+    return Bytes(window_).subspan(offset - window_offset_, bytes);
+  }
+  template <class Struct>
+  Result<void> fetch_into(uint64_t offset, Struct& into) {
+    const auto bytes = fetch(offset, sizeof into);
+    if (!bytes) return bytes.error();
+    std::memcpy(&into, bytes->data(), sizeof into);
+    return {};
+  }
+
+  Result<void> read_table() {
+    const auto block = reads_ahead_ ? fetch(0, sizeof header_) : Bytes();
+    if (!block) return block.error();
+    if (reads_ahead_ && std::memcmp(block->data(), &header_, sizeof header_) != 0)
+      return damage_in(storage_, file_.name(), "the header is damaged");
+    if (auto read = fetch_into(sizeof header_, table_); !read) return read;
     const bool is_absent = table_.count == 0 && table_.checksum == 0;
     if (is_absent || (table_.checksum == sum_header(table_, header_.checksum) &&
-                      table_.count <= FrameTable::kFramesMax))
+                      table_.count <= SectionTable::kSectionsMax))
       return {};
-    return damage_in(storage_, file_.name(), "the table of frames is damaged");
+    return damage_in(storage_, file_.name(), "the table of sections is damaged");
   }
-  void skip_to(uint64_t lsn) {
+  void skip_sections_before(uint64_t lsn) {
     for (; next_place_ < table_.count; ++next_place_) {
-      const FrameTable::Place& place = table_.places[next_place_];
+      const SectionTable::Place& place = table_.places[next_place_];
       if (header_.first.lsn() + place.records_before > lsn) return;
       lsn_ = header_.first.lsn() + place.records_before;
       offset_ = place.block * kBlockBytes;
+      next_frame_ = directory_.count;
     }
   }
-  Result<void> read_frame_header() {
-    if (auto read = file_.read(offset_, make_room(blocks_, sizeof frame_)); !read) return read;
-    std::memcpy(&frame_, blocks_.data(), sizeof frame_);
-    if (frame_.checksum != sum_header(frame_, lsn_) || frame_.last_lsn < lsn_ ||
-        frame_.last_lsn > header_.last.lsn() || frame_.record_bytes > kFrameBytesMax ||
-        frame_.packed_bytes > ZSTD_compressBound(kFrameBytesMax))
-      return damage("the header of a frame");
+
+  Result<void> read_directory() {
+    if (auto read = fetch_into(offset_, directory_); !read) return read;
+    if (directory_.count == 0 || directory_.count > FrameDirectory::kFramesMax ||
+        directory_.checksum != directory_.sum(lsn_))
+      return damage("a directory of frames");
+    offset_ += directory_.bytes();
     return {};
   }
-  Result<void> unpack() {
-    const auto bytes = make_room(blocks_, frame_bytes());
-    if (auto read = file_.read(offset_, bytes); !read) return read;
-    const auto body = bytes.subspan(sizeof frame_);
-    words_.resize((frame_.record_bytes + sizeof(uint64_t) - 1) / sizeof(uint64_t));
-    if (frame_.body_checksum != base::hash_bytes(body.data(), body.size()) ||
-        ZSTD_decompress(words_.data(), words_.size() * sizeof(uint64_t), body.data(),
-                        frame_.packed_bytes) != frame_.record_bytes)
-      return damage("a frame");
+  Result<void> read_header_as_directory() {
+    FrameHeader head{};
+    if (auto read = fetch_into(offset_, head); !read) return read;
+    if (head.checksum != sum_header(head, lsn_)) return damage("the header of a frame");
+    const uint64_t section_bytes = journal::round_up_to_block(sizeof head + head.compressed_bytes);
+    directory_.count = 1;
+    directory_.frames[0] = {.records = static_cast<uint32_t>(Range{lsn_, head.last_lsn}.count()),
+                            .body_bytes = head.body_bytes,
+                            .compressed_bytes = head.compressed_bytes,
+                            .stored_bytes = static_cast<uint32_t>(section_bytes - sizeof head),
+                            .checksum = head.body_checksum};
+    offset_ += sizeof head;
     return {};
+  }
+  // Makes frame() describe the frame that begins at `lsn_`.
+  Result<void> find_frame() {
+    if (next_frame_ == directory_.count) {
+      next_frame_ = 0;
+      const bool has_directory = header_.format >= kFirstFormatWithDirectories;
+      if (auto read = has_directory ? read_directory() : read_header_as_directory(); !read)
+        return read;
+    }
+    if (frame().records == 0 || frame_records().last > header_.last.lsn() ||
+        frame().body_bytes > kFrameBytesMax || frame().compressed_bytes > frame().stored_bytes)
+      return damage("the size of a frame");
+    return {};
+  }
+
+  Result<Bytes> read_frame() {
+    auto stored = fetch(offset_, frame().stored_bytes);
+    if (stored && frame().checksum != base::hash_bytes(stored->data(), stored->size()))
+      return damage("a frame");
+    return stored;
+  }
+  Result<BodyEnd> decode_frame(Bytes stored, Selection& wanted, const WordSink& sink) {
+    if (!decompressor_) return Code::no_memory;
+    words_.resize(frame().body_bytes / sizeof(uint64_t) + 1);
+    const auto body = std::as_writable_bytes(std::span(words_)).first(frame().body_bytes);
+    if (ZSTD_decompressDCtx(decompressor_.get(), body.data(), body.size(), stored.data(),
+                            frame().compressed_bytes) != body.size())
+      return damage("a frame");
+    const BodyEnd end = read_body(body, frame_records(), wanted, sink);
+    if (end == BodyEnd::malformed) return damage("a record");
+    return end;
   }
 
   const journal::Storage& storage_;
   const journal::File& file_;
   const ArchiveHeader& header_;
-  uint64_t lsn_, offset_ = kBlockBytes;
-  FrameHeader frame_{};
-  std::vector<DiskBlock> blocks_;
-  std::vector<uint64_t> words_;
-  FrameTable table_{};
+  const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> decompressor_{ZSTD_createDCtx(),
+                                                                         ZSTD_freeDCtx};
+  // These describe the beginning of the next frame or section.
+  uint64_t lsn_;
+  uint64_t offset_ = kBlockBytes;
+  SectionTable table_{};
   uint64_t next_place_ = 0;
+  FrameDirectory directory_{};
+  uint64_t next_frame_ = 0;
+  bool reads_ahead_ = false;
+  DiskBlocks blocks_;
+  std::span<std::byte> window_;  // in `blocks_`
+  uint64_t window_offset_ = 0;
+  std::vector<uint64_t> words_;
 };
 
-Result<ArchiveHeader> read_named_header(const journal::Storage& storage, const std::string& name) {
-  auto header = read_archive_header(storage, name);
-  if (!header || header->name() == name) return header;
-  return damage_in(storage, name,
-                   "according to its header, the file should be named " + header->name());
+Result<void> verify_frames(const journal::Storage& storage, const std::string& name,
+                           const ArchiveHeader& header, bool decodes) {
+  const auto file = storage.open(name, journal::Storage::Access::read);
+  if (!file) return file.error();
+  return FrameReader(storage, **file, header).verify(decodes);
 }
 
 }  // namespace
@@ -192,8 +255,16 @@ std::optional<ArchiveBounds> parse_archive_name(const std::string& name) {
   return is_range && bounds.name() == name ? std::optional(bounds) : std::nullopt;
 }
 
+Result<ArchiveHeader> read_archive_header(const journal::Storage& storage,
+                                          const std::string& name) {
+  auto header = read_any_header(storage, name);
+  if (!header || header->name() == name) return header;
+  return damage_in(storage, name,
+                   "according to its header, the file should be named " + header->name());
+}
+
 Result<void> verify_archive_file(const journal::Storage& storage, const std::string& name) {
-  const auto header = read_named_header(storage, name);
+  const auto header = read_archive_header(storage, name);
   return header ? verify_archive_file(storage, *header) : header.error();
 }
 
@@ -203,7 +274,7 @@ Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage)
   std::vector<ArchiveHeader> headers;
   for (const std::string& name : *names) {
     if (!name.starts_with("records-") || name.size() != ArchiveHeader{}.name().size()) continue;
-    const auto header = read_named_header(storage, name);
+    const auto header = read_archive_header(storage, name);
     if (!header) return header.error();
     headers.push_back(*header);
   }
@@ -224,101 +295,16 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 }
 
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return read_archive_file(storage, header, {0, UINT64_MAX}, [](auto) { return true; });
+  return verify_frames(storage, header.name(), header, true);
 }
 
-ArchiveWriter::~ArchiveWriter() {
-  if (file_) (void)!storage_.remove(kUnfinishedName);  // else the next writer does
+Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
+  return verify_frames(storage, header.name(), header, false);
 }
 
-Result<void> ArchiveWriter::begin_file(Position first) {
-  (void)!storage_.remove(kUnfinishedName);  // else create() fails
-  auto file = storage_.create(kUnfinishedName);
-  if (!file) return file.error();
-  file_ = std::move(*file);
-  header_ = {.magic = kArchiveMagic,
-             .format = kArchiveFormat,
-             .header_bytes = offsetof(ArchiveHeader, incarnation),
-             .first = first,
-             .file_bytes = kBlockBytes,
-             .layout = layout_};
-  frames_ = {};
-  return {};
-}
-
-Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
-  if (!file_)
-    if (auto begun = begin_file(position_in(record)); !begun) return begun;
-  if (!add_to_frame(record)) {
-    if (auto written = write_frame(); !written) return written;
-    const bool is_added = add_to_frame(record);
-    CASBOOK_ASSERT(is_added);  // an empty frame has room for any record
-  }
-  header_.last = position_in(record);
-  header_.record_bytes += record.size_bytes();
-  header_.dates.add(header_.last.lsn(), date_in(record));
-  const bool is_full =
-      header_.record_bytes >= kArchiveBytesMax || frames_.count + 1 == FrameTable::kFramesMax;
-  return is_full ? finish() : Result<void>();
-}
-
-// Returns false if the frame is full, or has records of another term.
-bool ArchiveWriter::add_to_frame(std::span<const uint64_t> record) {
-  if (!pending_) {
-    room_.resize(kFrameBytesMax / sizeof(uint64_t));
-    pending_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
-  }
-  if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
-    return pending_->add(payment, position_in(record).lsn(), kFrameBytes);
-  return pending_->add(record, kFrameBytes);
-}
-
-Result<void> ArchiveWriter::write_frame() {
-  CASBOOK_ASSERT(pending_ && pending_->count() != 0);
-  FrameHeader frame{.last_lsn = header_.last.lsn(),
-                    .record_bytes = static_cast<uint32_t>(pending_->finish())};
-  std::vector<DiskBlock> blocks;
-  auto bytes = make_room(blocks, sizeof frame + ZSTD_compressBound(frame.record_bytes));
-  std::byte* const body = bytes.data() + sizeof frame;
-  const size_t packed = ZSTD_compress(body, bytes.size() - sizeof frame, room_.data(),
-                                      frame.record_bytes, kCompressionLevel);
-  if (ZSTD_isError(packed)) return base::error_of(Code::no_memory, ZSTD_getErrorName(packed));
-  bytes = bytes.first(journal::round_up_to_block(sizeof frame + packed));
-  std::fill(body + packed, bytes.data() + bytes.size(), std::byte{});
-  frame.packed_bytes = static_cast<uint32_t>(packed);
-  frame.body_checksum = base::hash_bytes(body, bytes.size() - sizeof frame);
-  frame.checksum = sum_header(frame, pending_->first().lsn());
-  std::memcpy(bytes.data(), &frame, sizeof frame);
-  if (auto written = file_->write(header_.file_bytes, bytes); !written) return written;
-  CASBOOK_ASSERT(frames_.count < FrameTable::kFramesMax);
-  frames_.places[frames_.count++] = {
-      .records_before = static_cast<uint32_t>(pending_->first().lsn() - header_.first.lsn()),
-      .block = static_cast<uint32_t>(header_.file_bytes / kBlockBytes)};
-  header_.file_bytes += bytes.size();
-  pending_.reset();
-  return {};
-}
-
-Result<void> ArchiveWriter::finish() {
-  if (!file_) return {};
-  if (auto written = write_frame(); !written) return written;
-  header_.checksum = sum_header(header_, kArchiveMagic);
-  header_.incarnation = incarnation_of_ ? incarnation_of_(header_.last) : 0;
-  header_.incarnation_checksum = sum_incarnation(header_);
-  DiskBlock block{};
-  std::memcpy(block.bytes, &header_, sizeof header_);
-  frames_.checksum = sum_header(frames_, header_.checksum);
-  std::memcpy(block.bytes + sizeof header_, &frames_, sizeof frames_);
-  if (auto written = file_->write(0, block.bytes); !written) return written;
-  if (auto synced = file_->sync(); !synced) return synced;
-  const auto header = read_archive_header(storage_, kUnfinishedName);
-  if (!header) return header.error();
-  FrameReader reader(storage_, *file_, *header);
-  Selection all(header->records());
-  if (auto read = reader.read(all, [](auto) { return true; }); !read) return read;
-  if (auto renamed = storage_.rename(kUnfinishedName, header_.name()); !renamed) return renamed;
-  file_.reset();
-  return storage_.sync_directory();
+Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name) {
+  const auto header = read_any_header(storage, name);
+  return header ? verify_frames(storage, name, *header, true) : header.error();
 }
 
 }  // namespace casbook::past

@@ -44,23 +44,28 @@ static_assert(offsetof(ArchiveHeader, first) == 16 && offsetof(ArchiveHeader, da
 static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 592);
 static_assert(std::has_unique_object_representations_v<ArchiveHeader>);
 
-// Follows the header, and lets a reader find a frame without reading the earlier ones. It is all
+// Follows the header, and lets a reader find a section without reading the earlier ones. It is all
 // zeros in the files of release 0.2.
-struct FrameTable {
-  static constexpr uint64_t kFramesMax = 436;
+struct SectionTable {
+  static constexpr uint64_t kSectionsMax = 436;
   struct Place {
     uint32_t records_before;
     uint32_t block;
   };
 
   uint64_t count;
-  Place places[kFramesMax];
+  Place places[kSectionsMax];
   uint64_t checksum;
 };
-static_assert(sizeof(ArchiveHeader) + sizeof(FrameTable) == journal::kBlockBytes);
-static_assert(std::has_unique_object_representations_v<FrameTable>);
+static_assert(sizeof(ArchiveHeader) + sizeof(SectionTable) == journal::kBlockBytes);
+static_assert(std::has_unique_object_representations_v<SectionTable>);
 
-// Returns the checked headers, oldest first. Errors, naming the file: damaged, format_newer.
+// The writer ends a file when its records have this size before packing.
+constexpr uint64_t kArchiveRecordBytesMax = 256 << 20;
+
+// Errors, naming the file: damaged, format_newer, those of the disk.
+Result<ArchiveHeader> read_archive_header(const journal::Storage& storage, const std::string& name);
+// Returns the checked headers, oldest first.
 Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage);
 // Passes on the records of `range` that the file has, each checked. Errors: damaged.
 Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
@@ -68,21 +73,24 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 // Passes on wanted records for as long as the file has the next one.
 Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHeader& header,
                                Selection& wanted, const WordSink& sink);
+// Reads the whole file from the disk and compares its checksums, without decoding its records.
+Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
+// These also decode each record.
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
 Result<void> verify_archive_file(const journal::Storage& storage, const std::string& name);
 
-// Writes a run of records to as many files as it takes. One at a time in a storage.
+// Writes a run of records to as many files as it takes.
 //
-// A file is written as `records.new`, synced, read back, renamed, and the directory synced. A crash
-// leaves it whole, or a `records.new` that the next writer removes.
+// A file is written under a temporary name, synced, read back and renamed, and the directory is
+// synced. A crash leaves it whole, or a temporary file that the next writer removes. Writers that
+// share a storage at the same time need different temporary names.
 class ArchiveWriter {
  public:
   // Returns the incarnation of a position, or 0.
   using IncarnationOf = std::function<uint64_t(Position)>;
 
   ArchiveWriter(journal::Storage& storage, const arena::FixedHeader& layout,
-                IncarnationOf incarnation_of = {})
-      : storage_(storage), layout_(layout), incarnation_of_(std::move(incarnation_of)) {}
+                IncarnationOf incarnation_of = {}, std::string temporary_name = "records.new");
   // Removes a file that is not finished.
   ~ArchiveWriter();
 
@@ -92,19 +100,19 @@ class ArchiveWriter {
   Result<void> finish();
 
  private:
+  class Section;
+
   Result<void> begin_file(Position first);
-  bool add_to_frame(std::span<const uint64_t> record);
-  Result<void> write_frame();
+  Result<void> write_section();
 
   journal::Storage& storage_;
   const arena::FixedHeader layout_;
-  const commit::PaidCells paid_ = commit::paid_cells_of(layout_);
   const IncarnationOf incarnation_of_;
+  const std::string temporary_name_;
+  const std::unique_ptr<Section> section_;
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};
-  FrameTable frames_{};
-  std::vector<uint64_t> room_;                  // for the body of a frame
-  std::optional<journal::BodyWriter> pending_;  // in `room_`
+  SectionTable table_{};
 };
 
 }  // namespace casbook::past

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
-#include "api/plan.h"
 #include "base/error.h"
+#include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
-#include "journal/entry_reader.h"
-#include "journal/resize_order.h"
 #include "log/incarnations.h"
 #include "log/terms.h"
 
@@ -17,83 +15,32 @@ namespace {
 
 constexpr const char* kArchiveName = "archive";
 
-// A position of this book, and the layout that the book had there.
-struct Landmark {
-  Position position;
-  arena::FixedHeader layout;
-};
-
-// From an order to resize up to the next; the first begins with the journal.
-struct Era {
-  Range range;
-  std::optional<journal::ResizeOrder> order{};
-};
-
-Result<std::vector<Era>> find_eras(const journal::Storage& storage,
-                                   std::vector<journal::Segment> segments, uint64_t last_lsn) {
-  uint64_t next = segments.front().header.next_lsn;
-  std::vector<Era> eras{{{next, UINT64_MAX}}};
-  journal::EntryReader reader(storage, std::move(segments));
-  for (; next <= last_lsn; next = reader.end().next_lsn) {
-    const auto entry = reader.next();
-    if (!entry) return entry.error();
-    if (!*entry) break;
-    if (const auto order = journal::decode_resize_order((*entry)->body)) {
-      eras.back().range.last = next - 1;
-      eras.push_back({{next, UINT64_MAX}, order});
-    }
-  }
-  return eras;
-}
-
-// Returns nothing where another release laid the book out, and otherwise.
-std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
-                                              const journal::BookShape& any) {
-  const auto before = journal::request_of(any, "/");
-  if (!before) return {};
-  const CreateOptions options{.accounts = order.accounts,
-                              .payments = order.payments,
-                              .window = std::chrono::milliseconds(order.window_ms),
-                              .leases = order.leases,
-                              .ledgers = order.ledgers,
-                              .holds = order.holds};
-  auto request = api::plan_arena(before->name, options);
-  if (!request) return {};
-  request->geometry.hash_seed = before->geometry.hash_seed;
-  const auto shape = journal::shape_of(*request);
-  if (!shape || journal::digest_cell_layout(shape->header) != order.layout_digest) return {};
-  return shape->header;
-}
-
-std::optional<arena::FixedHeader> find_layout(const Era& era, std::span<const Landmark> landmarks,
-                                              const journal::BookShape& of_segments) {
-  const Range same{era.range.first - (era.order ? 0 : 1), era.range.last};
-  for (const Landmark& landmark : landmarks)
-    if (same.has(landmark.position.lsn())) return landmark.layout;
-  if (era.order) return plan_layout(*era.order, of_segments);
-  if (era.range.first <= commit::kFirstLsn) return of_segments.header;
-  return {};
-}
-
 // Terms never fall along one history.
 bool is_of_same_history(Position a, Position b) {
   if (a.lsn() == b.lsn()) return a == b;
   return a.lsn() < b.lsn() ? a.term() <= b.term() : b.term() <= a.term();
 }
 
-// Returns a file that contradicts a checkpoint or the file behind it.
-const ArchiveHeader* find_foreign_file(std::span<const ArchiveHeader> files,
-                                       std::span<const Landmark> landmarks) {
-  for (const ArchiveHeader& file : files) {
-    for (const Landmark& landmark : landmarks)
-      if (file.layout.geometry.hash_seed != landmark.layout.geometry.hash_seed ||
-          !is_of_same_history(file.last, landmark.position))
-        return &file;
-  }
-  for (const ArchiveHeader& file : files) {
-    if (&file != &files.back() && !is_of_same_history(file.last, (&file + 1)->first)) return &file;
-  }
-  return nullptr;
+// The daemon removes a file only when its records are elsewhere, so the listing is then repeated.
+template <class T>
+bool has_vanished(const Result<T>& result) {
+  return !result && result.error().code == Code::book_missing;
+}
+
+// A listing can miss both a merge's inputs and its result, so it is trusted only if it repeats.
+Result<std::vector<std::string>> list_steady_names(const journal::Storage& storage) {
+  auto names = storage.list();
+  const auto again = storage.list();
+  if (!names || !again) return names ? again : names;
+  for (const std::string& name : *again)
+    if (!std::ranges::binary_search(*names, name) && parse_archive_name(name))
+      return base::error_of(Code::book_missing, storage.describe() + " keeps changing");
+  return names;
+}
+
+Error describe_foreign(const Stretch& file, const std::string& what) {
+  return base::error_of(Code::foreign_journal, file.storage->describe() + "/" + file.name + " " +
+                                                   what + ". Move it out of the archive");
 }
 
 }  // namespace
@@ -106,8 +53,10 @@ bool has_archive(const std::string& journal_directory) {
   return !journal::DirectoryStorage::at(journal_directory).lacks(kArchiveName);
 }
 
-Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_directory, Position last) {
-  constexpr uint32_t kListTriesMax = 10;  // a segment may be removed while it is listed
+Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_directory, Position last,
+                                             ListingCache* cache) {
+  constexpr uint32_t kListTriesMax = 100;
+  ListingCache own_cache;
   for (uint32_t tries = 1;; ++tries) {
     auto stored = std::make_unique<Stored>();
     if (journal_directory.empty()) return stored;
@@ -119,21 +68,118 @@ Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_director
       if (!archive) return base::error_of(Code::io_error, archive.error().detail);
       stored->archive_ = std::move(*archive);
     }
-    const auto listed = stored->list_journal(last);
+    const auto listed = stored->list(last, cache ? *cache : own_cache);
     if (listed) return stored;
-    if (listed.error().code != Code::book_missing || tries == kListTriesMax) return listed.error();
+    if (!has_vanished(listed) || tries == kListTriesMax) return listed.error();
   }
 }
 
-// Segments first: what leaves them meanwhile is in the archive by then.
-Result<void> Stored::list_journal(Position last) {
+Result<void> Stored::list_files(const journal::Storage& storage, const ListingCache& cache) {
+  const auto names = list_steady_names(storage);
+  if (!names) return names.error();
+  if (&storage == archive_.get()) dropped_lsn_ = find_dropped_lsn(*names);
+  bool is_outdated = false;
+  for (const std::string& name : *names) {
+    const auto bounds = parse_archive_name(name);
+    if (!bounds) continue;
+    const std::string path = storage.describe() + "/" + name;
+    const auto known = cache.headers.find(path);
+    const auto header =
+        known == cache.headers.end() ? read_archive_header(storage, name) : known->second;
+    Stretch stretch{
+        .range = {bounds->first.lsn(), bounds->last.lsn()}, .storage = &storage, .name = name};
+    if (header) {
+      stretch.layout = header->layout;
+      stretch.file = &headers_.emplace(path, *header).first->second;
+    } else {
+      stretch.fault = header.error();
+      is_outdated |= has_vanished(header);
+    }
+    stretches_.push_back(std::move(stretch));
+  }
+  if (is_outdated)
+    return base::error_of(Code::book_missing, storage.describe() + " keeps changing");
+  return {};
+}
+
+Result<void> Stored::list_cold_files(const ListingCache& cache) {
+  const auto path = read_cold_path(journal_->describe());
+  if (!path) return path.error();
+  if (path->empty()) return {};
+  cold_ = std::make_unique<journal::DirectoryStorage>(journal::DirectoryStorage::at(*path));
+  if (!journal::DirectoryStorage::at(*path).lacks(".")) return list_files(*cold_, cache);
+  return base::error_of(Code::io_error, "the cold directory " + *path +
+                                            " is missing. Mount its disk, or create it empty if "
+                                            "its files are lost");
+}
+
+// A merged file comes before its inputs, and a cold file before its original.
+void Stored::sort_files() {
+  std::ranges::sort(stretches_, {}, [this](const Stretch& one) {
+    return std::tuple(!one.file, one.range.first, ~one.range.last, one.storage != cold_.get());
+  });
+  uint64_t reach = 0;
+  for (const Stretch& stretch : stretches_) {
+    reach = std::max(reach, stretch.range.last);
+    if (stretch.file) file_reaches_.push_back(reach);
+  }
+}
+
+// Refuses a file that contradicts a checkpoint or the next file.
+Result<void> Stored::expect_one_history(std::span<const Landmark> checkpoints) const {
+  const std::string what = "belongs to another book, or has records that a restore discarded";
+  for (const Stretch& stretch : files()) {
+    for (const Landmark& checkpoint : checkpoints)
+      if (stretch.layout.geometry.hash_seed != checkpoint.layout.geometry.hash_seed ||
+          !is_of_same_history(stretch.file->last, checkpoint.position))
+        return describe_foreign(stretch, what);
+  }
+  for (size_t i = 1; i < files().size(); ++i)
+    if (!is_of_same_history(files()[i - 1].file->last, files()[i].file->first))
+      return describe_foreign(files()[i - 1], what);
+  return {};
+}
+
+// Leaves out what is archived, because finding the layouts takes a scan.
+void Stored::add_resized_journal(Position last, std::vector<Landmark> landmarks,
+                                 ListingCache& cache) {
+  const Range rest{find_unarchived(segments_.front().header.next_lsn), UINT64_MAX};
+  if (cache.layouts && cache.layouts->searched.first > rest.first) cache.layouts.reset();
+  bool may_be_kept = true;
+  if (!cache.layouts) {
+    const auto is_ahead = [&](const Landmark& mark) { return mark.position.lsn() > last.lsn(); };
+    for (const Stretch& stretch : files())
+      landmarks.push_back({stretch.file->last, stretch.layout});
+    may_be_kept = std::erase_if(landmarks, is_ahead) == 0;
+    cache.layouts = find_journal_layouts(*journal_, segments_, {rest.first, last.lsn()}, landmarks);
+    may_be_kept &= cache.layouts->searched.last >= last.lsn() && !cache.layouts->parts.empty() &&
+                   cache.layouts->parts.back().range.last == UINT64_MAX;
+  }
+  const JournalLayouts& layouts = *cache.layouts;
+  for (const JournalLayouts::Part& part : layouts.parts)
+    if (const Range range = intersect(part.range, rest); !range.is_empty())
+      stretches_.push_back({range, part.layout});
+  if (!layouts.failure)
+    stretches_.push_back(
+        {.range = {layouts.searched.last + 1, UINT64_MAX}, .fault = layouts.failure.error()});
+  if (!may_be_kept) cache.layouts.reset();
+}
+
+// Records move from the segments to the archive, and then to the cold directory. A listing in that
+// order misses none.
+Result<void> Stored::list(Position last, ListingCache& cache) {
   const auto segments = journal::list_segments(*journal_, 0);
-  if (!segments) return segments.error();
+  if (has_vanished(segments)) return segments.error();
+  if (segments) segments_ = *segments;
   const auto checkpoints = journal::list_checkpoints(*journal_);
   if (!checkpoints) return checkpoints.error();
-  auto files = archive_ ? list_archive(*archive_) : std::vector<ArchiveHeader>{};
-  if (!files) return files.error();
-  files_ = std::move(*files);
+  auto hot = archive_ ? list_files(*archive_, cache) : Result<void>();
+  auto cold = archive_ && hot ? list_cold_files(cache) : Result<void>();
+  if (!hot || has_vanished(cold)) {
+    cache.headers.merge(headers_);
+    return hot ? cold : hot;
+  }
+  sort_files();
   std::vector<Landmark> landmarks;
   bool may_have_orders = false;
   for (const std::string& name : *checkpoints) {
@@ -141,48 +187,53 @@ Result<void> Stored::list_journal(Position last) {
     may_have_orders |= !header || header->shape.is_resized();
     if (header) landmarks.push_back({{header->position}, header->shape.header});
   }
-  if (const ArchiveHeader* file = find_foreign_file(files_, landmarks))
-    return base::error_of(Code::foreign_journal,
-                          archive_->describe() + "/" + file->name() +
-                              " belongs to another book, or has records that a restore discarded. "
-                              "Move it out of the archive");
-  for (const ArchiveHeader& file : files_) {
-    stretches_.push_back({file.records(), file.layout, &file});
-    const uint64_t reach = file_reaches_.empty() ? 0 : file_reaches_.back();
-    file_reaches_.push_back(std::max(reach, file.last.lsn()));
-    landmarks.push_back({file.last, file.layout});
-  }
-  if (segments->empty()) return {};
-  const journal::SegmentHeader& first = segments->front().header;
-  journal_id_ = first.journal_id;
-  if (!may_have_orders) {
-    stretches_.push_back({{first.next_lsn, UINT64_MAX}, first.shape.header});
-    return {};
-  }
-  // The segments of a group do not say which layout their records have.
-  std::erase_if(landmarks, [&](const Landmark& mark) { return mark.position.lsn() > last.lsn(); });
-  const auto eras = find_eras(*journal_, *segments, last.lsn());
-  if (!eras) return eras.error();
-  for (const Era& era : *eras)
-    if (const auto layout = find_layout(era, landmarks, first.shape);
-        layout && era.range.first <= era.range.last)
-      stretches_.push_back({era.range, *layout});
+  cache.headers.clear();
+  if (auto one = expect_one_history(landmarks); !one) return one;
+  cache.headers = headers_;
+  const uint64_t archived_lsn = file_reaches_.empty() ? 0 : file_reaches_.back();
+  if (!segments)
+    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = segments.error()});
+  else if (may_have_orders && !segments_.empty())
+    add_resized_journal(last, std::move(landmarks), cache);
+  else if (!segments_.empty())
+    stretches_.push_back(
+        {{segments_[0].header.next_lsn, UINT64_MAX}, segments_[0].header.shape.header});
+  // Any gap may be in the directory that cannot be read.
+  if (!cold)
+    for (const Range& gap : list_gaps(last.lsn()))
+      stretches_.push_back({.range = gap, .fault = cold.error()});
   return {};
+}
+
+std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
+  std::vector<Range> ranges{{last_lsn + 1, UINT64_MAX}};
+  for (const Stretch& stretch : stretches_) ranges.push_back(stretch.range);
+  std::vector<Range> gaps;
+  uint64_t reach = dropped_lsn_;
+  for (const Range& run : join_ranges(std::move(ranges))) {
+    if (run.first > reach + 1) gaps.push_back({reach + 1, run.first - 1});
+    reach = std::max(reach, run.last);
+  }
+  return gaps;
+}
+
+uint64_t Stored::find_unarchived(uint64_t lsn) const {
+  for (const Stretch& file : files())
+    if (file.range.has(lsn)) lsn = file.range.last + 1;
+  return lsn;
 }
 
 Result<void> Stored::expect_history_of(const commit::Store& book, Position last) const {
   const log::Ancestry ancestry(book);
-  for (const ArchiveHeader& file : files_) {
+  for (const Stretch& stretch : files()) {
+    const ArchiveHeader& file = *stretch.file;
     // A follower may have been given files that are ahead of its book.
     const bool is_reached = file.last.lsn() <= last.lsn();
     if (file.layout.geometry.hash_seed != book.mapping().geometry().hash_seed ||
         ancestry.excludes(is_reached || !book.is_replicated() ? file.incarnation : 0, file.last) ||
         (file.last.term() < last.term() &&
          log::standing_of(book, file.last) == log::Standing::undone))
-      return base::error_of(
-          Code::foreign_journal,
-          archive_->describe() + "/" + file.name() +
-              " has records that are not in this book's history. Move it out of the archive");
+      return describe_foreign(stretch, "has records that are not in this book's history");
   }
   return {};
 }
@@ -191,22 +242,20 @@ const Stretch* Stored::find(uint64_t lsn) const {
   // Files are in the order of their first records, and may overlap.
   const auto file =
       static_cast<size_t>(std::ranges::lower_bound(file_reaches_, lsn) - file_reaches_.begin());
-  const Stretch* next = file < files_.size() ? &stretches_[file] : nullptr;
-  if (next && next->range.has(lsn)) return next;
-  for (const Stretch& stretch : std::span(stretches_).subspan(files_.size())) {
-    if (stretch.range.has(lsn)) return &stretch;
-    if (stretch.range.first > lsn && (!next || stretch.range.first < next->range.first))
-      next = &stretch;
-  }
-  return next;
+  const auto rank = [lsn](const Stretch& stretch) {
+    return std::pair(std::max(stretch.range.first, lsn), stretch.fault.has_value());
+  };
+  const Stretch* best = file < files().size() ? &stretches_[file] : nullptr;
+  for (const Stretch& stretch : std::span(stretches_).subspan(files().size()))
+    if (stretch.range.last >= lsn && (!best || rank(stretch) < rank(*best))) best = &stretch;
+  return best;
 }
 
 Result<void> Stored::read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const {
-  if (stretch.file) return read_archive_file(*archive_, *stretch.file, wanted, sink);
-  if (wanted.is_done()) return {};
-  auto segments = journal::list_segments(*journal_, journal_id_, wanted.next());
-  if (!segments) return segments.error();
-  journal::EntryReader reader(*journal_, std::move(*segments));
+  if (!wanted.has_next_in(stretch.range)) return {};
+  if (stretch.fault) return *stretch.fault;
+  if (stretch.file) return read_archive_file(*stretch.storage, *stretch.file, wanted, sink);
+  journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());
   // Never uses the entry behind the last wanted record, which may be half written.
   while (wanted.has_next_in(stretch.range)) {
     if (auto skipped = reader.skip_to(wanted.next()); !skipped) return skipped;

@@ -2,16 +2,31 @@
 // layout of the cells that it names. Only reads; the daemon may write and remove meanwhile.
 #pragma once
 
+#include <map>
+
 #include "commit/store.h"
 #include "history/archive_file.h"
+#include "history/journal_layouts.h"
 
 namespace casbook::past {
 
 // A file of the archive, or the journal's records between two resizes.
 struct Stretch {
   Range range;  // the journal's last one has no end
-  arena::FixedHeader layout;
+  arena::FixedHeader layout{};
   const ArchiveHeader* file = nullptr;
+  // These two locate a file of the archive, even one that has a fault.
+  const journal::Storage* storage = nullptr;
+  std::string name{};
+  // Says why these records cannot be read. There is then neither a layout nor a `file`.
+  std::optional<Error> fault{};
+};
+
+// What one listing leaves for the next, so that it need not be read again. It is valid for one
+// file of a book, and so not across a resize.
+struct ListingCache {
+  std::map<std::string, ArchiveHeader> headers;  // by path
+  std::optional<JournalLayouts> layouts;
 };
 
 std::string archive_path(const std::string& journal_directory);
@@ -20,15 +35,18 @@ bool has_archive(const std::string& journal_directory);
 
 class Stored {
  public:
-  // Lists what is there up to `last`, which is committed; "": a book without a journal. Errors:
-  // damaged; foreign_journal: a file of another book, or of a history that a restore gave up.
-  static Result<std::unique_ptr<Stored>> open(const std::string& journal_directory, Position last);
+  // Lists what is there up to `last`, which is committed. The directory is "" for a book without a
+  // journal. Errors: io_error; foreign_journal for a file of another book, or of a history that a
+  // restore gave up.
+  static Result<std::unique_ptr<Stored>> open(const std::string& journal_directory, Position last,
+                                              ListingCache* cache = nullptr);
 
   // Checks that each file of the archive up to `last` belongs to the history of `book`.
   // Errors: foreign_journal.
   Result<void> expect_history_of(const commit::Store& book, Position last) const;
 
-  // Returns the stretch that has `lsn`, the archive's first; else the next one; else null.
+  // Returns a stretch that has `lsn`, or else the next one, or null. It prefers one without a
+  // fault, and among those a file of the archive.
   const Stretch* find(uint64_t lsn) const;
   // Passes on wanted records for as long as `stretch` has the next one. The journal may end before
   // its stretch.
@@ -36,15 +54,34 @@ class Stored {
 
   const std::vector<Stretch>& stretches() const { return stretches_; }
   const journal::Storage* archive() const { return archive_.get(); }
-  uint64_t journal_id() const { return journal_id_; }
+  // Returns the directory of old files, or null.
+  const journal::Storage* cold() const { return cold_.get(); }
+  uint64_t journal_id() const { return segments_.empty() ? 0 : segments_[0].header.journal_id; }
+  uint64_t dropped_lsn() const { return dropped_lsn_; }
+  // Returns the stretches that have a `file`, in the order of their first records.
+  std::span<const Stretch> files() const {
+    return std::span(stretches_).first(file_reaches_.size());
+  }
+  // Returns the first LSN from `lsn` on that none of those has.
+  uint64_t find_unarchived(uint64_t lsn) const;
+  // Returns the records up to `last_lsn` that are neither in a stretch nor dropped.
+  std::vector<Range> list_gaps(uint64_t last_lsn) const;
 
  private:
-  Result<void> list_journal(Position last);
+  Result<void> list(Position last, ListingCache& cache);
+  Result<void> list_files(const journal::Storage& storage, const ListingCache& cache);
+  Result<void> list_cold_files(const ListingCache& cache);
+  void sort_files();
+  Result<void> expect_one_history(std::span<const Landmark> checkpoints) const;
+  void add_resized_journal(Position last, std::vector<Landmark> landmarks, ListingCache& cache);
 
-  std::unique_ptr<journal::Storage> journal_, archive_;
-  uint64_t journal_id_ = 0;
-  std::vector<ArchiveHeader> files_;
-  std::vector<Stretch> stretches_;      // first those of `files_`
+  std::unique_ptr<journal::Storage> journal_;
+  std::unique_ptr<journal::Storage> archive_;
+  std::unique_ptr<journal::Storage> cold_;
+  uint64_t dropped_lsn_ = 0;
+  std::vector<journal::Segment> segments_;
+  std::map<std::string, ArchiveHeader> headers_;  // by path
+  std::vector<Stretch> stretches_;                // first those of files()
   std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
 };
 

@@ -50,7 +50,7 @@ TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
   EXPECT_EQ(must(count_records(disk, {6001, 11'500})), 5500u);
 }
 
-TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfFrames) {
+TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
   FaultyStorage disk(1);
   must(write(disk, 12'000));
   const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
@@ -74,13 +74,13 @@ TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfFrames) {
   EXPECT_EQ(read_scattered(), expected) << "as release 0.2 wrote it";
 }
 
-TEST(ArchiveFile, EndsWhenItsTableOfFramesIsFull) {
+TEST(ArchiveFile, EndsWhenItsTableOfSectionsIsFull) {
   FaultyStorage disk(1);
   const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
   past::ArchiveWriter writer(disk, shape.header);
   log::Record record;
   log::EncodedRecord encoded;
-  for (uint64_t term = 1; term <= 500; ++term) {  // Each term takes a frame.
+  for (uint64_t term = 1; term <= 60'000; ++term) {  // Each term takes a frame.
     record.position = Position::of(term, term);
     log::encode(log::image_of(record), encoded);
     must(writer.add(encoded.span()));
@@ -88,7 +88,7 @@ TEST(ArchiveFile, EndsWhenItsTableOfFramesIsFull) {
   must(writer.finish());
   const auto files = must(past::list_archive(disk));
   ASSERT_EQ(files.size(), 2u);
-  EXPECT_EQ(files[0].records(), (past::Range{1, past::FrameTable::kFramesMax}));
+  EXPECT_EQ(files[0].records(), (past::Range{1, 435 * 128 + 1}));
 }
 
 TEST(ArchiveFile, IsWholeOrMissingWheneverThePowerGoes) {

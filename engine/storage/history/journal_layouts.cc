@@ -1,0 +1,94 @@
+#include "history/journal_layouts.h"
+
+#include "api/plan.h"
+#include "base/assert.h"
+#include "commit/store.h"
+#include "journal/resize_order.h"
+
+namespace casbook::past {
+
+namespace {
+
+// The records from an order to resize up to the next one.
+struct Era {
+  Range range;
+  std::optional<journal::ResizeOrder> order{};
+};
+
+// Splits the last era at each order up to `last_lsn`, and extends `searched`.
+Result<void> split_eras(journal::EntryReader reader, uint64_t last_lsn, Range& searched,
+                        std::vector<Era>& eras) {
+  while (searched.last < last_lsn) {
+    if (auto skipped = reader.skip_to(searched.last + 1); !skipped) return skipped;
+    const auto entry = reader.next();
+    if (!entry) return entry.error();
+    if (!*entry) break;
+    if (reader.end().next_lsn <= searched.first) continue;
+    if (const auto order = journal::decode_resize_order((*entry)->body)) {
+      eras.back().range.last = searched.last;
+      eras.push_back({{searched.last + 1, UINT64_MAX}, order});
+    }
+    searched.last = reader.end().next_lsn - 1;
+  }
+  return {};
+}
+
+// Returns nothing if the release that gave the order lays books out differently.
+std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
+                                              const journal::BookShape& any) {
+  const auto before = journal::request_of(any, "/");
+  if (!before) return {};
+  const CreateOptions options{.accounts = order.accounts,
+                              .payments = order.payments,
+                              .window = std::chrono::milliseconds(order.window_ms),
+                              .leases = order.leases,
+                              .ledgers = order.ledgers,
+                              .holds = order.holds};
+  auto request = api::plan_arena(before->name, options);
+  if (!request) return {};
+  request->geometry.hash_seed = before->geometry.hash_seed;
+  const auto shape = journal::shape_of(*request);
+  if (!shape || journal::digest_cell_layout(shape->header) != order.layout_digest) return {};
+  return shape->header;
+}
+
+std::optional<arena::FixedHeader> find_layout(const Era& era, std::span<const Landmark> landmarks,
+                                              const journal::BookShape& of_segments) {
+  const Range same{era.range.first - (era.order ? 0 : 1), era.range.last};
+  for (const Landmark& landmark : landmarks)
+    if (same.has(landmark.position.lsn())) return landmark.layout;
+  if (era.order) return plan_layout(*era.order, of_segments);
+  if (era.range.first <= commit::kFirstLsn) return of_segments.header;
+  return {};
+}
+
+}  // namespace
+
+JournalLayouts find_journal_layouts(const journal::Storage& storage,
+                                    std::span<const journal::Segment> segments, Range records,
+                                    std::span<const Landmark> landmarks) {
+  CASBOOK_ASSERT(!segments.empty() && records.first >= segments.front().header.next_lsn);
+  JournalLayouts found{.searched = {records.first, records.first - 1}};
+  std::vector<Era> eras{{{records.first, UINT64_MAX}}};
+  found.failure = split_eras(read_entries_from(storage, segments, records.first), records.last,
+                             found.searched, eras);
+  if (!found.failure) eras.back().range.last = found.searched.last;
+  for (const Era& era : eras) {
+    const auto layout = find_layout(era, landmarks, segments.front().header.shape);
+    if (layout && !era.range.is_empty()) found.parts.push_back({era.range, *layout});
+  }
+  return found;
+}
+
+journal::EntryReader read_entries_from(const journal::Storage& storage,
+                                       std::span<const journal::Segment> segments, uint64_t lsn) {
+  std::vector<journal::Segment> needed;
+  for (const journal::Segment& segment : segments) {
+    if (segment.header.next_lsn <= lsn) needed.clear();
+    needed.push_back(segment);
+    needed.back().needed_lsn = lsn;
+  }
+  return {storage, std::move(needed)};
+}
+
+}  // namespace casbook::past

@@ -1,0 +1,36 @@
+// Finds the layouts of the records in a journal's segments. Once a cluster has been resized, its
+// segments no longer state them, and only its orders to resize show where they change.
+#pragma once
+
+#include "history/selection.h"
+#include "journal/entry_reader.h"
+
+namespace casbook::past {
+
+// A position of this book, and the layout that the book had there.
+struct Landmark {
+  Position position;
+  arena::FixedHeader layout;
+};
+
+struct JournalLayouts {
+  struct Part {
+    Range range;  // The last one has no end.
+    arena::FixedHeader layout;
+  };
+
+  Range searched{1, 0};
+  Result<void> failure{};     // of reading the records after those
+  std::vector<Part> parts{};  // in order, without those whose layout is unknown
+};
+
+// Reads the entries that have the committed `records`. Precondition: there is a segment.
+JournalLayouts find_journal_layouts(const journal::Storage& storage,
+                                    std::span<const journal::Segment> segments, Range records,
+                                    std::span<const Landmark> landmarks);
+
+// Returns a reader that passes over damage before that record.
+journal::EntryReader read_entries_from(const journal::Storage& storage,
+                                       std::span<const journal::Segment> segments, uint64_t lsn);
+
+}  // namespace casbook::past

@@ -1,0 +1,92 @@
+#include "history/retention.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "history/stored.h"
+#include "journal/block_file.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::past {
+
+namespace {
+
+constexpr std::string_view kDroppedPrefix = "dropped-";
+
+constexpr journal::BlockFile kColdFile{.name = "cold",
+                                       .magic = 0x44434b4f4f4243,  // "CBOOKCD"
+                                       .format = 1,
+                                       .what = "note of a cold directory"};
+
+struct ColdBlock {
+  uint64_t magic;
+  uint32_t format;
+  uint32_t path_bytes;
+  char path[4000];
+  uint64_t checksum;
+};
+static_assert(offsetof(ColdBlock, path) == 16 && sizeof(ColdBlock) == 4024);
+
+std::string name_dropped_mark(uint64_t lsn) {
+  return std::string(kDroppedPrefix) + std::to_string(lsn);
+}
+
+// Returns 0 for any other name.
+uint64_t parse_dropped_mark(const std::string& name) {
+  if (!name.starts_with(kDroppedPrefix)) return 0;
+  uint64_t lsn = 0;
+  std::from_chars(name.data() + kDroppedPrefix.size(), name.data() + name.size(), lsn);
+  return name == name_dropped_mark(Position{lsn}.lsn()) ? lsn : 0;
+}
+
+}  // namespace
+
+uint64_t find_dropped_lsn(std::span<const std::string> names) {
+  uint64_t lsn = 0;
+  for (const std::string& name : names) lsn = std::max(lsn, parse_dropped_mark(name));
+  return lsn;
+}
+
+Result<Retention> read_retention(const std::string& journal_directory) {
+  if (!has_archive(journal_directory)) return Retention{};
+  const auto names = journal::DirectoryStorage::at(archive_path(journal_directory)).list();
+  if (!names) return names.error();
+  return Retention{find_dropped_lsn(*names)};
+}
+
+Result<void> mark_dropped(const std::string& journal_directory, uint64_t lsn) {
+  CASBOOK_ASSERT(Position{lsn}.lsn() == lsn);
+  auto archive = journal::DirectoryStorage::at(archive_path(journal_directory));
+  const auto names = archive.list();
+  if (!names) return names.error();
+  const uint64_t former_lsn = find_dropped_lsn(*names);
+  if (lsn > former_lsn)
+    if (const auto mark = archive.create(name_dropped_mark(lsn)); !mark) return mark.error();
+  // The former mark stays, because a concurrent listing may miss the new one.
+  for (const std::string& name : *names)
+    if (const uint64_t marked = parse_dropped_mark(name); marked != 0 && marked < former_lsn)
+      (void)!archive.remove(name);
+  return archive.sync_directory();
+}
+
+Result<std::string> read_cold_path(const std::string& journal_directory) {
+  const auto archive = journal::DirectoryStorage::at(archive_path(journal_directory));
+  if (archive.lacks(kColdFile.name)) return std::string();
+  const auto block = journal::read_block_of<ColdBlock>(archive, kColdFile);
+  if (!block) return block.error();
+  if (block->path_bytes > sizeof block->path) return journal::damaged_block(archive, kColdFile);
+  return std::string(block->path, block->path_bytes);
+}
+
+Result<void> write_cold_path(const std::string& journal_directory, const std::string& path) {
+  ColdBlock block{};
+  if (path.size() > sizeof block.path)
+    return base::bad_argument("journal.cold_directory: expected a shorter path");
+  block.path_bytes = static_cast<uint32_t>(path.copy(block.path, path.size()));
+  auto archive = journal::DirectoryStorage::at(archive_path(journal_directory));
+  return journal::write_block_of(archive, kColdFile, block);
+}
+
+}  // namespace casbook::past

@@ -1,5 +1,6 @@
 #include "node/node.h"
 
+#include "arena/bad_block.h"
 #include "base/probe.h"
 #include "base/trace.h"
 #include "journal/resize_order.h"
@@ -310,6 +311,7 @@ Result<void> Node::finish(const Task& task, const Result<void>& done, int64_t no
     const Code code = done.error().code;
     if (task.kind == Task::Kind::rebuild || (code != Code::quarantined && code != Code::damaged))
       return done;
+    if (arena::is_bad_block(done.error())) return done;  // The book in memory is not at fault.
     standing.enter_quarantine({.error = done.error()});
   } else if (task.kind == Task::Kind::apply) {
     standing.note_applied(task.entry->index);

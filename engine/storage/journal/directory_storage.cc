@@ -12,6 +12,7 @@
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 
+#include "arena/bad_block.h"
 #include "arena/file_room.h"
 #include "journal/disk_queue.h"
 #include "journal/ownership.h"
@@ -72,7 +73,7 @@ class DirectoryFile final : public File {
       const ssize_t count =
           pread(fd, into.data() + done, into.size() - done, static_cast<off_t>(offset + done));
       if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return disk_error(errno, "read", path_);
+      if (count < 0) return arena::read_error(errno, path_);
       if (count == 0) return Error{.code = Code::truncated, .detail = path_};
       done += static_cast<size_t>(count);
     }
@@ -224,7 +225,7 @@ Result<std::unique_ptr<File>> DirectoryStorage::open_file(const std::string& nam
     direct = open_patiently(shortage_, path, (flags & O_ACCMODE) | O_DIRECT | O_NOFOLLOW);
   // Without direct I/O, what a failed sync left in the page cache must not be read as if it were on
   // the disk.
-  if (!direct.is_open() && (flags & O_ACCMODE) == O_RDONLY)
+  if (!direct.is_open() && (flags & O_CREAT) == 0)
     (void)posix_fadvise(buffered.fd(), 0, 0, POSIX_FADV_DONTNEED);
   return std::unique_ptr<File>(
       std::make_unique<DirectoryFile>(name, shortage_, std::move(buffered), std::move(direct),

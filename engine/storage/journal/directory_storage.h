@@ -1,6 +1,9 @@
 // A real directory. Files are written with O_DIRECT where the file system can, so that what a
 // failed sync leaves in the page cache is never read back, and through a DiskQueue.
 //
+// A read of whole, aligned blocks comes from the disk. Without O_DIRECT, opening a file evicts it
+// from the page cache instead. A block that cannot be read is `damaged` (arena/bad_block.h).
+//
 // With `limits` that may wait, it waits for descriptors, and for room that was allocated and is
 // needed again (shortage.h). Room for what is new is never waited for: that is no_space.
 //

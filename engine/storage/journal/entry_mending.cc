@@ -118,6 +118,8 @@ Result<std::optional<JournalDamage>> find_damage(const Storage& storage, uint64_
   // Each round reads one entry.
   while (reader.end().next_lsn < end_lsn) {
     const auto entry = reader.next();
+    if (!entry && search.reports_torn_tail && reader.has_unreadable_tail())
+      return std::optional(JournalDamage{entry.error(), reader.end(), true});
     if (!entry) return as_damage(entry.error(), reader.end());
     if (*entry) continue;
     if (search.reports_torn_tail && reader.was_torn())

@@ -96,8 +96,13 @@ EntryReader::EntryReader(const Storage& storage, std::vector<Segment> segments,
 }
 
 Error EntryReader::damage(uint64_t offset, const std::string& what) const {
-  return error_in(storage_, segments_[at_ - 1].number, Code::damaged,
-                  "at offset " + std::to_string(offset) + ": " + what);
+  Error error = error_in(storage_, segments_[at_ - 1].number, Code::damaged,
+                         "at offset " + std::to_string(offset) + ": " + what);
+  if (!bad_block_ || bad_block_->offset < end_.offset) return error;
+  error.error_number = bad_block_->error_number;
+  error.detail += ". The disk cannot read the block at offset " +
+                  std::to_string(bad_block_->offset) + ": " + std::strerror(error.error_number);
+  return error;
 }
 
 Error EntryReader::describe_torn_tail() const {
@@ -130,6 +135,7 @@ Result<bool> EntryReader::open_next() {
   end_.segment = segment.number;
   if (!is_inside) end_.offset = kBlockBytes;
   buffer_bytes_ = 0;
+  bad_block_.reset();
   return true;
 }
 
@@ -147,10 +153,12 @@ Result<std::span<const std::byte>> EntryReader::window(uint64_t offset, uint64_t
     const uint64_t wanted_bytes = std::max(round_up_to_block(bytes), read_ahead_bytes_);
     buffer_bytes_ = std::min({wanted_bytes, kWindowBytes, file_bytes - offset});
     read_ahead_bytes_ = std::min(2 * read_ahead_bytes_, kWindowBytes);
-    if (auto read = file_->read(offset, {buffer_.get(), buffer_bytes_}); !read) {
+    const auto bad = read_around_bad_blocks(*file_, offset, {buffer_.get(), buffer_bytes_});
+    if (!bad) {
       buffer_bytes_ = 0;
-      return read.error();
+      return bad.error();
     }
+    if (*bad && (!bad_block_ || (*bad)->offset > bad_block_->offset)) bad_block_ = *bad;
   }
   return std::span<const std::byte>(buffer_.get() + (offset - buffer_offset_), bytes);
 }
@@ -209,6 +217,8 @@ Result<void> EntryReader::end_of_segment(const char* why) {
   if (!synced) return synced.error();
   if (*synced)
     return damage(end_.offset, what + ". A later entry shows that this entry had been synced");
+  has_unreadable_tail_ = why[0] != 0 && bad_block_ && bad_block_->offset >= end_.offset;
+  if (has_unreadable_tail_) return damage(end_.offset, what);
   was_torn_ = why[0] != 0;
   return {};
 }

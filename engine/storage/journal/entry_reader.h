@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "journal/bad_blocks.h"
 #include "journal/format.h"
 
 namespace casbook::journal {
@@ -54,7 +55,9 @@ class EntryReader {
   const JournalEnd& end() const { return end_; }
   // Whether something unreadable stood at the end, and was taken for a torn tail.
   bool was_torn() const { return was_torn_; }
-  // Describes that tail as damage, which it may be. Precondition: was_torn().
+  // Returns whether next() has failed at what would be a torn tail if the disk could read it.
+  bool has_unreadable_tail() const { return has_unreadable_tail_; }
+  // Describes a torn tail as damage, which it may be. Precondition: was_torn().
   Error describe_torn_tail() const;
 
  private:
@@ -80,6 +83,8 @@ class EntryReader {
   std::optional<JournalEnd> begin_;  // in the first one read; none: where that begins
   JournalEnd end_;
   bool was_torn_ = false;
+  bool has_unreadable_tail_ = false;
+  std::optional<BadBlock> bad_block_;  // the last one that was met in the open segment
   struct FreeMemory {
     void operator()(std::byte* memory) const;
   };

@@ -4,6 +4,9 @@
 #include <cstring>
 #include <functional>
 
+#include "arena/bad_block.h"
+#include "journal/bad_blocks.h"
+
 namespace casbook::journal {
 
 namespace {
@@ -13,21 +16,25 @@ constexpr uint64_t kScanBytes = 1 << 20;
 // Returns false to end the scan.
 using HeaderVisitor = std::function<bool(const EntryHeader& header, uint64_t offset)>;
 
-Result<void> scan_headers(const File& file, uint64_t seed, const HeaderVisitor& visit) {
+// Returns whether the disk could read every block.
+Result<bool> scan_headers(const File& file, uint64_t seed, const HeaderVisitor& visit) {
   const std::unique_ptr<std::byte, Free> window(
       static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kScanBytes)));
   if (!window) return Code::no_memory;
   const uint64_t end = file.bytes() / kBlockBytes * kBlockBytes;
+  bool is_readable = true;
   for (uint64_t begin = kBlockBytes; begin < end; begin += kScanBytes) {
     const uint64_t bytes = std::min(kScanBytes, end - begin);
-    if (auto read = file.read(begin, {window.get(), bytes}); !read) return read;
+    const auto bad = read_around_bad_blocks(file, begin, {window.get(), bytes});
+    if (!bad) return bad.error();
+    is_readable &= !*bad;
     for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
       EntryHeader header;
       std::memcpy(&header, window.get() + at, sizeof header);
-      if (is_entry(header, seed) && !visit(header, begin + at)) return {};
+      if (is_entry(header, seed) && !visit(header, begin + at)) return is_readable;
     }
   }
-  return {};
+  return is_readable;
 }
 
 Result<std::vector<uint64_t>> list_newest_first(const Storage& storage) {
@@ -49,9 +56,10 @@ Result<std::optional<FoundEntry>> find_in_segment(const File& file, const Segmen
     found_at = offset;
     return header.index < index;
   };
-  if (auto scanned = scan_headers(file, seed_of(segment.journal_id, segment.number), note);
-      !scanned)
-    return scanned.error();
+  const auto is_readable = scan_headers(file, seed_of(segment.journal_id, segment.number), note);
+  if (!is_readable) return is_readable.error();
+  // Another host may cut its own copy if it hears that this one has none.
+  if (found.header.index != index && !*is_readable) return arena::read_error(EIO, file.name());
   if (found.header.index != index || found_at + found.header.bytes > file.bytes())
     return std::optional<FoundEntry>();
   found.body.resize(found.header.bytes - sizeof(EntryHeader));
@@ -62,7 +70,8 @@ Result<std::optional<FoundEntry>> find_in_segment(const File& file, const Segmen
 
 bool has_lost_its_end(const File& segment) {
   SegmentHeader header{};
-  if (!segment.read(0, std::as_writable_bytes(std::span(&header, 1)))) return true;
+  if (!read_around_bad_blocks(segment, 0, std::as_writable_bytes(std::span(&header, 1))))
+    return true;
   const auto checked = check(header, segment.bytes());
   return !checked && checked.error().code == Code::truncated;
 }
@@ -72,12 +81,13 @@ Result<void> add_unreadable_end(const File& segment, uint64_t offset, LogRemains
   static constexpr EntryHeader kUnwritten{};
   for (uint64_t at = offset; at + kBlockBytes <= segment.bytes(); at += kBlockBytes) {
     EntryHeader header;
-    if (auto read = segment.read(at, std::as_writable_bytes(std::span(&header, 1))); !read)
-      return read;
+    const auto bad =
+        read_around_bad_blocks(segment, at, std::as_writable_bytes(std::span(&header, 1)));
+    if (!bad) return bad.error();
     if (std::memcmp(&header, &kUnwritten, sizeof header) == 0) break;
     if (remains.last_index != UINT64_MAX) ++remains.last_index;
     // A term begins with an entry that has no records.
-    if (at == offset || header.magic == kEntryMagic)
+    if (at == offset || *bad || header.magic == kEntryMagic)
       remains.may_have_later_term |= header.count == 0 || header.term != remains.last_term;
   }
   return {};
@@ -97,9 +107,11 @@ Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint
   for (const uint64_t number : *numbers) {
     const auto file = storage.open(segment_name(number), Storage::Access::read);
     if (!file) return file.error();
-    const auto header = read_intact_header(**file);
-    if (header && index != 0 && header->first_index <= index)
-      return find_in_segment(**file, *header, index);
+    SegmentHeader header{};
+    const auto read = (*file)->read(0, std::as_writable_bytes(std::span(&header, 1)));
+    if (!read && arena::is_bad_block(read.error())) return read.error();
+    if (read && check(header, (*file)->bytes()) && index != 0 && header.first_index <= index)
+      return find_in_segment(**file, header, index);
   }
   return std::optional<FoundEntry>();
 }

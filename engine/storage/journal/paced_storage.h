@@ -1,6 +1,8 @@
 // A storage that is only read, and that asks before each read, so that its user can limit the rate.
+// It widens each read to whole, aligned blocks, which a directory takes from the disk itself.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 
 #include "journal/storage.h"
@@ -37,7 +39,18 @@ class PacedStorage final : public Storage {
 
     Result<void> read(uint64_t offset, std::span<std::byte> into) const override {
       if (auto allowed = pace_(into.size()); !allowed) return allowed;
-      return file_->read(offset, into);
+      const uint64_t before = offset % kBlockBytes;
+      const uint64_t wide = round_up_to_block(before + into.size());
+      const bool is_aligned =
+          wide == into.size() && reinterpret_cast<uintptr_t>(into.data()) % kBlockBytes == 0;
+      if (is_aligned || into.empty() || offset - before + wide > bytes())
+        return file_->read(offset, into);
+      const std::unique_ptr<std::byte, Free> blocks(
+          static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, wide)));
+      if (!blocks) return Code::no_memory;
+      if (auto read = file_->read(offset - before, {blocks.get(), wide}); !read) return read;
+      std::copy_n(blocks.get() + before, into.size(), into.data());
+      return {};
     }
     uint64_t bytes() const override { return file_->bytes(); }
     const std::string& name() const override { return file_->name(); }

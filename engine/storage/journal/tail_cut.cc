@@ -5,6 +5,7 @@
 #include <cstring>
 #include <memory>
 
+#include "arena/bad_block.h"
 #include "journal/checkpoint.h"
 #include "journal/state_file.h"
 #include "journal/storage.h"
@@ -36,7 +37,8 @@ Result<Position> newest_sound_checkpoint(const Storage& storage) {
     const auto verified = verify_checkpoint(storage, name);
     if (verified) return *checkpoint_position(name);
     // No payment is given up for a checkpoint that only could not be read.
-    if (verified.error().code == Code::io_error) return verified.error();
+    if (verified.error().code == Code::io_error || arena::is_bad_block(verified.error()))
+      return verified.error();
   }
   return Position{};
 }

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 
+#include "arena/bad_block.h"
 #include "arena/local_socket.h"
 #include "base/assert.h"
 #include "base/clock.h"
@@ -81,7 +82,7 @@ Result<void> RunReader::fetch(uint64_t first, std::span<RunPage> pages) const {
     const auto offset = static_cast<off_t>(first * sizeof(RunPage) + done);
     const ssize_t count = pread(file_.fd(), into.data() + done, into.size() - done, offset);
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return arena::os_error(errno, "read", path_);
+    if (count < 0) return arena::read_error(errno, path_);
     if (count == 0) return damage("the file ends too early");
     done += static_cast<size_t>(count);
   }

@@ -30,10 +30,9 @@ NewLimits limits_in(const journal::ResizeOrder& order) {
   return limits;
 }
 
-// Other causes of io_error, such as a lack of descriptors, say nothing about the file.
+// An io_error, such as a lack of descriptors, says nothing about the file.
 bool is_checkpoint_lost(const Error& error) {
-  return journal::is_damage(error.code) || error.code == Code::format_older ||
-         error.error_number == EIO;
+  return journal::is_damage(error.code) || error.code == Code::format_older;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "arena/bad_block.h"
 #include "base/assert.h"
 #include "daemon/cluster/torn_tail.h"
 #include "daemon/serving/build_arena.h"
@@ -52,9 +53,10 @@ Result<std::optional<Error>> JournalRepair::run_round(const RepairPeers& peers) 
   // An installation that has failed halfway is finished before anything else is tried.
   const auto is_finished = journal::finish_installation(*storage_);
   if (!is_finished) return is_finished.error();
-  if (!repaired && !*is_finished) return std::optional(repaired.error());
-  if (auto found = find_obstacle(); !found) return found.error();
-  return std::optional<Error>();
+  const bool is_changed = repaired || *is_finished;
+  if (is_changed || arena::is_bad_block(damage_->error))
+    if (auto found = find_obstacle(); !found) return found.error();
+  return is_changed || is_done() ? std::nullopt : std::optional(repaired.error());
 }
 
 const Error& JournalRepair::damage() const {
@@ -93,7 +95,7 @@ Result<void> JournalRepair::mend_or_replace(const RepairPeers& peers) {
 Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
   const journal::JournalEnd& after = *damage_->after;
   const TornTail tail{
-      .after = after, .term = journal::read_term_after(*storage_, journal_id_, after), .own = own_};
+      .after = after, .term = journal::read_term_after(*storage_, journal_id_, after), .own = own_, .has_bad_block = arena::is_bad_block(damage_->error)};
   const TailVerdict verdict = judge_torn_tail(peers, *storage_, tail);
   using Action = TailVerdict::Action;
   if (auto mended = mend(peers); mended || verdict.action == Action::wait) return mended;

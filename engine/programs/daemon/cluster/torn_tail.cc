@@ -90,6 +90,8 @@ TailVerdict judge_torn_tail(const RepairPeers& peers, const journal::Storage& st
   CASBOOK_ASSERT(tail.after.segment != 0);
   if (base::mutated(base::Mutant::damaged_tail_cut)) return {TailVerdict::Action::cut};
   std::set<uint64_t> unknown = list_other_voters(peers, storage);
+  // A sole voter commits alone, and its disk may read the entry again later.
+  if (unknown.empty() && tail.has_bad_block) return {TailVerdict::Action::replace};
   std::optional<raft::LogEntry> candidate;
   bool is_ambiguous = false;
   TailVerdict otherwise;

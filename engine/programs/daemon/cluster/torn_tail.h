@@ -13,6 +13,7 @@ struct TornTail {
   journal::JournalEnd after;  // the last sound entry
   uint64_t term = 0;          // 0 if the entry's header is damaged
   journal::OwnLog own;        // with the tail
+  bool has_bad_block = false;
 };
 
 // What to do with a tail that cannot be mended.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "arena/bad_block.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "commit/executor.h"
@@ -86,7 +87,8 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
     if (!verified) {
       if (verified.error().code == Code::format_newer) return verified.error();
       // What could not be read may be sound: the next try tells.
-      if (verified.error().code == Code::io_error) lack = verified.error();
+      if (verified.error().code == Code::io_error || arena::is_bad_block(verified.error()))
+        lack = verified.error();
       log_event(Severity::error, "checkpoint_unsound",
                 {{"name", name}, {"error", verified.error().message()}});
       continue;

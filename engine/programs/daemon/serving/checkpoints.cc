@@ -158,7 +158,13 @@ Result<uint64_t> Checkpoints::copy_records(
   return journal::read_records(storage_, journal_id_, to - 1, to, sink);
 }
 
+void Checkpoints::mend_segment_headers() {
+  for (const std::string& name : known_headers_.mend(storage_))
+    log_event(Severity::warn, "file_repaired", {{"name", name}});
+}
+
 Result<void> Checkpoints::write() {
+  mend_segment_headers();
   const int64_t begun = base::monotonic_ns();
   uint64_t index = 0;
   journal::CheckpointRequest request{.journal_id = journal_id_, .shape = shape_};
@@ -243,6 +249,7 @@ uint64_t Checkpoints::needed_from() const {
 }
 
 void Checkpoints::tell_kept() {
+  mend_segment_headers();
   const uint64_t from = needed_from();
   const auto superfluous = journal::last_index_below(storage_, journal_id_, from);
   uint64_t log_base;

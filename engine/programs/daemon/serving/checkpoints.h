@@ -11,6 +11,7 @@
 #include "daemon/runtime/config.h"
 #include "daemon/serving/memory_check.h"
 #include "journal/checkpoint.h"
+#include "journal/known_headers.h"
 #include "journal/segment_holds.h"
 
 namespace casbook::daemon {
@@ -65,6 +66,7 @@ class Checkpoints {
   bool is_due(uint64_t bytes_written) const;
   uint64_t needed_from() const;
   Result<void> write();
+  void mend_segment_headers();
   bool must_archive() const;
   Result<void> update_archive(Position last) const;
   void archive_up_to(Position last);
@@ -89,6 +91,7 @@ class Checkpoints {
   bool has_last_failed_ = false;  // the thread's while it runs
   uint64_t archived_below_ = 0;   // an LSN; likewise
   MemoryCheck memory_check_{store_, storage_, journal_id_};
+  journal::KnownHeaders known_headers_;
 
   mutable std::mutex mutex_;  // of those below
   std::optional<Result<void>> result_;

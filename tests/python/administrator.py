@@ -50,8 +50,7 @@ class Administrator(Scene):
         if place == "the leader":
             return [self.type_on_leader(script, **variables).stdout]
         places = {"each host": self.hosts, "hosts 2 and 3": self.hosts[1:3], "the new host": self.hosts[-1:],
-                  "host 1": self.hosts[:1], "host 3": self.hosts[2:3], "the host": self.hosts[:1],
-                  "a host that has it": self.hosts[:1]}
+                  "host 1": self.hosts[:1], "host 3": self.hosts[2:3], "the host": self.hosts[:1]}
         return [host.type(script + SLOW_DOWN_ELECTIONS, HOST_IP=host.address, **variables).stdout
                 for host in places[place]]
 

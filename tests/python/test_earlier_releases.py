@@ -6,7 +6,7 @@ import os
 import signal
 from pathlib import Path
 
-from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, until
+from scene import BUILD, Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
 from torn_writes import kill_with_equal_logs, tear_next_entry
 
 LONG_ID = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
@@ -71,10 +71,11 @@ class Upgrade(Scene):
                 with self.subTest(variable, ended_by=ended_by, loses_memory=loses_memory):
                     self.upgrade_single_host(variable, ended_by, loses_memory)
 
-    def serve_cluster_of(self, variable, cluster_keys=""):
+    def serve_cluster_of(self, variable, cluster_keys="", host_keys=""):
         group = Group(Host(self, node) for node in (1, 2, 3))
         for host in group:
             self.install(host, self.find_release(variable))
+            host.configure(host_keys)
         group.configure()
         for host in group:
             host.configure(cluster_keys)
@@ -118,6 +119,24 @@ class Upgrade(Scene):
             host.start()
         group.run(payment("after"))
         self.expect_paid_once(group, ["before", "after"])
+
+    def test_release_03_and_this_one_repair_each_other_s_archive(self) -> None:
+        group = self.serve_cluster_of("CASBOOK_RELEASE_03", host_keys='journal.archive = true\nscrub.every = "200ms"')
+        upgraded, earlier, dead = group
+        self.install(upgraded, BUILD / "casbook")
+        upgraded.daemon.stop()
+        upgraded.start()
+        dead.daemon.end()
+        living = Group([upgraded, earlier])
+        living.run(payment("old"))
+        for host in living:
+            until(lambda: "1.00" in host.run("balance till alice", None).stdout)
+            host.run("checkpoint till")
+            flip_bit_at(min(host.journal.glob("archive/records-*")), 4096 + 40)
+            host.daemon.await_words("event=archive_repaired")
+        until(lambda: self.hand_over(living, upgraded), upgraded.daemon.said)
+        living.run("cluster remove till 3")
+        self.expect_paid_once(living, ["old"])
 
     def test_a_cluster_of_release_02_is_upgraded_host_by_host(self):
         group = self.serve_cluster_of("CASBOOK_RELEASE_02")

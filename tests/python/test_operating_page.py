@@ -53,8 +53,7 @@ class OperatingPage(Administrator):
 
         last = self.hosts[-1]
         until(lambda: last.type("casbook backup till /srv/first", code=None).returncode == 0, last.log)
-        self.assertIn("gaps", last.type("casbook backup till /srv/short").stderr)
-        self.follow_runbook("Complete a host's history", BACKUP="/run/shared/history")
+        until(lambda: "event=history_fetched" in last.log(), last.log)
         self.assertEqual(last.type("casbook backup till /srv/whole").stderr, "")
         self.assertIn("order-1", last.type("casbook statement till alice").stdout)
         self.assertEqual(last.type("find /var/lib/casbook ! -user casbook").stdout, "")

@@ -109,11 +109,12 @@ class Runbook(Scene):
 
         (broken := group.follower()).daemon.end()
         shutil.rmtree(broken.journal)
-        self.follow("Loss of a disk", {"that host": [broken], "the leader": group}, NODE=broken.node)
+        self.follow("Loss of a disk", {"that host": [broken]})
         former, broken.node = broken.node, 5
         for host in group:
             host.config.write_text(re.sub(rf"\b(id|node) = {former}\b", r"\1 = 5", host.config.read_text()))
-        add(broken, group)
+        add(broken, [])
+        self.follow("Replace a host", {"the leader": group}, OLD=former, NODE=5, ADDRESS=f"{broken.address}:17400")
         self.expect_paid(group, 2)
 
         for host in (lost := [host for host in group if host is not broken]):

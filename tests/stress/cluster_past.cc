@@ -26,10 +26,10 @@ class ClusterPast : public ClusterFaults {
   }
 };
 
-TEST_F(ClusterPast, EveryHostHasItAcrossResizesAndTakesTheFilesOfAnother) {
+TEST_F(ClusterPast, EveryHostHasItAcrossResizes) {
   begin(3);
   if (IsSkipped() || HasFatalFailure()) return;
-  for (const uint32_t host : {1, 2}) fs::create_directory(archive(host));
+  for (const uint32_t host : {1, 2, 3}) fs::create_directory(archive(host));
   lead("ledger open b PTS --scale 0");
   for (const std::string id : {"mint", "till"}) lead("account open b " + id + " --ledger PTS");
   // After three, no checkpoint has the layout between the first two.
@@ -44,10 +44,6 @@ TEST_F(ClusterPast, EveryHostHasItAcrossResizesAndTakesTheFilesOfAnother) {
   run_->stop_payers();
   run_on(2, "checkpoint b");
   EXPECT_EQ(statement(2), whole);
-  fs::create_directory(archive(3) + ".new");
-  for (const auto& file : fs::directory_iterator(archive(2)))
-    if (file.path().extension().empty()) fs::copy(file, archive(3) + ".new");
-  fs::rename(archive(3) + ".new", archive(3));
   EXPECT_EQ(statement(3), whole);
 }
 

@@ -15,8 +15,8 @@ std::string describe_gaps(past::Past& past) {
   if (text.empty()) return text;
   if (past.book().activity().cluster.clustered)
     return text +
-           ". Run the command on another host, or copy the files of that host's archive "
-           "(journal.archive) to this one";
+           ". With journal.archive = true, a host fetches the records that another host has, and "
+           "casbook health warns until it has them";
   return text +
          ". Old records are kept only with journal.archive = true or casbook serve --archive";
 }

@@ -6,101 +6,128 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/stored.h"
-#include "journal/installation.h"
-#include "log/incarnations.h"
 #include "log/record.h"
 
 namespace casbook::past {
 
 namespace {
 
-constexpr size_t kRepairMessageWords = 64 << 10;
+constexpr size_t kRepairMessageWords = 16 << 10;
 
 Error lacks_record(uint64_t lsn) {
   return base::error_of(Code::past_missing,
                         "this host does not have the record at lsn " + std::to_string(lsn));
 }
 
-Result<void> send_stretch(const Stored& stored, const Stretch& stretch, Range range,
-                          const MessageSink& sink) {
+// Sends the records from `next` to `last`, or those before the first damage, and advances `next`.
+Result<void> send_stretch(const Stored& stored, const Stretch& stretch, uint64_t& next,
+                          uint64_t last, const MessageSink& sink) {
   std::vector<uint64_t> message;
   Result<void> sent;
-  uint64_t next = range.first;
-  Selection wanted(range);
+  const auto flush = [&] {
+    if (!message.empty()) sent = sink(std::as_bytes(std::span(message)));
+    message.clear();
+    return static_cast<bool>(sent);
+  };
+  Selection wanted(Range{next, last});
   const auto read = stored.read(stretch, wanted, [&](std::span<const uint64_t> record) {
     message.push_back(record.size());
     message.insert(message.end(), record.begin(), record.end());
-    if (++next <= range.last && message.size() < kRepairMessageWords) return true;
-    sent = sink(std::as_bytes(std::span(message)));
-    message.clear();
-    return static_cast<bool>(sent);
+    ++next;
+    return message.size() < kRepairMessageWords || flush();
   });
+  if (!flush()) return sent;
   if (!read) return read.error();
-  if (sent && next <= range.last) return lacks_record(next);
-  return sent;
+  return next <= last ? lacks_record(next) : Result<void>();
 }
 
 }  // namespace
 
-Result<void> send_archived_records(const std::string& journal_directory, ArchiveBounds bounds,
-                                   const MessageSink& sink) {
-  const auto stored = Stored::open(journal_directory, bounds.last);
+Result<void> send_records(const std::string& journal_directory, Position committed, Range& wanted,
+                          const MessageSink& sink) {
+  const auto stored = Stored::open(journal_directory, committed);
   if (!stored) return stored.error();
+  std::optional<uint64_t> sent_digest;
   // Each round sends one stretch.
-  for (uint64_t next = bounds.first.lsn(); next <= bounds.last.lsn();) {
-    const Stretch* const stretch = (*stored)->find(next);
-    if (!stretch || !stretch->range.has(next)) return lacks_record(next);
-    if (next == bounds.first.lsn())
+  while (!wanted.is_empty()) {
+    const Stretch* const stretch = (*stored)->find(wanted.first);
+    if (!stretch || !stretch->range.has(wanted.first)) return lacks_record(wanted.first);
+    if (stretch->fault) return *stretch->fault;
+    // The segments may end with the records of a deposed leader.
+    const uint64_t last =
+        std::min({wanted.last, stretch->range.last, stretch->file ? UINT64_MAX : committed.lsn()});
+    if (last < wanted.first) return lacks_record(wanted.first);
+    const uint64_t digest = journal::digest_cell_layout(stretch->layout);
+    if (sent_digest && digest != *sent_digest)
+      return base::error_of(Code::past_missing,
+                            "the layout changes at lsn " + std::to_string(wanted.first));
+    if (!std::exchange(sent_digest, digest))
       if (auto sent = sink(std::as_bytes(std::span(&stretch->layout, 1))); !sent) return sent;
-    const Range range{next, std::min(stretch->range.last, bounds.last.lsn())};
-    if (auto sent = send_stretch(**stored, *stretch, range, sink); !sent) return sent;
-    next = range.last + 1;
+    if (auto sent = send_stretch(**stored, *stretch, wanted.first, last, sink); !sent) return sent;
   }
   return {};
 }
 
-ArchiveMender::ArchiveMender(journal::Storage& archive, const commit::Store& book,
-                             ArchiveBounds bounds)
+RecordReceiver::RecordReceiver(journal::Storage& archive, const char* prefix,
+                               const Lineage& lineage, Range wanted)
     : archive_(archive),
-      book_(book),
-      bounds_(bounds),
-      received_(archive, journal::kReceivedPrefix) {
-  CASBOOK_ASSERT(bounds.first.lsn() != 0 && bounds.first.lsn() <= bounds.last.lsn());
-  // An earlier attempt may have left files.
-  if (const auto names = received_.list())
-    for (const std::string& name : *names) (void)!received_.remove(name);
+      prefix_(prefix),
+      lineage_(lineage),
+      received_(archive, prefix),
+      rest_(wanted) {
+  CASBOOK_ASSERT(wanted.first != 0 && !wanted.is_empty() && prefix[0] != 0);
+  remove_unpublished();
 }
 
-Error ArchiveMender::describe_mismatch() const {
-  return base::error_of(Code::damaged,
-                        "the other host has not sent the records of " + bounds_.name());
+RecordReceiver::~RecordReceiver() {
+  writer_.reset();
+  remove_unpublished();
 }
 
-Result<void> ArchiveMender::take_layout(std::span<const std::byte> message) {
+// A file that stays might be published by mistake, so a failure ends this receiver.
+void RecordReceiver::remove_unpublished() {
+  const auto names = received_.list();
+  if (!names) written_ = names.error();
+  for (size_t i = 0; names && i < names->size(); ++i)
+    if (auto removed = received_.remove((*names)[i]); !removed) written_ = removed;
+}
+
+Error RecordReceiver::describe_mismatch() const {
+  return base::error_of(Code::damaged, "the other host has not sent this book's record at lsn " +
+                                           std::to_string(rest_.first));
+}
+
+Result<void> RecordReceiver::take_layout(std::span<const std::byte> message) {
   arena::FixedHeader layout{};
   if (message.size() != sizeof layout) return describe_mismatch();
   std::memcpy(&layout, message.data(), sizeof layout);
-  if (layout.checksum != arena::checksum_of(layout) ||
-      layout.geometry.hash_seed != book_.mapping().geometry().hash_seed)
+  if (!arena::check_header(layout, sizeof layout, layout.file_bytes) ||
+      layout.geometry.hash_seed != lineage_.hash_seed)
     return describe_mismatch();
-  writer_.emplace(received_, layout, [ancestry = log::Ancestry(book_)](Position last) {
-    return ancestry.incarnation_of(last);
-  });
+  expects_layout_ = false;
+  const uint64_t digest = journal::digest_cell_layout(layout);
+  if (std::exchange(layout_digest_, digest) == digest && writer_) return {};
+  if (auto finished = finish(); !finished) return finished;
+  writer_.emplace(received_, layout,
+                  [this](Position last) { return lineage_.ancestry.incarnation_of(last); });
   return {};
 }
 
-Result<void> ArchiveMender::take_record(std::span<const uint64_t> record) {
-  if (!log::is_record(record)) return describe_mismatch();
-  const Position position{record[2]};
-  const bool is_next = last_taken_ == Position{} ? position == bounds_.first
-                                                 : position.lsn() == last_taken_.lsn() + 1;
-  if (!is_next || position < last_taken_ || position > bounds_.last) return describe_mismatch();
+Result<void> RecordReceiver::take_record(std::span<const uint64_t> record) {
+  if (rest_.is_empty() || !log::is_record(record)) return describe_mismatch();
+  const Position position = position_in(record);
+  if (position.lsn() != rest_.first || position < last_taken_ ||
+      lineage_.ancestry.has_dropped(position))
+    return describe_mismatch();
   last_taken_ = position;
-  return writer_->add(record);
+  ++rest_.first;
+  written_ = writer_->add(record);
+  return written_;
 }
 
-Result<void> ArchiveMender::take(std::span<const std::byte> message) {
-  if (!writer_) return take_layout(message);
+Result<void> RecordReceiver::take(std::span<const std::byte> message) {
+  if (!written_) return written_;
+  if (expects_layout_) return take_layout(message);
   if (message.empty() || message.size() % sizeof(uint64_t) != 0) return describe_mismatch();
   std::vector<uint64_t> words(message.size() / sizeof(uint64_t));
   std::memcpy(words.data(), message.data(), message.size());
@@ -111,18 +138,21 @@ Result<void> ArchiveMender::take(std::span<const std::byte> message) {
   return {};
 }
 
-// Two logs that have the same position agree in all records before it.
-Result<void> ArchiveMender::finish() {
-  if (last_taken_ != bounds_.last) return describe_mismatch();
-  if (auto finished = writer_->finish(); !finished) return finished;
-  const auto names = received_.list();
-  if (!names) return names.error();
+Result<void> RecordReceiver::finish() {
+  if (written_ && writer_) written_ = writer_->finish();
+  return written_;
+}
+
+Result<std::vector<std::string>> RecordReceiver::publish() {
+  if (!written_) return written_.error();
+  auto names = received_.list();
+  if (!names) return names;
+  std::erase_if(*names, [](const std::string& name) { return !parse_archive_name(name); });
   for (const std::string& name : *names)
-    if (auto moved = archive_.rename(journal::kReceivedPrefix + name, name); !moved) return moved;
-  if (auto synced = archive_.sync_directory(); !synced || names->size() == 1) return synced;
-  // The records took several files, so none of them has replaced the damaged one.
-  if (auto removed = archive_.remove(bounds_.name()); !removed) return removed;
-  return archive_.sync_directory();
+    if (written_) written_ = archive_.rename(prefix_ + name, name);
+  if (written_ && !names->empty()) written_ = archive_.sync_directory();
+  if (!written_) return written_.error();
+  return names;
 }
 
 }  // namespace casbook::past

@@ -81,14 +81,20 @@ void damage_file(Site& site) {
   // A single host has no second copy of a segment's entries.
   const size_t bytes = is_segment && !site.is_cluster() ? journal::kBlockBytes : SIZE_MAX;
   const uint64_t bit = choose_set_bit(read_whole_file(path).substr(0, bytes), 0).value();
-  host.disk().flip_bit(path, bit);
+  // Only a running daemon can write a single host's segment header again.
+  const bool is_bad_block = bytes == SIZE_MAX && random.one_in(2);
+  if (is_bad_block)
+    host.disk().spoil_block(path, bit / 8 / journal::kBlockBytes);
+  else
+    host.disk().flip_bit(path, bit);
+  if (is_bad_block) note("bad block");
+  const Inode file = host.disk().look_up(path);
   note("damage in " + name_kind(path));
   if (is_traced()) note(path + " at byte " + std::to_string(bit / 8));
-  // A damaged index must change no answer. The manual tells the operator to delete the file.
+  // A damaged index must change no answer.
   if (path.starts_with(past::index_path(host.journal()))) {
     site.faults().finish();
     check_history(site);
-    return host.disk().erase(path);
   }
   const auto read_block = [&] {
     const std::string content = read_whole_file(path);
@@ -96,16 +102,14 @@ void damage_file(Site& site) {
     return content.substr(std::min(first, content.size()), journal::kBlockBytes);
   };
   const std::string damaged = read_block();
-  // An entry can be mended only while another host has it in its journal. One that is no longer
-  // needed stays until checkpoints remove its segment.
-  const int64_t resume_ns = scheduler().now_ns() + 10 * kSecond;
-  if (is_segment && bit / 8 >= journal::kBlockBytes) scheduler().pause("checkpoint");
+  // An entry that no other host has in its journal stays until checkpoints remove its segment.
   site.await("the repair", [&]() -> Result<void> {
-    if (scheduler().now_ns() > resume_ns) scheduler().resume("checkpoint");
     site.send_requests(3);
-    return read_block() == damaged ? base::error_of(Code::damaged, path) : Result<void>();
+    const bool remains =
+        is_bad_block ? host.disk().has_bad_block(file, bit / 8, 1) : read_block() == damaged;
+    const bool is_replaced = host.disk().look_up(path) != file;
+    return remains && !is_replaced ? base::error_of(Code::damaged, path) : Result<void>();
   });
-  scheduler().resume("checkpoint");
 }
 
 void lose_runs(Site& site) {

@@ -105,6 +105,8 @@ void Disk::rename(const std::string& from, const std::string& to) {
 void Disk::write(const Inode& file, uint64_t offset, std::span<const std::byte> bytes) {
   constexpr uint64_t kSector = journal::kSectorBytes;
   CASBOOK_ASSERT(offset % kSector == 0);
+  bad_blocks_.erase(bad_blocks_.lower_bound({file, offset}),
+                    bad_blocks_.lower_bound({file, offset + bytes.size()}));
   std::vector<std::byte> sectors((bytes.size() + kSector - 1) / kSector * kSector);
   allocate(file, offset + sectors.size());
   file->read(offset, sectors);
@@ -161,6 +163,17 @@ void Disk::flip_bit(const std::string& path, uint64_t bit) {
   byte ^= std::byte{1} << bit % 8;
   *file = test::UnsyncedFile(content);
   std::fstream(path).seekp(static_cast<std::streamoff>(bit / 8)).put(static_cast<char>(byte));
+}
+
+void Disk::spoil_block(const std::string& path, uint64_t block) {
+  const Inode file = look_up(path);
+  CASBOOK_ASSERT(file && block * journal::kBlockBytes < file->bytes());
+  bad_blocks_.emplace(file, block * journal::kBlockBytes);
+}
+
+bool Disk::has_bad_block(const Inode& file, uint64_t offset, uint64_t bytes) const {
+  return bad_blocks_.lower_bound({file, offset - offset % journal::kBlockBytes}) !=
+         bad_blocks_.lower_bound({file, offset + bytes});
 }
 
 void Disk::erase(const std::string& path) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "support/faulty_storage.h"
@@ -42,6 +43,11 @@ class Disk {
   // Both act on the medium, so no sync is needed.
   void flip_bit(const std::string& path, uint64_t bit);
   void erase(const std::string& path);
+  // Makes reads of that block fail with EIO, until it is written again.
+  void spoil_block(const std::string& path, uint64_t block);
+  bool has_bad_block(const Inode& file, uint64_t offset, uint64_t bytes) const;
+  // Until posix_fadvise() evicts one of these files, only direct reads meet its bad blocks.
+  std::set<Inode> cached_files;
 
   // The rest is for file_calls.cc. Paths are absolute and normal.
   static Disk* find(const std::string& path);
@@ -62,6 +68,7 @@ class Disk {
   const std::string root_;
   const Inode root_inode_ = std::make_shared<test::UnsyncedFile>();
   std::map<Inode, test::FaultyDisk> directories_;
+  std::set<std::pair<Inode, uint64_t>> bad_blocks_;  // with their offsets
   test::UnsyncedFile::Stamp stamps_ = 0;
 };
 

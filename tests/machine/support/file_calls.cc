@@ -22,6 +22,7 @@ struct DiskFile {
   Disk* disk = nullptr;
   std::string path;
   Inode inode;
+  bool is_direct = false;
 
   // Sets errno if it returns true.
   bool fails(Operation operation) const {
@@ -77,6 +78,7 @@ int open(const char* path, int flags, ...) {
   if (!file.disk->look_up(file.path))
     file.disk->add_name(file.path, std::make_shared<casbook::test::UnsyncedFile>());
   file.inode = file.disk->look_up(file.path);
+  file.is_direct = (flags & O_DIRECT) != 0;
   machine::open_disk_files[fd] = std::move(file);
   return fd;
 }
@@ -89,7 +91,19 @@ int close(int fd) {
 }
 
 ssize_t pread(int fd, void* into, size_t bytes, off_t offset) {
-  return find_file(fd).fails(Operation::read) ? -1 : CASBOOK_REAL(pread)(fd, into, bytes, offset);
+  const DiskFile file = find_file(fd);
+  if (file.fails(Operation::read)) return -1;
+  if (!file.disk || (!file.is_direct && file.disk->cached_files.contains(file.inode)) ||
+      !file.disk->has_bad_block(file.inode, static_cast<uint64_t>(offset), bytes))
+    return CASBOOK_REAL(pread)(fd, into, bytes, offset);
+  errno = EIO;
+  return -1;
+}
+
+int posix_fadvise(int fd, off_t, off_t, int advice) noexcept {
+  const DiskFile file = find_file(fd);
+  if (file.disk && advice == POSIX_FADV_DONTNEED) file.disk->cached_files.erase(file.inode);
+  return 0;
 }
 
 ssize_t pwrite(int fd, const void* from, size_t bytes, off_t offset) {

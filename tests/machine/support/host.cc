@@ -59,6 +59,13 @@ void Host::replace_journal(const std::string& directory) {
   ++memory_losses_;
 }
 
+void Host::replace_node(uint64_t former, uint64_t node) {
+  std::ranges::find(config_.cluster.nodes, former, &raft::Server::id)->id = node;
+  if (config_.cluster.node != former) return;
+  config_.cluster.node = node;
+  config_.cluster.is_joining = true;
+}
+
 void Host::kill_processes() {
   for (const Command& command : commands_)
     if (command.is_running()) scheduler().kill(*command.process);

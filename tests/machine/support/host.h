@@ -38,6 +38,8 @@ class Host {
   const Command& daemon() const { return *daemon_; }
   // Erases the book and its journal. The next daemon uses the other one.
   void replace_journal(const std::string& directory);
+  // Changes a node ID in the configuration. If it is this host's own, its next daemon joins.
+  void replace_node(uint64_t former, uint64_t node);
 
   // Any thread may call these two, also one that they kill.
   void kill_processes();

@@ -3,6 +3,7 @@
 #include "machine/support/checks.h"
 #include "machine/support/damage.h"
 #include "machine/support/operator.h"
+#include "machine/support/statements.h"
 
 namespace casbook::machine {
 
@@ -19,6 +20,7 @@ class RandomLife {
     site_.await_jobs();
     check_book(site_);
     check_history(site_);
+    check_statements(site_);
     if (site_.client().book().status().accounts_max > options_.site.config.create.accounts)
       note("table grown");
   }

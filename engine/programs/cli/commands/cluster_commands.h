@@ -18,5 +18,6 @@ Json members_answer(const daemon::Json& answer, bool as_json);
 
 void add_founding_commands(Menu& menu, CLI::App& group);
 void add_member_commands(Menu& menu, CLI::App& group);
+void add_replace_command(Menu& menu, CLI::App& group);
 
 }  // namespace casbook::cli

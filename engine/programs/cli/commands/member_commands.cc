@@ -32,6 +32,7 @@ constexpr CommandText kRemoveText{
     "Run this on the leader. The host that you remove may be down. It may also be the\n"
     "leader itself, which then stops accepting payments, and another host takes over.\n"
     "At least two voters must remain, and a majority of them must be responding.\n"
+    "The command also refuses to remove the last copy of any archived record.\n"
     "\n"
     "The daemon on the removed host keeps running, but receives no more records. Stop\n"
     "it afterwards.\n"
@@ -132,7 +133,8 @@ void add_member_commands(Menu& menu, CLI::App& group) {
       ->required()
       ->type_name("");
   command->add_flag("--force", remove->is_forced,
-                    "Remove the node even if payments then stop until another host returns");
+                    "Remove the node even if history is lost or payments stop");
+  add_replace_command(menu, group);
   const Shared promote = add_command(menu, group, kPromoteText, command);
   add_whole_number(*command, "ID", promote->id, "ID of the standby to promote")
       ->required()

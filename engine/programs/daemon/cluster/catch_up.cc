@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "daemon/cluster/cluster_history.h"
 #include "daemon/cluster/run_transfer.h"
 #include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/runtime/troubles.h"
+#include "history/archive.h"
 #include "journal/configuration_file.h"
 #include "shared/event_log.h"
 #include "spill/run_copy.h"
@@ -74,6 +76,8 @@ Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy,
   // They are of committed history, so they fit the old journal as well as the new one.
   if (auto installed = spill::install_received_runs(storage.describe(), runs); !installed)
     return installed;
+  if (copy.begin().base_next_lsn > commit::kFirstLsn && past::is_archive_active(storage.describe()))
+    report_incomplete_history();
   return install_fetched_journal(storage, copy);
 }
 
@@ -175,12 +179,16 @@ std::vector<CatchUpQuestion> CatchUp::address_peers(const std::function<bool()>&
             }))
           servers.push_back(member);
   std::vector<CatchUpQuestion> questions;
-  for (const raft::Server& server : servers) {
-    if (server.id == config_.node) continue;
-    questions.push_back(question_of(config_, node_, server, {}));
-    questions.back().channel.must_stop = must_stop;
-  }
+  for (const raft::Server& server : servers)
+    if (server.id != config_.node) questions.push_back(address_peer(server, must_stop));
   return questions;
+}
+
+CatchUpQuestion CatchUp::address_peer(const raft::Server& server,
+                                      const std::function<bool()>& must_stop) const {
+  CatchUpQuestion question = question_of(config_, node_, server, {});
+  question.channel.must_stop = must_stop;
+  return question;
 }
 
 Result<void> CatchUp::fetch_missing_runs(std::span<const book::SpillRange> gaps,

@@ -50,8 +50,9 @@ class CatchUp {
   Result<void> fetch(const CatchUpQuestion& question);
 
   // Returns a question for each other member, and each other node of the configuration file. Any
-  // thread may call this and the next three.
+  // thread may call this and the next four.
   std::vector<CatchUpQuestion> address_peers(const std::function<bool()>& must_stop) const;
+  CatchUpQuestion address_peer(const raft::Server& server, const std::function<bool()>& must_stop) const;
   transport::ClusterKeys keys() const;
   const Node& node() const { return node_; }
   // Asks the other nodes in turn for ID runs that overlap the gaps.

@@ -133,10 +133,10 @@ void CatchUpServer::serve_runs(CatchUpChannel& channel, const MustStop& must_sto
 void CatchUpServer::serve_repair(CatchUpChannel& channel, const RepairRequest& request,
                                  const MustStop& must_stop) {
   // An entry proves itself to the host that asks. Records do not, and may be of another history.
-  if (request.kind == RepairRequest::Kind::records && request.shape != options_.shape)
+  if (request.kind != RepairRequest::Kind::entry && request.shape != options_.shape)
     return count([](Counts& counts) { ++counts.refused; });
   Throttle throttle(options_.bytes_per_second);
-  const RepairSource source{*supply_.storage, supply_.last_index ? supply_.last_index() : 0};
+  const RepairSource source{*supply_.storage, supply_.last_index ? supply_.last_index() : 0, supply_.history ? supply_.history() : OwnHistory{}};
   // A failure is the other host's to report.
   (void)!give_repair(channel, source, request,
                      [&](uint64_t bytes) { throttle.pass(bytes, must_stop); });

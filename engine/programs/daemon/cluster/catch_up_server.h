@@ -25,6 +25,7 @@ struct CatchUpSupply {
   std::function<bool(uint64_t node, uint64_t storage_id)> is_known_disk = {};
   std::function<void()> suspect_damage = {};  // a copy from this journal was of no use
   std::function<uint64_t()> last_index = {};  // of the log in memory
+  std::function<OwnHistory()> history = {};
 };
 
 struct CatchUpServerOptions {

@@ -8,7 +8,6 @@
 #include "daemon/cluster/host_settings.h"
 #include "daemon/cluster/member_commands.h"
 #include "daemon/cluster/node_figures.h"
-#include "daemon/cluster/peer_repair.h"
 #include "daemon/runtime/threads.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/introduction.h"
@@ -43,6 +42,10 @@ ClusterNode::ClusterNode(const Config& config, journal::Storage& storage, Ground
       catch_up_(std::make_unique<CatchUp>(
           config.cluster, config.journal.segment_bytes, keys.keys(),
           CatchUp::Node{&storage, ground_.state, ground_.shape, digest_of(ground_.shape)})),
+      history_(config, *catch_up_,
+               [this](uint64_t lsn) {
+                 if (const auto served = arena_->served()) served->suspect_history(lsn);
+               }),
       arena_(std::move(ground_.arena)),
       log_(std::move(ground_.log)),
       shape_(digest_of(ground_.shape)),
@@ -61,7 +64,8 @@ Result<void> ClusterNode::start() {
   arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
                      &catch_up_->holds());
   arena_->tie_to_peers(std::bind_front(&CatchUp::fetch_missing_runs, catch_up_.get()),
-                       offer_peer_repairs(*catch_up_));
+                       history_.offer_repairs());
+  history_.look(*node_, *log_, arena_->served().get());
   if (auto serving = catch_up_->serve(supply()); !serving) return serving;
   if (auto opened = open_control(); !opened) return opened;
   std::vector<ThreadPlan> plans{{"receiver", Haste::answers, [this] { receive(); }},
@@ -122,6 +126,7 @@ CatchUpSupply ClusterNode::supply() const {
     return journal::CopySource::End{index, log_->term_at(index)};
   };
   supply.last_index = [this] { return log_->last_index(); };
+  supply.history = [this] { return history_.describe_own(); };
   supply.configuration = [this](uint64_t /*base_index*/) {
     const std::lock_guard lock(mutex_);
     return node_->consensus().encode_kept_configuration();
@@ -154,7 +159,8 @@ Result<void> ClusterNode::open_control() {
                                        return node_->take_answer(ticket);
                                      },
                                  .describe = [this] { return describe(); },
-                                 .cluster = config_.cluster});
+                                 .cluster = config_.cluster,
+.history = history_});
   commands.add("resize", [this](const Json& request, const ControlCommands::MustStop&) {
     return handle_resize_request(request);
   });
@@ -217,6 +223,7 @@ void ClusterNode::look_after() {
   const Turn turn(*this);
   peer_names_.look(*network_, node_->transport());
   published_members_.look(*node_);
+  history_.look(*node_, *log_, served == arena_->served() ? served.get() : nullptr);
   publish_figures(*node_, *log_, arena_->lines());
   if (served) publish_currency(*node_, config_.cluster, served->mapping().forwarding());
   network_watch_.look(node_->transport(), base::monotonic_ns());
@@ -369,6 +376,7 @@ void ClusterNode::settle_disk() {
 void ClusterNode::stop_threads() {
   control_.reset();
   growing_.join();
+  history_.stop();
   catch_up_->stop();
   if (threads_.empty()) return;
   arena_->stop();

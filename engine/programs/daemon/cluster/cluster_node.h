@@ -24,6 +24,7 @@
 #include "base/atomic.h"
 #include "daemon/cluster/caller_socket.h"
 #include "daemon/cluster/catch_up.h"
+#include "daemon/cluster/cluster_history.h"
 #include "daemon/cluster/diagnosis.h"
 #include "daemon/cluster/hosted_arena.h"
 #include "daemon/cluster/live_keys.h"
@@ -144,6 +145,7 @@ class ClusterNode {
   journal::Storage& storage_;
   Ground ground_;  // its arena and log are below
   std::unique_ptr<CatchUp> catch_up_;
+  ClusterHistory history_;
   std::unique_ptr<HostedArena> arena_;
   std::unique_ptr<raft::Log> log_;
   const uint64_t shape_;  // what has to be equal on all nodes

@@ -94,8 +94,10 @@ Result<void> JournalRepair::mend_or_replace(const RepairPeers& peers) {
 // The verdict comes first, so that a host which starts meanwhile causes no needless copy.
 Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
   const journal::JournalEnd& after = *damage_->after;
-  const TornTail tail{
-      .after = after, .term = journal::read_term_after(*storage_, journal_id_, after), .own = own_, .has_bad_block = arena::is_bad_block(damage_->error)};
+  const TornTail tail{.after = after,
+                      .term = journal::read_term_after(*storage_, journal_id_, after),
+                      .own = own_,
+                      .has_bad_block = arena::is_bad_block(damage_->error)};
   const TailVerdict verdict = judge_torn_tail(peers, *storage_, tail);
   using Action = TailVerdict::Action;
   if (auto mended = mend(peers); mended || verdict.action == Action::wait) return mended;

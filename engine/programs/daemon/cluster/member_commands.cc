@@ -1,11 +1,13 @@
 #include "daemon/cluster/member_commands.h"
 
 #include <chrono>
+#include <numeric>
 #include <thread>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "daemon/cluster/member_history.h"
 #include "daemon/runtime/bind_address.h"
 
 namespace casbook::daemon {
@@ -59,10 +61,51 @@ Result<MemberRequest> request_of(Kind kind, const Json& request, const ClusterCo
   return asked;
 }
 
-Result<Json> carry_out(Kind kind, const Json& request, const MemberDoor& door,
+bool is_over(const MemberRequest& asked, const ControlCommands::MustStop& must_stop) {
+  return must_stop() || base::monotonic_ns() >= asked.until_ns;
+}
+
+// A host that does not lead refuses the removal anyway. This host's own history comes first,
+// because it usually settles the question.
+Result<void> check_removal(const MemberRequest& asked, const MemberDoor& door,
+                           const ControlCommands::MustStop& must_stop) {
+  const Json cluster = door.describe();
+  if (asked.is_forced || cluster["leader"] != door.cluster.node) return {};
+  std::vector<Server> members;
+  for (const Json& member : cluster["members"])
+    members.insert(member["id"] == door.cluster.node ? members.begin() : members.end(),
+                   Server{member["id"].get<uint64_t>(), member["address"].get<std::string>()});
+  // A host that is down must leave time for the change itself.
+  const int64_t until_ns = std::midpoint(base::monotonic_ns(), asked.until_ns);
+  return expect_other_copies(door.history, asked.id, members,
+                             [&] { return must_stop() || base::monotonic_ns() >= until_ns; });
+}
+
+Result<Json> describe_holdings(const Json& request, const MemberDoor& door,
+                               const ControlCommands::MustStop& must_stop) {
+  const bool is_own = !request.contains("id");
+  const auto asked = request_of(is_own ? Kind::transfer : Kind::add, request, door.cluster);
+  if (!asked) return asked.error();
+  Json answer =
+      describe_history_of(door.history, {is_own ? door.cluster.node : asked->id, asked->address},
+                          [&] { return is_over(*asked, must_stop); });
+  answer.update(door.describe());
+  answer["node"] = door.cluster.node;
+  return answer;
+}
+
+// Removals take turns, so that two of them cannot each count on the other host's history.
+Result<Json> carry_out(Kind kind, const Json& request, const MemberDoor& door, std::mutex& removing,
                        const ControlCommands::MustStop& must_stop) {
   const auto asked = request_of(kind, request, door.cluster);
   if (!asked) return asked.error();
+  std::unique_lock turn(removing, std::defer_lock);
+  if (kind == Kind::remove) {
+    for (; !turn.try_lock(); std::this_thread::sleep_for(kLook))
+      if (is_over(*asked, must_stop))
+        return base::error_of(Code::wait_timeout, "another membership change is still in progress");
+    if (auto checked = check_removal(*asked, door, must_stop); !checked) return checked.error();
+  }
   const auto ticket = door.ask(*asked);
   if (!ticket) return ticket.error();
   // Bounded by until_ns: then there is an answer, whatever it is.
@@ -86,10 +129,14 @@ void add_member_commands(ControlCommands& commands, const MemberDoor& door) {
                                               {"remove", Kind::remove},
                                               {"promote", Kind::promote},
                                               {"transfer", Kind::transfer}};
+  commands.add("holdings", [door](const Json& request, const ControlCommands::MustStop& must_stop) {
+    return describe_holdings(request, door, must_stop);
+  });
+  const auto removing = std::make_shared<std::mutex>();
   for (const auto& each : all)
-    commands.add(each.first, [kind = each.second, door](
+    commands.add(each.first, [kind = each.second, door, removing](
                                  const Json& request, const ControlCommands::MustStop& must_stop) {
-      return carry_out(kind, request, door, must_stop);
+      return carry_out(kind, request, door, *removing, must_stop);
     });
 }
 

@@ -6,8 +6,12 @@
 //
 // The answer comes when the change is committed, or the lead with another: {"ok": true, "term": 5,
 // "leader": 2, "members": [{"id": 1, "address": "...", "role": "voter"}, ...]}.
+//
+// "holdings" takes the "id" and "address" of any host, or neither for this one. It answers at once,
+// and adds this host's ID as "node" and the fields of describe_history_of() (member_history.h).
 #pragma once
 
+#include "daemon/cluster/cluster_history.h"
 #include "daemon/runtime/config.h"
 #include "daemon/runtime/control_socket.h"
 #include "node/membership.h"
@@ -20,6 +24,7 @@ struct MemberDoor {
   std::function<std::optional<Result<void>>(uint64_t ticket)> take_answer;
   std::function<Json()> describe;  // what comes with a good answer
   const ClusterConfig& cluster;
+  const ClusterHistory& history;
 };
 
 void add_member_commands(ControlCommands& commands, const MemberDoor& door);

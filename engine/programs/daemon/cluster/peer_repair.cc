@@ -24,18 +24,7 @@ Result<uint64_t> try_each_peer(const RepairPeers& peers,
   return base::error_of(Code::not_served, answers);
 }
 
-Result<void> mend_archive_from_peers(const RepairPeers& peers, const DamagedArchiveFile& file) {
-  const auto from = try_each_peer(peers, [&](const RepairPeer& peer) {
-    past::ArchiveMender mender(file.archive, file.book, file.bounds);
-    const auto fetched =
-        peer.fetch({.kind = RepairRequest::Kind::records, .records = file.bounds},
-                   [&](std::span<const std::byte> message) { return mender.take(message); });
-    return fetched ? mender.finish() : fetched;
-  });
-  if (!from) return from.error();
-  log_event(Severity::warn, "archive_repaired", {{"name", file.bounds.name()}, {"from", *from}});
-  return {};
-}
+}  // namespace
 
 RepairPeer address_repair_peer(CatchUp& catch_up, const CatchUpQuestion& question) {
   RepairPeer peer;
@@ -51,26 +40,11 @@ RepairPeer address_repair_peer(CatchUp& catch_up, const CatchUpQuestion& questio
   return peer;
 }
 
-}  // namespace
-
 RepairPeers address_repair_peers(CatchUp& catch_up, const MustStop& must_stop) {
   RepairPeers peers{.hosts = {}, .must_stop = must_stop};
   for (const CatchUpQuestion& question : catch_up.address_peers(must_stop))
     peers.hosts.push_back(address_repair_peer(catch_up, question));
   return peers;
-}
-
-PeerRepairs offer_peer_repairs(CatchUp& catch_up) {
-  PeerRepairs repairs;
-  repairs.mend_entry = [&catch_up](const journal::JournalEnd& after, const MustStop& must_stop) {
-    const CatchUp::Node& node = catch_up.node();
-    return mend_entry_from_peers(address_repair_peers(catch_up, must_stop), *node.storage,
-                                 node.state.journal_id, after);
-  };
-  repairs.mend_archive = [&catch_up](const DamagedArchiveFile& file, const MustStop& must_stop) {
-    return mend_archive_from_peers(address_repair_peers(catch_up, must_stop), file);
-  };
-  return repairs;
 }
 
 Result<void> mend_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "daemon/cluster/catch_up.h"
-#include "daemon/serving/scrub_pass.h"
+#include "journal/entry_mending.h"
 
 namespace casbook::daemon {
 
@@ -26,7 +26,7 @@ struct RepairPeers {
 
 // Both reach the other hosts through their catch-up servers. `catch_up` must outlive the result.
 RepairPeers address_repair_peers(CatchUp& catch_up, const std::function<bool()>& must_stop);
-PeerRepairs offer_peer_repairs(CatchUp& catch_up);
+RepairPeer address_repair_peer(CatchUp& catch_up, const CatchUpQuestion& question);
 
 // Mends the entry that follows `after`.
 Result<void> mend_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,

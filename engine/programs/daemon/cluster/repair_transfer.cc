@@ -3,6 +3,8 @@
 #include <cstring>
 
 #include "base/error.h"
+#include "journal/checkpoint.h"
+#include "journal/entry_mending.h"
 #include "journal/entry_scan.h"
 
 namespace casbook::daemon {
@@ -35,13 +37,38 @@ Result<void> send_entry(const RepairSource& source, uint64_t index, const past::
   return sink(message);
 }
 
+// A node that has not heard a leader yet still knows that its checkpoints are committed.
+Result<Position> find_committed(const RepairSource& source) {
+  const auto names = journal::list_checkpoints(source.storage);
+  if (!names) return names.error();
+  const auto newest = names->empty() ? std::nullopt : journal::checkpoint_position(names->front());
+  return std::max(source.history.committed, newest.value_or(Position{}));
+}
+
+void suspect_record(const OwnHistory& history, uint64_t lsn) {
+  const auto has_it = [&](past::Range known) { return known.has(lsn); };
+  if (history.suspect && std::ranges::none_of(history.damaged, has_it)) history.suspect(lsn);
+}
+
+Result<void> send_holdings(const RepairSource& source, Position committed,
+                           const past::MessageSink& sink) {
+  auto holdings = past::read_holdings(source.storage.describe(), committed);
+  if (!holdings) return holdings.error();
+  for (const past::Range& range : past::subtract_ranges(holdings->damaged, source.history.damaged))
+    suspect_record(source.history, range.first);
+  holdings->damaged = past::unite_ranges(std::move(holdings->damaged), source.history.damaged);
+  const std::vector<uint64_t> words = past::encode_holdings(*holdings);
+  return sink(std::as_bytes(std::span(words)));
+}
+
 }  // namespace
 
 std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame) {
   RepairRequest request;
   if (frame.size() != sizeof request) return std::nullopt;
   std::ranges::copy(frame, std::as_writable_bytes(std::span(&request, 1)).begin());
-  if (request.kind != RepairRequest::Kind::entry && request.kind != RepairRequest::Kind::records)
+  if (request.kind != RepairRequest::Kind::entry && request.kind != RepairRequest::Kind::records &&
+      request.kind != RepairRequest::Kind::holdings)
     return std::nullopt;
   return request;
 }
@@ -54,7 +81,13 @@ bool is_entry_absent(const Error& answer, uint64_t index) {
 Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
                            const past::MessageSink& sink) {
   if (request.kind == RepairRequest::Kind::entry) return send_entry(source, request.index, sink);
-  return past::send_archived_records(source.storage.describe(), request.records, sink);
+  const auto committed = find_committed(source);
+  if (!committed) return committed.error();
+  if (request.kind == RepairRequest::Kind::holdings) return send_holdings(source, *committed, sink);
+  past::Range rest{request.records.first.lsn(), request.records.last.lsn()};
+  auto sent = past::send_records(source.storage.describe(), *committed, rest, sink);
+  if (!sent && journal::is_damage(sent.error().code)) suspect_record(source.history, rest.first);
+  return sent;
 }
 
 Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,

@@ -1,19 +1,21 @@
 // Passes what replaces damaged data between two hosts, over a connection to the catch-up server.
 //
 //   client   a RepairRequest
-//   server   the entry as in a copy, or the messages of history/archive_repair.h
+//   server   the entry as in a copy, the messages of history/archive_repair.h, or its holdings
 //   server   a last frame, which is empty or says why the server could not give everything
 #pragma once
 
 #include "daemon/cluster/catch_up_client.h"
 #include "history/archive_repair.h"
+#include "history/holdings.h"
 
 namespace casbook::daemon {
 
 struct RepairRequest {
   enum class Kind : uint64_t {
-    entry = 0x4e454b4f4f4243,    // "CBOOKEN"
-    records = 0x45524b4f4f4243,  // "CBOOKRE"
+    entry = 0x4e454b4f4f4243,     // "CBOOKEN"
+    records = 0x45524b4f4f4243,   // "CBOOKRE"
+    holdings = 0x4f484b4f4f4243,  // "CBOOKHO"
   };
   Kind kind = Kind::entry;
   uint64_t shape = 0;  // as in a CatchUpRequest
@@ -23,9 +25,17 @@ struct RepairRequest {
 
 std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame);
 
+// What a running node knows about its history beyond what the listing of its files shows.
+struct OwnHistory {
+  Position committed{};  // and synced on this disk
+  past::RangeSet damaged{};
+  std::function<void(uint64_t lsn)> suspect{};  // is told of a record that could not be read
+};
+
 struct RepairSource {
   const journal::Storage& storage;
   uint64_t last_index = 0;  // of the log in memory, or 0 if the node is closed
+  OwnHistory history{};
 };
 
 // Returns whether a host has answered that it has no such entry, as opposed to failing to send it.

@@ -50,7 +50,7 @@ Result<void> expect_whole_history(const std::string& directory, Position last) {
   return base::error_of(Code::past_missing,
                         "this host's archive lacks the records from LSN " +
                             std::to_string(gap.first) + " to " + std::to_string(gap.last) +
-                            ". Copy the other hosts' archive files into it, or pass --accept-gaps");
+                            ". Let it fetch them from the running cluster, or pass --accept-gaps");
 }
 
 Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& source,

@@ -36,6 +36,12 @@ Scrub::~Scrub() {
   ScrubPass::clear_all_troubles();
 }
 
+void Scrub::suspect_history(uint64_t lsn) {
+  constexpr size_t kSuspectsMax = 64;
+  if (suspect_lsns_.size() < kSuspectsMax) suspect_lsns_.insert(lsn);
+  hurry();
+}
+
 void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
   if (job_.is_running()) return;
   const int64_t now_ns = base::monotonic_ns();
@@ -50,31 +56,33 @@ void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
                        .bytes_per_second = is_hurried ? 0 : config_.scrub.bytes_per_second,
                        .repairs = repairs_,
                        .must_stop = [this] { return job_.must_stop(); }};
-  const bool is_begun = job_.begin([=, this] {
+  const bool is_begun = job_.begin([=, this, suspect_lsns = suspect_lsns_] {
     checkpoint_ms_ = checkpoint_ms;
-    run_pass(plan, is_whole);
+    run_pass(plan, is_whole, suspect_lsns);
     const int64_t ended_ns = base::monotonic_ns();
     if (is_hurried)
       next_hurry_ns_ = ended_ns + std::max(kHurryRestNs, kRestPerHurriedTime * (ended_ns - now_ns));
   });
+  if (is_begun) suspect_lsns_.clear();
   if (is_begun && is_hurried) is_hurry_wanted_ = false;
 }
 
-void Scrub::run_pass(const ScrubPlan& plan, bool is_whole) {
+void Scrub::run_pass(const ScrubPlan& plan, bool is_whole, const std::set<uint64_t>& suspect_lsns) {
   const int64_t begun_ns = base::monotonic_ns();
   const std::chrono::milliseconds every = config_.scrub.every;
   ScrubPass pass(*core_, storage_, journal_id_, plan);
   pass.check_small_files();
   pass.check_journal();
-  pass.recheck_archive(archive_);
+  pass.recheck_archive(archive_, suspect_lsns);
   if (is_whole) {
     pass.check_id_runs();
     pass.run_audit(config_.book, config_.create.directory);
-    pass.check_archive(archive_, find_due_ns(every));
+    pass.check_history(archive_, find_due_ns(every));
     next_pass_ns_ = find_due_ns(every);
   }
   has_damage_ = pass.has_found_damage();
-  next_recheck_ns_ = find_due_ns(std::min(every, kRecheckAfterMax));
+  next_recheck_ns_ =
+      find_due_ns(every.count() == 0 ? kRecheckAfterMax : std::min(every, kRecheckAfterMax));
   if (!is_whole || plan.must_stop()) return;
   log_event(Severity::info, "scrubbed",
             {{"bytes", pass.bytes()}, {"ms", (base::monotonic_ns() - begun_ns) / base::kNsPerMs}});

@@ -22,11 +22,13 @@ class Scrub {
   void repair_from(PeerRepairs repairs) { repairs_ = std::move(repairs); }
   // Has the journal and the checkpoints read soon and without a limit, because a reader has failed.
   void hurry() { is_hurry_wanted_ = true; }
+  // Has the archive's file with that record checked soon, because a reader has failed there.
+  void suspect_history(uint64_t lsn);
   // `find_end_lsn` returns the LSN before which all records are committed and on this disk.
   void begin_if_due(const std::function<uint64_t()>& find_end_lsn);
 
  private:
-  void run_pass(const ScrubPlan& plan, bool is_whole);
+  void run_pass(const ScrubPlan& plan, bool is_whole, const std::set<uint64_t>& suspect_lsns);
 
   const std::shared_ptr<api::Core> core_;
   journal::Storage& storage_;
@@ -34,6 +36,7 @@ class Scrub {
   const Config& config_;
   PeerRepairs repairs_;
   bool is_hurry_wanted_ = false;
+  std::set<uint64_t> suspect_lsns_;
   // The job owns the following while it runs.
   int64_t next_hurry_ns_ = 0;
   int64_t next_pass_ns_;

@@ -1,13 +1,9 @@
 #include "daemon/serving/scrub_pass.h"
 
-#include <cerrno>
-
 #include <casbook/book.h>
 
 #include "base/hash.h"
-#include "base/random_word.h"
 #include "book/spill/filter_file.h"
-#include "history/stored.h"
 #include "journal/block_file.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -19,29 +15,42 @@ namespace casbook::daemon {
 
 namespace {
 
-// Other causes of io_error, such as a lack of descriptors, say nothing about the file.
+// An io_error, such as a lack of descriptors, says nothing about the file.
 bool is_unreadable(const Error& error) {
   const Code code = error.code;
-  return journal::is_damage(code) || code == Code::format_older || code == Code::format_newer ||
-         error.error_number == EIO;
+  return journal::is_damage(code) || code == Code::format_older || code == Code::format_newer;
 }
 
-// A file can be replaced while it is read, so only a second failure counts.
-template <class Read>
-std::optional<Error> find_lasting_error(const Read& read) {
-  if (const auto first = read(); first || !is_unreadable(first.error())) return std::nullopt;
-  const auto second = read();
-  if (second || !is_unreadable(second.error())) return std::nullopt;
-  return second.error();
+// A RunReader would take the pages from the page cache.
+Result<void> scan_stored_run(const journal::Storage& storage, book::SpillRange range,
+                             const book::RunReader::Visit& visit) {
+  constexpr uint64_t kPagesInRead = 64;
+  const auto file = storage.open(range.name(), journal::Storage::Access::read);
+  if (!file) return file.error();
+  std::vector<book::RunPage> pages(1);
+  const auto read_from = [&](uint64_t number) {
+    return (*file)->read(number * sizeof(book::RunPage), std::as_writable_bytes(std::span(pages)));
+  };
+  if (auto read = read_from(0); !read) return read;
+  const auto header = book::decode_run_header(pages.front(), range);
+  if (!header) return header.error();
+  for (uint64_t number = 1; number <= header->pages;) {
+    pages.resize(std::min(kPagesInRead, header->pages + 1 - number));
+    if (auto read = read_from(number); !read) return read;
+    for (const book::RunPage& page : pages) {
+      if (!page.is_sound(*header, number++)) return Code::damaged;
+      page.for_each([&](const book::SpillEntry& entry) {
+        if (range.has(entry.position())) visit(entry);
+      });
+    }
+  }
+  return {};
 }
 
-std::vector<std::string> list_archive_files(const std::string& journal_directory) {
-  std::vector<std::string> files;
-  if (const auto archive =
-          journal::DirectoryStorage::observe(past::archive_path(journal_directory)))
-    if (auto names = (*archive)->list()) files = std::move(*names);
-  std::erase_if(files, [](const std::string& name) { return !past::parse_archive_name(name); });
-  return files;
+// The daemon verifies a suspect run through the page cache, which may still have sound pages.
+void evict_from_page_cache(const std::string& directory, const std::string& name) {
+  if (const auto buffered = journal::DirectoryStorage::open(directory, {.direct = false}))
+    (void)!(*buffered)->open(name, journal::Storage::Access::read);
 }
 
 // Returns the book's filter if it claims to have the entries of the run.
@@ -62,7 +71,7 @@ ScrubPass::ScrubPass(const api::Core& core, journal::Storage& storage, uint64_t 
       journal_id_(journal_id),
       plan_(plan),
       throttle_(plan.bytes_per_second),
-      paced_(storage, [this](uint64_t bytes) { return pace(bytes); }) {}
+      paced_(pace_reads_of(storage)) {}
 
 void ScrubPass::clear_all_troubles() {
   for (const char* name : {"state_damaged", "checkpoint_damaged", "journal_damaged",
@@ -73,6 +82,18 @@ void ScrubPass::clear_all_troubles() {
 Result<void> ScrubPass::pace(uint64_t bytes) {
   throttle_.pass(bytes, plan_.must_stop);
   return plan_.must_stop() ? Result<void>(Code::wait_cancelled) : Result<void>();
+}
+
+journal::PacedStorage ScrubPass::pace_reads_of(const journal::Storage& storage) {
+  return {storage, [this](uint64_t bytes) { return pace(bytes); }};
+}
+
+// A file can be replaced while it is read, so only a second failure counts.
+std::optional<Error> ScrubPass::find_lasting_error(const std::function<Result<void>()>& read) {
+  if (const auto first = read(); first || !is_unreadable(first.error())) return std::nullopt;
+  const auto second = read();
+  if (second || !is_unreadable(second.error())) return std::nullopt;
+  return second.error();
 }
 
 void ScrubPass::report(Trouble trouble) {
@@ -109,7 +130,7 @@ std::optional<Position> ScrubPass::check_checkpoints() {
     const auto damage = find_lasting_error([&] {
       auto verified = journal::verify_checkpoint(paced_, name);
       is_verified = static_cast<bool>(verified);
-      return verified;
+      return verified ? Result<void>() : verified.error();
     });
     if (is_verified && !sound) sound = journal::checkpoint_position(name);
     if (damage && !sound) unreplaced = damage;
@@ -130,11 +151,12 @@ std::optional<Position> ScrubPass::check_checkpoints() {
 // Mends what the other hosts can replace, and returns the first damage that remains.
 Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uint64_t from_lsn) {
   const journal::DamageSearch search{.from_lsn = from_lsn, .end_lsn = plan_.end_lsn};
+  const journal::PacedStorage unpaced(storage_, [](uint64_t) { return Result<void>(); });
   uint64_t mended_index = 0;
   // Each round mends a later entry. Only the first reads slowly, because damage is urgent.
   for (auto damage = journal::find_damage(paced_, journal_id_, search); !damage || *damage;) {
     if (!damage && !is_unreadable(damage.error())) return damage;
-    damage = journal::find_damage(storage_, journal_id_, search);
+    damage = journal::find_damage(unpaced, journal_id_, search);
     if (!damage && is_unreadable(damage.error()))
       return std::optional(journal::JournalDamage{damage.error()});
     if (!damage || !*damage || !(*damage)->after || !plan_.repairs.mend_entry) return damage;
@@ -147,7 +169,7 @@ Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uin
 }
 
 void ScrubPass::check_segment_headers() {
-  const auto segments = journal::list_segments(storage_, journal_id_);
+  const auto segments = journal::list_segments(paced_, journal_id_);
   if (!segments) return;
   const auto checked = journal::check_headers(*segments);
   if (checked) return clear_troubles("journal_damaged");
@@ -159,6 +181,7 @@ void ScrubPass::check_journal() {
   const auto damage = find_lasting_damage(0);
   if (!damage) return;  // a segment was removed meanwhile, or the daemon stops
   if (!*damage) return check_segment_headers();
+  archive_around_damage();
   const auto needed = covered_lsn == 0 ? damage : find_lasting_damage(covered_lsn + 1);
   if (!needed) return;
   if (!*needed)
@@ -173,72 +196,30 @@ void ScrubPass::check_journal() {
        .text =
            "the book could not be rebuilt from this disk, so the daemon is writing a checkpoint: " +
            (*needed)->error.detail});
-  if (covered_lsn + 1 < plan_.end_lsn) ask_for_checkpoint();
+  // A checkpoint begins by mending the headers of the segments.
+  if (covered_lsn + 1 < plan_.end_lsn || !(*needed)->after) ask_for_checkpoint();
 }
 
 void ScrubPass::check_id_runs() {
   const std::string directory = book::id_runs_path(storage_.describe());
   auto chain = spill::open_chain(directory);
   if (!chain) return;
+  const auto files = journal::DirectoryStorage::at(directory);
+  const journal::PacedStorage paced = pace_reads_of(files);
   // Each run is closed after its turn, or one that was merged meanwhile would keep its space.
   for (; !chain->runs.empty(); chain->runs.pop_back()) {
     const book::RunReader& run = chain->runs.back();
     const auto filter = open_filter_of(run, core_.mapping->path(), journal_id_);
     bool is_filter_intact = true;
-    uint64_t bytes = 0;
     const auto compare = [&](const book::SpillEntry& entry) {
-      bytes += entry.words().size_bytes();
       if (filter && entry.is_filtered())
         is_filter_intact &= filter->has_intact(entry.hash(run.header().hash_seed));
     };
-    const auto read = run.scan(compare, [&] { return !pace(std::exchange(bytes, 0)); });
-    if (!is_filter_intact || (!read && is_unreadable(read.error())))
-      spill::mark_suspect(directory, run.range());
-    if (!pace(bytes)) return;
-  }
-}
-
-void ScrubPass::check_archive_file(const std::string& name, ArchiveProgress& progress) {
-  const std::string path = past::archive_path(storage_.describe());
-  const auto observed = journal::DirectoryStorage::observe(path);
-  progress.damaged.erase(name);
-  if (!observed) return;
-  const journal::PacedStorage paced(**observed, [this](uint64_t bytes) { return pace(bytes); });
-  const auto damage = find_lasting_error([&] { return past::verify_archive_file(paced, name); });
-  if (!damage) return;
-  if (plan_.repairs.mend_archive)
-    if (const auto archive = journal::DirectoryStorage::open(path))
-      if (plan_.repairs.mend_archive({**archive, core_.store, *past::parse_archive_name(name)},
-                                     plan_.must_stop))
-        return;
-  progress.damaged[name] = damage->detail;
-}
-
-void ScrubPass::report_archive(const ArchiveProgress& progress) {
-  if (progress.damaged.empty()) return clear_troubles("archive_damaged");
-  report({.name = "archive_damaged",
-          .text = "a part of the history is unreadable: " + progress.damaged.begin()->second});
-}
-
-void ScrubPass::recheck_archive(ArchiveProgress& progress) {
-  for (const auto damaged = progress.damaged; const auto& file : damaged)
-    check_archive_file(file.first, progress);
-  report_archive(progress);
-}
-
-void ScrubPass::check_archive(ArchiveProgress& progress, int64_t until_ns) {
-  const std::vector<std::string> files = list_archive_files(storage_.describe());
-  // A daemon begins anywhere, so that restarts do not leave the end of a large archive unread.
-  const uint64_t first =
-      progress.last_read.empty()
-          ? base::random_word() >> 1
-          : static_cast<uint64_t>(std::ranges::upper_bound(files, progress.last_read) -
-                                  files.begin());
-  for (uint64_t i = 0; i < files.size() && !plan_.must_stop(); ++i) {
-    progress.last_read = files[(first + i) % files.size()];
-    check_archive_file(progress.last_read, progress);
-    report_archive(progress);
-    if (base::monotonic_ns() >= until_ns) return;
+    const auto read = scan_stored_run(paced, run.range(), compare);
+    const bool is_damaged = !read && is_unreadable(read.error());
+    if (is_damaged) evict_from_page_cache(directory, run.range().name());
+    if (is_damaged || !is_filter_intact) spill::mark_suspect(directory, run.range());
+    if (plan_.must_stop()) return;
   }
 }
 

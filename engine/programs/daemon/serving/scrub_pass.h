@@ -3,27 +3,30 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "api/core.h"
 #include "daemon/runtime/throttle.h"
 #include "daemon/runtime/troubles.h"
-#include "history/archive_file.h"
+#include "history/holdings.h"
 #include "journal/entry_mending.h"
 #include "journal/paced_storage.h"
 
 namespace casbook::daemon {
 
-struct DamagedArchiveFile {
-  journal::Storage& archive;
+struct DamagedHistory {
   const commit::Store& book;
-  past::ArchiveBounds bounds;
+  std::string directory;  // for the replacement
+  past::Range records;
+  std::optional<past::ArchiveBounds> file{};  // none if the damage is in the segments
 };
 
-// How the other hosts of a cluster help. Both are empty on a single host.
+// How the other hosts of a cluster help. All are empty on a single host.
 struct PeerRepairs {
   using MustStop = std::function<bool()>;
   std::function<Result<void>(const journal::JournalEnd& after, const MustStop&)> mend_entry;
-  std::function<Result<void>(const DamagedArchiveFile&, const MustStop&)> mend_archive;
+  std::function<Result<void>(const DamagedHistory&, const MustStop&)> mend_history;
+  std::function<void(past::RangeSet)> note_damaged_history;  // all that could not be mended
 };
 
 struct ScrubPlan {
@@ -33,10 +36,18 @@ struct ScrubPlan {
   std::function<bool()> must_stop;
 };
 
+struct HistoryFile {
+  std::string name;
+  std::string directory;
+
+  past::Range records() const;  // empty for a run of the index
+  auto operator<=>(const HistoryFile&) const = default;
+};
+
 // What one pass leaves for the next.
 struct ArchiveProgress {
-  std::string last_read;                       // the name of a file
-  std::map<std::string, std::string> damaged;  // names and errors
+  HistoryFile last_read;
+  std::map<HistoryFile, std::string> damaged;  // with their errors
 };
 
 class ScrubPass {
@@ -50,9 +61,11 @@ class ScrubPass {
   void check_journal();
   // Also compares the filter with them. Leaves the repair to the daemon's care of the runs.
   void check_id_runs();
-  // Continues with the next file, until it has read all of them or the time has come.
-  void check_archive(ArchiveProgress& progress, int64_t until_ns);
-  void recheck_archive(ArchiveProgress& progress);
+  // Continues with the next file of the archive, the cold directory or the index, until it has read
+  // all of them or the time has come.
+  void check_history(ArchiveProgress& progress, int64_t until_ns);
+  // Checks the files that were damaged, and those that have one of the records.
+  void recheck_archive(ArchiveProgress& progress, const std::set<uint64_t>& suspect_lsns);
   void run_audit(const std::string& book, const std::string& directory);
 
   bool has_found_damage() const { return has_found_damage_; }
@@ -60,11 +73,16 @@ class ScrubPass {
   static void clear_all_troubles();
 
  private:
+  static std::optional<Error> find_lasting_error(const std::function<Result<void>()>& read);
   Result<void> pace(uint64_t bytes);
+  journal::PacedStorage pace_reads_of(const journal::Storage& storage);
   std::optional<Position> check_checkpoints();
   void check_segment_headers();
   Result<std::optional<journal::JournalDamage>> find_lasting_damage(uint64_t from_lsn);
-  void check_archive_file(const std::string& name, ArchiveProgress& progress);
+  void archive_around_damage();
+  std::set<HistoryFile> list_archive_files() const;
+  void check_archive_file(const HistoryFile& file, ArchiveProgress& progress);
+  void check_index_run(const HistoryFile& file);
   void report_archive(const ArchiveProgress& progress);
   void report(Trouble trouble);
   void ask_for_checkpoint() const;

@@ -115,6 +115,11 @@ void ServedArena::hurry_scrub() {
   if (scrub_) scrub_->hurry();
 }
 
+void ServedArena::suspect_history(uint64_t lsn) {
+  const std::lock_guard lock(mutex_);
+  if (scrub_) scrub_->suspect_history(lsn);
+}
+
 void ServedArena::shut() const {
   // Bounded by the operators who lift a quarantine meanwhile.
   for (uint64_t seen = gate(); seen & 1; seen = gate()) commit::Executor(store()).seal(seen >> 1);

@@ -54,6 +54,7 @@ class ServedArena {
   // As in Scrub.
   void repair_from(PeerRepairs repairs);
   void hurry_scrub();
+  void suspect_history(uint64_t lsn);
 
   // Seals the open term, also one that a lifted quarantine opens meanwhile.
   void shut() const;

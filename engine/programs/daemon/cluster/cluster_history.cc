@@ -1,0 +1,186 @@
+#include "daemon/cluster/cluster_history.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "daemon/cluster/history_rules.h"
+#include "history/archive.h"
+#include "history/retention.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int64_t kFetchPauseNsMin = 200 * base::kNsPerMs;
+constexpr int64_t kFetchPauseNsMax = 10'000 * base::kNsPerMs;
+constexpr int64_t kGapSearchRestNs = 60'000 * base::kNsPerMs;
+constexpr std::chrono::seconds kHistoryHandshakeTime{2};
+
+Error describe_silence(const std::vector<HistorySource>& sources) {
+  std::string silent;
+  for (const HistorySource& source : sources)
+    if (!source.holdings)
+      silent += (silent.empty() ? "node " : ", node ") + std::to_string(source.peer.id);
+  return base::error_of(Code::past_missing,
+                        "the rest may be on a host that is down or runs an earlier release: " +
+                            silent + ". Start, upgrade or remove it");
+}
+
+}  // namespace
+
+void report_incomplete_history(const std::string& obstacle) {
+  raise_trouble({.name = "history_incomplete",
+                 .severity = Severity::warn,
+                 .text = "this host lacks a part of the history, and is fetching it from the other "
+                         "hosts. Until then, statements and refunds of old payments can fail here" +
+                         (obstacle.empty() ? "" : ". It has to retry, because " + obstacle)});
+}
+
+void ClusterHistory::look(const replicate::Node& node, const raft::Log& log,
+                          const ServedArena* served) {
+  const std::lock_guard lock(mutex_);
+  members_ = node.rules().configuration().servers;
+  for (raft::Server& member : members_)
+    if (std::string in_use = node.transport().address_of(member.id); !in_use.empty())
+      member.address = std::move(in_use);
+  const uint64_t index = std::min(node.rules().commit_index(), log.persisted_index());
+  if (index > log.base_index()) own_.committed = std::max(own_.committed, log.position_at(index));
+  // A sealed book may be a stand-in, which has another lineage.
+  if (!served || node.standing() == replicate::Standing::sealed) return;
+  // Relaxed: it is only an estimate.
+  checkpoint_bytes_ = served->mapping().journal().checkpoint_bytes.load_relaxed();
+  if (job_.is_running() || members_.empty()) return;
+  if (members_ == members_of_round_ && base::monotonic_ns() < next_round_ns_) return;
+  members_of_round_ = members_;
+  job_.begin([this, lineage = past::Lineage(served->store())] { run_round(lineage); });
+}
+
+OwnHistory ClusterHistory::describe_own() const {
+  const std::lock_guard lock(mutex_);
+  return own_;
+}
+
+std::vector<raft::Server> ClusterHistory::list_members() const {
+  const std::lock_guard lock(mutex_);
+  return members_;
+}
+
+// The history must not take the space that payments need.
+uint64_t ClusterHistory::count_reserved_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return 2 * (config_.journal.segment_bytes + checkpoint_bytes_);
+}
+
+RepairPeer ClusterHistory::address(const raft::Server& host, const MustStop& must_stop) const {
+  if (host.id != config_.cluster.node) {
+    CatchUpQuestion question = catch_up_.address_peer(host, must_stop);
+    question.channel.handshake_time = kHistoryHandshakeTime;
+    return address_repair_peer(catch_up_, question);
+  }
+  RepairPeer self;
+  self.id = host.id;
+  self.fetch = [this, must_stop](const RepairRequest& request, const past::MessageSink& sink) {
+    RepairSource source{.storage = *catch_up_.node().storage, .history = describe_own()};
+    if (request.kind == RepairRequest::Kind::holdings) return answer_repair(source, request, sink);
+    // Only the scrub asks its own host for records, and it knows of the damage.
+    source.history.suspect = {};
+    return answer_repair(source, request, [&](std::span<const std::byte> message) {
+      return must_stop() ? Code::wait_cancelled : sink(message);
+    });
+  };
+  return self;
+}
+
+Result<past::Holdings> ClusterHistory::ask(const raft::Server& host,
+                                           const MustStop& must_stop) const {
+  return ask_for_holdings(address(host, must_stop));
+}
+
+std::vector<HistorySource> ClusterHistory::ask_other_members(const MustStop& must_stop) const {
+  std::vector<HistorySource> sources;
+  for (const raft::Server& member : list_members()) {
+    if (member.id == config_.cluster.node) continue;
+    sources.push_back({address(member, must_stop)});
+    if (auto holdings = ask_for_holdings(sources.back().peer))
+      sources.back().holdings = std::move(*holdings);
+  }
+  return sources;
+}
+
+PeerRepairs ClusterHistory::offer_repairs() {
+  PeerRepairs repairs;
+  repairs.mend_entry = [this](const journal::JournalEnd& after, const MustStop& must_stop) {
+    const CatchUp::Node& node = catch_up_.node();
+    return mend_entry_from_peers(address_repair_peers(catch_up_, must_stop), *node.storage,
+                                 node.state.journal_id, after);
+  };
+  repairs.mend_history = std::bind_front(&ClusterHistory::mend, this);
+  repairs.note_damaged_history = [this](past::RangeSet damaged) {
+    const std::lock_guard lock(mutex_);
+    own_.damaged = std::move(damaged);
+  };
+  return repairs;
+}
+
+// This host is the last source, because its copy may be sound where the others are damaged.
+Result<void> ClusterHistory::mend(const DamagedHistory& damaged, const MustStop& must_stop) const {
+  const auto archive = journal::DirectoryStorage::open(damaged.directory);
+  if (!archive) return archive.error();
+  std::vector<HistorySource> sources = ask_other_members(must_stop);
+  sources.push_back(
+      {address({config_.cluster.node, ""}, must_stop), past::Holdings{.held = {damaged.records}}});
+  const past::Lineage lineage(damaged.book);
+  const HistoryFetch fetch{**archive, lineage, sources, journal::kReceivedPrefix};
+  return damaged.file ? replace_archive_file(fetch, *damaged.file)
+                      : fill_gap(fetch, damaged.records);
+}
+
+void ClusterHistory::run_round(const past::Lineage& lineage) {
+  const auto own = past::is_archive_active(catch_up_.node().storage->describe())
+                       ? ask({config_.cluster.node, ""}, [] { return false; })
+                       : past::Holdings{};
+  const Result<void> done = own ? complete(*own, lineage) : own.error();
+  if (job_.must_stop()) return;
+  if (done) clear_trouble("history_incomplete");
+  // Other troubles report a history that cannot be listed.
+  if (!done && own) report_incomplete_history(done.error().detail);
+  pause_ns_ = done ? 0 : std::clamp(2 * pause_ns_, kFetchPauseNsMin, kFetchPauseNsMax);
+  next_round_ns_ = base::monotonic_ns() + (done ? kGapSearchRestNs : pause_ns_);
+}
+
+// It also asks for absent records, because an operator may have put them back on one host.
+Result<void> ClusterHistory::complete(const past::Holdings& own, const past::Lineage& lineage) {
+  const past::RangeSet gaps = own.list_gaps();
+  if (gaps.empty() && own.absent.empty()) return {};
+  const auto warn_unless_absent = [&](const past::RangeSet& absent) {
+    if (pause_ns_ == 0 && !past::subtract_ranges(gaps, absent).empty()) report_incomplete_history();
+  };
+  warn_unless_absent(own.absent);
+  const auto sources = ask_other_members([this] { return job_.must_stop(); });
+  MemberHoldings others;
+  for (const HistorySource& source : sources) others.push_back(source.holdings);
+  const past::RangeSet absent = find_absent_records(own, others);
+  warn_unless_absent(absent);
+  journal::Storage& journal = *catch_up_.node().storage;
+  if (const uint64_t lsn = find_dropped_lsn(own, others); lsn > own.dropped_lsn)
+    if (auto marked = past::mark_dropped(journal.describe(), lsn); !marked) return marked;
+  if (absent != own.absent) {
+    if (auto written = past::write_absent_records(journal, absent); !written) return written;
+    if (!absent.empty())
+      log_event(Severity::info, "history_absent", {{"records", past::describe_ranges(absent)}});
+  }
+  past::RangeSet wanted = past::subtract_ranges(gaps, absent);
+  if (wanted.empty()) return {};
+  const auto archive = journal::DirectoryStorage::open(past::archive_path(journal.describe()));
+  if (!archive) return archive.error();
+  const HistoryFetch fetch{**archive, lineage, sources, "fetched.", count_reserved_bytes()};
+  Result<void> done;
+  for (const past::Range& gap : wanted)
+    if (auto filled = fill_gap(fetch, gap); done) done = std::move(filled);
+  for (const auto& other : others)
+    if (other) wanted = past::subtract_ranges(wanted, other->held);
+  return done && !wanted.empty() ? describe_silence(sources) : done;
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,136 @@
+#include "history/holdings.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/assert.h"
+#include "history/archive.h"
+#include "journal/block_file.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::past {
+
+namespace {
+
+constexpr journal::BlockFile kAbsentFile{.name = "absent",
+                                         .magic = 0x42414b4f4f4243,  // "CBOOKAB"
+                                         .format = 1,
+                                         .what = "list of absent records"};
+
+struct AbsentBlock {
+  static constexpr size_t kRangesMax = 250;
+
+  uint64_t magic;
+  uint32_t format;
+  uint32_t count;
+  Range ranges[kRangesMax];
+  uint64_t checksum;
+};
+
+bool is_range_set(const RangeSet& ranges) {
+  const auto is_valid = [](Range range) { return range.first != 0 && !range.is_empty(); };
+  return std::ranges::all_of(ranges, is_valid) && join_ranges(ranges) == ranges;
+}
+
+// A file that cannot be read counts as empty, and the members are then asked again.
+RangeSet read_absent_records(const journal::Storage& journal) {
+  const auto block = journal::read_block_of<AbsentBlock>(journal, kAbsentFile);
+  if (!block || block->count > AbsentBlock::kRangesMax) return {};
+  const RangeSet absent(block->ranges, block->ranges + block->count);
+  return is_range_set(absent) ? absent : RangeSet{};
+}
+
+}  // namespace
+
+RangeSet unite_ranges(RangeSet a, const RangeSet& b) {
+  a.insert(a.end(), b.begin(), b.end());
+  return join_ranges(std::move(a));
+}
+
+RangeSet subtract_ranges(const RangeSet& from, const RangeSet& taken) {
+  RangeSet left;
+  for (Range rest : from) {
+    for (const Range& cut : taken) {
+      if (intersect(rest, cut).is_empty()) continue;
+      if (rest.first < cut.first) left.push_back({rest.first, cut.first - 1});
+      rest = cut.last < rest.last ? Range{cut.last + 1, rest.last} : Range{1, 0};
+    }
+    if (!rest.is_empty()) left.push_back(rest);
+  }
+  return left;
+}
+
+std::string describe_ranges(const RangeSet& ranges) {
+  constexpr size_t kNamedMax = 3;
+  std::string text;
+  for (const Range& range : std::span(ranges).first(std::min(ranges.size(), kNamedMax)))
+    text += (text.empty() ? "" : ", ") + std::to_string(range.first) + " to " +
+            std::to_string(range.last);
+  return ranges.size() > kNamedMax ? text + " and others" : text;
+}
+
+RangeSet Holdings::list_gaps() const {
+  return subtract_ranges({{dropped_lsn + 1, committed_lsn}}, held);
+}
+
+RangeSet Holdings::list_sound() const {
+  return subtract_ranges({{dropped_lsn + 1, committed_lsn}}, unite_ranges(list_gaps(), damaged));
+}
+
+Result<Holdings> read_holdings(const std::string& journal_directory, Position committed) {
+  const auto stored = Stored::open(journal_directory, committed);
+  if (!stored) return stored.error();
+  Holdings holdings{.is_archiving = is_archive_active(journal_directory),
+                    .committed_lsn = committed.lsn(),
+                    .dropped_lsn = (*stored)->dropped_lsn()};
+  for (const Stretch& stretch : (*stored)->stretches()) {
+    const Range kept = intersect(stretch.range, {holdings.dropped_lsn + 1, UINT64_MAX});
+    if (kept.is_empty()) continue;
+    holdings.held.push_back(kept);
+    if (stretch.fault) holdings.damaged.push_back(kept);
+  }
+  holdings.held = join_ranges(std::move(holdings.held));
+  holdings.damaged = join_ranges(std::move(holdings.damaged));
+  holdings.absent = read_absent_records(journal::DirectoryStorage::at(journal_directory));
+  return holdings;
+}
+
+Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent) {
+  CASBOOK_ASSERT(is_range_set(absent));
+  AbsentBlock block{};
+  block.count = static_cast<uint32_t>(std::min(absent.size(), AbsentBlock::kRangesMax));
+  std::copy_n(absent.begin(), block.count, block.ranges);
+  return journal::write_block_of(journal, kAbsentFile, block);
+}
+
+std::vector<uint64_t> encode_holdings(const Holdings& holdings) {
+  std::vector<uint64_t> words{holdings.is_archiving, holdings.committed_lsn, holdings.dropped_lsn};
+  for (const RangeSet* ranges : {&holdings.held, &holdings.damaged, &holdings.absent}) {
+    words.push_back(ranges->size());
+    for (const Range& range : *ranges) words.insert(words.end(), {range.first, range.last});
+  }
+  return words;
+}
+
+// A later release may append words.
+std::optional<Holdings> decode_holdings(std::span<const std::byte> message) {
+  bool is_whole = true;
+  const auto take = [&] {
+    uint64_t word = 0;
+    is_whole &= message.size() >= sizeof word;
+    if (!is_whole) return word;
+    std::memcpy(&word, message.data(), sizeof word);
+    message = message.subspan(sizeof word);
+    return word;
+  };
+  Holdings holdings{.is_archiving = take() != 0, .committed_lsn = take(), .dropped_lsn = take()};
+  for (RangeSet* ranges : {&holdings.held, &holdings.damaged, &holdings.absent}) {
+    for (uint64_t count = take(); count > 0 && is_whole; --count)
+      ranges->push_back({take(), take()});
+    if (!is_whole || !is_range_set(*ranges)) return std::nullopt;
+  }
+  if (Position{holdings.committed_lsn | holdings.dropped_lsn}.term() != 0) return std::nullopt;
+  return holdings;
+}
+
+}  // namespace casbook::past

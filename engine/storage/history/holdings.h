@@ -1,0 +1,39 @@
+// Describes which records of the history a host has, as the hosts of a cluster tell each other.
+#pragma once
+
+#include "history/stored.h"
+
+namespace casbook::past {
+
+// Ranges in ascending order that do not touch, as join_ranges() returns them.
+using RangeSet = std::vector<Range>;
+
+RangeSet unite_ranges(RangeSet a, const RangeSet& b);
+RangeSet subtract_ranges(const RangeSet& from, const RangeSet& taken);
+// Returns a text such as "1 to 500, 700 to 900", which names only the first few ranges.
+std::string describe_ranges(const RangeSet& ranges);
+
+struct Holdings {
+  bool is_archiving = false;
+  uint64_t committed_lsn = 0;
+  uint64_t dropped_lsn = 0;
+  RangeSet held{};     // in the archive or the journal, whose range has no end
+  RangeSet damaged{};  // held in a file that is known to be unreadable in part
+  RangeSet absent{};   // lacked by every member when all of them last answered
+
+  // Returns the committed records that are neither held nor dropped.
+  RangeSet list_gaps() const;
+  // Returns the committed records of which this host has a sound copy.
+  RangeSet list_sound() const;
+  bool operator==(const Holdings&) const = default;
+};
+
+// Only files with a damaged header count as damaged here. Errors: those of Stored::open().
+Result<Holdings> read_holdings(const std::string& journal_directory, Position committed);
+// Stores `absent` for later calls of read_holdings().
+Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent);
+
+std::vector<uint64_t> encode_holdings(const Holdings& holdings);
+std::optional<Holdings> decode_holdings(std::span<const std::byte> message);
+
+}  // namespace casbook::past

@@ -87,7 +87,7 @@ class Payments(BookCase):
         self.assertEqual([fields(line)["kind"] for line in self.redis("CASBOOK.HISTORY alice COUNT 6")],
                          ["payment", "hold", "hold", "capture", "hold_void", "refund"])
 
-    def test_what_the_ring_has_lost_is_read_from_the_journal_or_called_a_gap(self) -> None:
+    def test_what_the_ring_has_lost_is_read_from_the_journal(self) -> None:
         first, *_ = [fields(self.redis(payment(n)))["position"] for n in (1, 2, 3)]
         page = [fields(line) for line in self.redis(f"CASBOOK.HISTORY alice SINCE {first}")]
         self.assertEqual([(line["id"], line["change"], line["available"]) for line in page],
@@ -95,7 +95,7 @@ class Payments(BookCase):
         for _ in range(40):
             self.redis.send_bytes(b"SET k v\nDEL k\n" * 250)
             self.assertEqual([self.redis.read() for _ in range(500)][-1], 1)
-        self.assert_refused(self.redis(f"CASBOOK.HISTORY alice SINCE {first}"), "overrun")
+        self.assertEqual([fields(line) for line in self.redis(f"CASBOOK.HISTORY alice SINCE {first}")], page)
         self.assertEqual(fields(self.redis("CASBOOK.PAYMENT 1"))["postings"][0], ["debit", "bank", "1.00", "EUR"])
         self.assertEqual([fields(self.redis("CASBOOK.REFUND r EUR OF 1"))["replayed"] for _ in range(2)], [0, 1])
         self.assertEqual(self.available("alice"), "2.00")

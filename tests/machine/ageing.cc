@@ -1,4 +1,5 @@
 // Ten years of one book with tiny tables. The clock jumps from one business day to the next.
+#include <cmath>
 #include <filesystem>
 
 #include <gtest/gtest.h>
@@ -29,11 +30,11 @@ TreeSize measure_tree(const std::string& directory) {
   return size;
 }
 
-// A checkpoint and a scrub read the whole archive's headers, so they are rarer than with `init`.
+// A scrub reads the whole archive, so it is rarer than with `init`.
 SiteOptions make_ageing_site() {
   SiteOptions options;
   options.config.create.payments = 400;
-  options.config.checkpoint.every = std::chrono::days(30);
+  options.config.checkpoint.every = std::chrono::days(14);
   options.config.scrub.every = std::chrono::days(30);
   return options;
 }
@@ -100,12 +101,16 @@ class AgeingBook {
         must(spill::list_runs(book::id_runs_path(host_.journal())), "list").size();
     const double retry = count_reads(50, [&](const PaymentId& id) { return book.lookup(id); });
     const double search =
-        count_reads(5, [&](const PaymentId& id) { return book.find_payment(id); });
-    std::printf("%4lu %12lu %6lu %8lu %20lu %19.1f %9.1f\n", year, ids,
-                measure_tree(host_.journal()).files, runs,
+        count_reads(20, [&](const PaymentId& id) { return book.find_payment(id); });
+    const uint64_t files = measure_tree(host_.journal()).files;
+    std::printf("%4lu %12lu %6lu %8lu %20lu %19.1f %9.1f\n", year, ids, files, runs,
                 measure_tree(host_.shared_memory()).bytes >> 10, retry, search);
     // At most seven runs remain for each factor of eight in size (book/spill/README.md).
     require(runs <= 7 * (std::bit_width(ids) / 3), "the ID runs pile up: " + std::to_string(runs));
+    // Each year has the same volume. Tiers of files fill and empty, so the bounds have some room.
+    const double doublings = std::log2(year);
+    require(static_cast<double>(files) <= 55 + 6 * doublings, "the files pile up");
+    require(std::max(retry, search) <= 25 + 4 * doublings, "the reads of a lookup grow with age");
   }
 
   test::Random& random_ = scheduler().random();

@@ -47,6 +47,7 @@ const NeededSync kNeededSyncs[] = {
     {"spill", "journalN: write segment-N"},
     {"checkpoint", "journalN: write checkpoint.new"},
     {"checkpoint", "archive: write records.new"},
+    {"archive_merge", "archive: write tidied.new"},
     {"index", "index: write run.new"},
     {"spill", "ids: write spill.new"},
     {"merge", "ids: write merge.new"},

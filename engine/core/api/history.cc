@@ -8,7 +8,6 @@
 #include "api/log_impl.h"
 #include "api/payment_uses.h"
 #include "api/refusal.h"
-#include "api/ring_history.h"
 #include "book/accounts/reading.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
@@ -173,13 +172,6 @@ Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position
     return found->position == known->position && found->executed != known->executed ? known : found;
   const Code code = found.error().code;
   return code == Code::payment_missing || code == Code::past_missing ? known : found;
-}
-
-Result<std::vector<HistoryLine>> read_recent_history(const Book& book, Account account,
-                                                     Position from, uint32_t count_max) {
-  const auto core = BookAccess::core_of(book);
-  if (core->is_forked()) return Code::forked;
-  return read_in(*core, book::read_history(core->store, core->tables, account, from, count_max));
 }
 
 }  // namespace api

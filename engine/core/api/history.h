@@ -2,14 +2,18 @@
 // the daemon.
 #pragma once
 
-#include "api/core.h"
+#include <casbook/book.h>
 
 namespace casbook::api {
+
+struct Core;
 
 // Book::find_payment().
 Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position at,
                                  std::chrono::milliseconds timeout);
-// See ring_history.h.
+// Returns whether a refund of `id` may have got this refusal only because the original payment has
+// left the ring.
+bool needs_history(const Book& book, const PaymentId& id, const Error& refusal);
 bool needs_history(const Core& core, const PaymentId& id, const Error& refusal);
 
 }  // namespace casbook::api

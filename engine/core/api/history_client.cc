@@ -1,6 +1,7 @@
 #include "api/history_client.h"
 
 #include <algorithm>
+#include <cstring>
 #include <thread>
 
 #include "arena/local_socket.h"
@@ -13,12 +14,12 @@ namespace {
 constexpr std::chrono::milliseconds kHistoryRetryPause{10};
 
 // Errors: backpressure if the daemon did not reply.
-Result<HistoryReply> exchange(const std::string& book_path, const HistoryRequest& request,
+Result<HistoryReply> exchange(const std::string& book_path, std::span<const std::byte> message,
                               int64_t until_ns) {
   const auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
   if (!socket) return socket.error();
   HistoryReplyHead head;
-  if (!arena::send_all(*socket, std::as_bytes(std::span(&request, 1)), until_ns) ||
+  if (!arena::send_all(*socket, message, until_ns) ||
       !arena::receive_all(*socket, std::as_writable_bytes(std::span(&head, 1)), until_ns))
     return Code::backpressure;
   if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX)
@@ -34,15 +35,19 @@ Result<HistoryReply> exchange(const std::string& book_path, const HistoryRequest
 }  // namespace
 
 Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
-                                 std::chrono::milliseconds timeout) {
+                                 std::chrono::milliseconds timeout,
+                                 std::span<const uint64_t> call) {
   if (!log::is_journaled(core.store))
     return base::error_of(Code::not_served, "a book without a daemon has only its record ring");
   timeout = std::clamp(timeout, {}, kHistoryTimeoutMax);
   request.book = BookMark::of(core);
   request.timeout_ms = static_cast<uint64_t>(timeout.count());
   const int64_t until_ns = base::monotonic_ns() + timeout.count() * base::kNsPerMs;
+  std::vector<uint64_t> message(sizeof request / sizeof(uint64_t));
+  std::memcpy(message.data(), &request, sizeof request);
+  message.insert(message.end(), call.begin(), call.end());
   for (;; std::this_thread::sleep_for(kHistoryRetryPause)) {
-    auto reply = exchange(core.mapping->path(), request, until_ns);
+    auto reply = exchange(core.mapping->path(), std::as_bytes(std::span(message)), until_ns);
     const Code code = reply ? Code{} : reply.error().code;
     // A daemon that has just started gives its socket the book's permissions within a second.
     if (code != Code::backpressure && code != Code::no_permission) return reply;

@@ -8,10 +8,11 @@
 
 namespace casbook::api {
 
-// Sends the request, again if the daemon is busy, and waits for the reply.
+// Sends the request and the `call` after it, again if the daemon is busy, and waits for the reply.
 // Errors: not_served, wait_timeout, no_permission, book_moved, and those of the daemon's search.
 Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
-                                 std::chrono::milliseconds timeout);
+                                 std::chrono::milliseconds timeout,
+                                 std::span<const uint64_t> call = {});
 
 // Errors: damaged if the reply does not consist of whole records.
 Result<void> read_reply(const HistoryReply& reply,

@@ -33,6 +33,7 @@ enum class HistoryKind : uint64_t {
   payment = 1,       // the record of `id` at `position`, or else that of its preferred use
   oldest_first = 2,  // records of `account` after `position`
   newest_first = 3,  // records of `account` before `position`
+  catalog = 4,       // `count_max` words follow, as storage/history/catalog_calls.h describes
 };
 
 struct HistoryRequest {

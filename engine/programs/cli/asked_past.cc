@@ -38,18 +38,20 @@ Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
 
 }  // namespace
 
+CLI::Option* add_time(CLI::App& command, const char* name,
+                      const std::function<void(const std::string&)>& store, const char* purpose) {
+  return command.add_option_function<std::string>(name, store, purpose)
+      ->type_name("DATE")
+      ->check(check_time, "", "");
+}
+
 void add_period(CLI::App& command, AskedPeriod& period) {
-  const auto add = [&](const char* name, const auto& store, const char* purpose) {
-    command.add_option_function<std::string>(name, store, purpose)
-        ->type_name("DATE")
-        ->check(check_time, "", "");
-  };
   const auto from = [&period](const std::string& text) { period.from_ms = parse_time(text); };
   const auto to = [&period](const std::string& text) {
     period.to_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 0);
   };
-  add("--from", from, "First day or time to include (UTC unless it has an offset)");
-  add("--to", to, "Last day to include, or first time to exclude");
+  add_time(command, "--from", from, "First day or time to include (UTC unless it has an offset)");
+  add_time(command, "--to", to, "Last day to include, or first time to exclude");
 }
 
 Result<void> check_period(const AskedPeriod& asked) {

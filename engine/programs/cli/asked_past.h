@@ -6,6 +6,10 @@
 
 namespace casbook::cli {
 
+// Adds an option whose value is a day or a time.
+CLI::Option* add_time(CLI::App& command, const char* name,
+                      const std::function<void(const std::string&)>& store, const char* purpose);
+
 struct AskedPeriod {
   std::optional<int64_t> from_ms, to_ms;  // to: the first moment that is left out
 };

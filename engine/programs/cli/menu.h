@@ -83,6 +83,7 @@ void add_gateway_command(Menu& menu);
 void add_groups_commands(Menu& menu);
 void add_backup_commands(Menu& menu);
 void add_journal_commands(Menu& menu);
+void add_drop_history_command(Menu& menu, CLI::App& group);
 void add_renumber_command(Menu& menu, CLI::App& group);
 void add_cluster_commands(Menu& menu);
 

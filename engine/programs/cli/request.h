@@ -3,7 +3,7 @@
 
 #include <casbook/session.h>
 
-#include "api/ring_history.h"
+#include "api/history.h"
 #include "base/error.h"
 #include "book/payment_kinds.h"
 #include "lookup/payment_finder.h"

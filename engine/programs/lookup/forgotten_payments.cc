@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "book/accounts/payment_record.h"
 #include "book/ids/id_entry.h"
-#include "history/archive.h"
 #include "history/index/index.h"
 
 namespace casbook::lookup {
@@ -40,8 +39,9 @@ bool ForgottenPayments::is_partial() const {
 }
 
 bool ForgottenPayments::has_gap() const {
-  const std::string& directory = impl_->timeline.directory();
-  return is_partial() && !directory.empty() && past::is_archive_active(directory);
+  const past::Contents& contents = impl_->timeline.contents();
+  return is_partial() && contents.is_archive_active &&
+         !impl_->timeline.has({contents.dropped_lsn + 1, Position{impl_->horizon}.lsn()});
 }
 
 bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {

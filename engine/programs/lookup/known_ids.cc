@@ -5,7 +5,6 @@
 #include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
-#include "history/archive.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
 
@@ -85,8 +84,7 @@ Result<SkippedGap> KnownIds::read_payments(
   if (lsn >= end || !goes_on) return SkippedGap{};
   past::Timeline timeline(core_);
   if (auto opened = timeline.open(); !opened) return opened.error();
-  SkippedGap gap{.is_in_archive = !timeline.directory().empty() &&
-                                  past::is_archive_active(timeline.directory())};
+  SkippedGap gap{.is_in_archive = timeline.contents().is_archive_active};
   for (const past::Range& run : std::vector(timeline.runs())) {
     if (run.first > lsn) gap.last_lsn = run.first - 1;
     const past::Range range{std::max(run.first, lsn), std::min(run.last, end - 1)};

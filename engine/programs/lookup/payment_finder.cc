@@ -31,23 +31,10 @@ Result<LogRecord> PaymentFinder::fetch(Position position) {
   return record;
 }
 
-Result<FoundPayment> PaymentFinder::ask_daemon(const PaymentId& id, Position position,
-                                               const Error& own_failure) {
-  const api::Lookup found(book_.find_payment(id, position));
-  if (found.has_failed()) return own_failure;
-  if (!found.is_found()) return found.error();
-  return FoundPayment{.payment = *found,
-                      .why_no_record = found->record_held ? "" : code_text(Code::past_missing)};
-}
-
 Result<FoundPayment> PaymentFinder::find_in_window(const PaymentId& id) {
   const auto known = book_.lookup(id);
   if (!known) return known.error();
   const auto record = fetch(known->position);
-  if (!record && !past_)
-    if (auto asked = ask_daemon(id, known->position, record.error());
-        asked && asked->payment.position == known->position)
-      return asked;
   if (!record) return FoundPayment{.payment = *known, .why_no_record = record.error().message()};
   const auto use = api::find_use(*record, id);
   return FoundPayment{use && !known->record_held ? *use : *known, record->guards};
@@ -58,7 +45,7 @@ Result<FoundPayment> PaymentFinder::find_last_use(const PaymentId& id) {
   if (known || known.error().code != Code::payment_missing) return known;
   Error missing = known.error();
   missing.detail = "payment " + base::quoted(id.value.text());
-  if (auto opened = open_past(); !opened) return ask_daemon(id, {}, opened.error());
+  if (auto opened = open_past(); !opened) return opened.error();
   const auto found = past_->find_last(
       id, [&](const LogRecord& record) { return api::find_use(record, id).has_value(); });
   if (found && *found) return FoundPayment{*api::find_use(**found, id), (*found)->guards};
@@ -74,7 +61,7 @@ Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
   if (!last || !api::may_be_late_duplicate(last->payment)) return last;
   if (auto opened = open_past(); !opened) {
     const bool has_forgotten = BookAccess::core_of(book_)->ids.age().peek_horizon() != 0;
-    return has_forgotten ? ask_daemon(id, {}, opened.error()) : last;
+    return has_forgotten ? opened.error() : last;
   }
   const auto paid =
       past_->find_last(id, [&](const LogRecord& record) { return api::has_paid(record, id); });
@@ -88,7 +75,6 @@ Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
 Result<FoundPayment> PaymentFinder::find_at(const PaymentId& id, Position position) {
   if (position == Position{}) return find(id);
   const auto record = fetch(position);
-  if (!record && !past_) return ask_daemon(id, position, record.error());
   const auto use = api::expect_use(record, id, position);
   if (!use) return use.error();
   return FoundPayment{*use, record->guards};

@@ -24,7 +24,7 @@ struct PaymentReport {
   std::optional<std::array<Amount, kPaymentPostingsMax>> refunded{std::in_place};
 };
 
-// Opens the journal when the ring does not do, and asks the daemon if that fails. One thread.
+// Opens the history only if the ring lacks the payment. One thread.
 class PaymentFinder {
  public:
   PaymentFinder(const Book& book, std::string name, std::string directory)
@@ -46,8 +46,6 @@ class PaymentFinder {
   std::optional<std::string> find_lease_name(const Lease& guard);
   Result<void> open_past();
   Result<FoundPayment> find_last_use(const PaymentId& id);
-  // Returns `own_failure` if the daemon cannot search either.
-  Result<FoundPayment> ask_daemon(const PaymentId& id, Position position, const Error& own_failure);
   Result<LogRecord> fetch(Position position);
 
   const Book& book_;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/reading.h"
+#include "commit/read.h"
 
 namespace casbook::past {
 
@@ -48,11 +49,11 @@ class PageReader {
     const bool is_backward = request_.is_newest_first;
     Range covered = part.records;
     Selection batch;
-    if (part.run) {
+    if (part.is_indexed) {
       const size_t count = request_.lines_max - line_count_;
-      const auto lsns = is_backward ? part.run->find_last(key_, covered, count)
-                                    : part.run->find(key_, covered, count);
-      if (!lsns) part.run = nullptr;
+      const auto pick = is_backward ? IndexQuery::Pick::last : IndexQuery::Pick::first;
+      const auto lsns = timeline_.source().find({pick, {&key_, 1}, covered, count});
+      if (!lsns) part.is_indexed = false;
       if (!lsns) return batch;
       for (const uint64_t lsn : *lsns) batch.add({lsn, lsn});
       if (lsns->size() == count)
@@ -101,14 +102,22 @@ class PageReader {
 
 }  // namespace
 
+Range find_account_records(const api::Core& core, uint64_t account_index) {
+  CASBOOK_ASSERT(account_index < core.tables.account_count());
+  const auto changed_at = [&](commit::Unit unit, uint32_t word) {
+    return Position{commit::peek_word(core.store, unit, word).version}.lsn();
+  };
+  return {changed_at(core.tables.profile(account_index), book::kOpenedMs) + 1,
+          changed_at(core.tables.account(account_index), book::kAvailable)};
+}
+
 void append_encoded(const log::Record& record, std::vector<uint64_t>& words) {
   log::EncodedRecord encoded;
   log::encode(log::image_of(record), encoded);
   words.insert(words.end(), encoded.words, encoded.words + encoded.count);
 }
 
-Result<AccountPage> read_account_page(Timeline& timeline, const Index& index,
-                                      const PageRequest& request) {
+Result<AccountPage> read_account_page(Timeline& timeline, const PageRequest& request) {
   CASBOOK_ASSERT(request.lines_max != 0 && request.records.first != 0);
   if (request.records.is_empty()) return AccountPage{};
   const uint64_t start = request.is_newest_first ? request.records.last : request.records.first;
@@ -116,7 +125,7 @@ Result<AccountPage> read_account_page(Timeline& timeline, const Index& index,
   for (const Range& run : timeline.runs())
     if (run.has(start)) unbroken = intersect(run, request.records);
   PageReader reader(timeline, request);
-  if (auto read = reader.read(index.split(unbroken)); !read) return read.error();
+  if (auto read = reader.read(Index(timeline).split(unbroken)); !read) return read.error();
   const bool meets_gap = unbroken != request.records;
   if (meets_gap && reader.last() == Position{})
     return base::error_of(Code::past_missing, "this host lacks a part of the account's history");

@@ -19,10 +19,13 @@ struct AccountPage {
   Position next{};                // the last of them, if more may follow
 };
 
+// Returns the records from the account's opening to its last change. A gap elsewhere hides none of
+// its payments. Precondition: the index is within the table.
+Range find_account_records(const api::Core& core, uint64_t account_index);
+
 // A page ends at a gap in the history, so that the request for the next page reports the gap.
 // Errors: past_missing; wait_timeout if it must stop; those of Timeline::read().
-Result<AccountPage> read_account_page(Timeline& timeline, const Index& index,
-                                      const PageRequest& request);
+Result<AccountPage> read_account_page(Timeline& timeline, const PageRequest& request);
 
 // Appends the encoded record.
 void append_encoded(const log::Record& record, std::vector<uint64_t>& words);

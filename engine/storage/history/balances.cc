@@ -11,8 +11,8 @@ namespace {
 
 class BalanceSearch {
  public:
-  BalanceSearch(Timeline& timeline, const Index& index, uint64_t lsn)
-      : timeline_(timeline), index_(index), lsn_(lsn) {
+  BalanceSearch(Timeline& timeline, uint64_t lsn)
+      : timeline_(timeline), index_(timeline), lsn_(lsn) {
     for (const Range& run : timeline.runs())
       if (run.has(lsn) || run.has(lsn + 1)) run_ = run;
   }
@@ -62,7 +62,7 @@ class BalanceSearch {
       std::vector<IndexKey> keys;
       for (const auto& [where, word] : wanted_) keys.push_back(word.index_key);
       if (keys.empty()) break;
-      if (auto read = take_old_values(select_first(keys, part)); !read) return read;
+      if (auto read = take_old_values(index_.select_first(keys, part)); !read) return read;
     }
     return {};
   }
@@ -95,7 +95,7 @@ class BalanceSearch {
   }
 
   Timeline& timeline_;
-  const Index& index_;
+  const Index index_;
   const uint64_t lsn_;
   Range run_{1, 0};
   uint64_t newest_lsn_ = 0;
@@ -105,9 +105,9 @@ class BalanceSearch {
 
 }  // namespace
 
-Result<BookSnapshot> find_balances(Timeline& timeline, const Index& index,
-                                   std::span<const Account> accounts, uint64_t lsn) {
-  return BalanceSearch(timeline, index, lsn).run(accounts);
+Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> accounts,
+                                   uint64_t lsn) {
+  return BalanceSearch(timeline, lsn).run(accounts);
 }
 
 }  // namespace casbook::past

@@ -11,7 +11,7 @@
 namespace casbook::past {
 
 // Leaves out the accounts that were opened later. Errors: past_missing, those of reading.
-Result<BookSnapshot> find_balances(Timeline& timeline, const Index& index,
-                                   std::span<const Account> accounts, uint64_t lsn);
+Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> accounts,
+                                   uint64_t lsn);
 
 }  // namespace casbook::past

@@ -8,6 +8,7 @@
 #include "api/payment_uses.h"
 #include "base/error.h"
 #include "book/accounts/slot_table.h"
+#include "history/account_page.h"
 #include "history/balances.h"
 #include "history/time_cuts.h"
 
@@ -32,11 +33,6 @@ Result<Past> Past::open(const std::string& book, const std::string& directory) {
   auto timeline = std::make_unique<Timeline>(*core);
   if (auto opened = timeline->open(); !opened) return opened.error();
   return Past(BookAccess::wrap(*core), std::move(timeline));
-}
-
-Index& Past::open_index() {
-  if (!index_) index_ = std::make_unique<Index>(*timeline_);
-  return *index_;
 }
 
 Position Past::end() const { return timeline_->end(); }
@@ -66,6 +62,7 @@ std::vector<Gap> Past::list_gaps() {
                              gap.behind_ms = record.time_ms;
                              return record.time_ms == 0;
                            });
+    gap.is_dropped = gap.last_lsn <= timeline_->contents().dropped_lsn;
     gaps.push_back(gap);
   }
   return gaps;
@@ -73,14 +70,14 @@ std::vector<Gap> Past::list_gaps() {
 
 Result<uint64_t> Past::find_cut(int64_t time_ms) {
   CutSearch search(time_ms);
-  if (auto read = search_cuts(*timeline_, open_index(), {&search, 1}); !read) return read.error();
+  if (auto read = search_cuts(*timeline_, {&search, 1}); !read) return read.error();
   return search.finish(*timeline_);
 }
 
 Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms) {
   if (!from_ms && !to_ms) return unbroken();
   CutSearch searches[] = {CutSearch(from_ms.value_or(0)), CutSearch(to_ms.value_or(0))};
-  if (auto read = search_cuts(*timeline_, open_index(), searches); !read) return read.error();
+  if (auto read = search_cuts(*timeline_, searches); !read) return read.error();
   const auto until = to_ms ? searches[1].finish(*timeline_) : end().lsn();
   if (!until) return until.error();
   Result<uint64_t> after = from_ms ? searches[0].finish(*timeline_) : *until;
@@ -91,22 +88,24 @@ Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<i
   return Period{*after, *until};
 }
 
-Result<LogRecord> Past::fetch(Position position) {
+Result<LogRecord> Past::fetch(Position position, std::vector<uint64_t>* encoded) {
   if (position.lsn() == 0 || position.lsn() > book_.position().lsn())
     return base::bad_argument("position " + std::to_string(position.value) + " is outside the log");
+  const Range range{position.lsn(), position.lsn()};
+  if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole.error();
   LogRecord found;
-  const auto read =
-      read_records({position.lsn() - 1, position.lsn()}, [&](const LogRecord& record) {
-        found = record;
-        return true;
-      });
+  const auto read = timeline_->read(range, [&](const log::Record& record) {
+    found = api::translate(timeline_->core(), record);
+    if (encoded) append_encoded(record, *encoded);
+    return true;
+  });
   if (!read) return read.error();
   if (found.position != position) return Code::undone;
   return found;
 }
 
 Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint64_t lsn) {
-  return find_balances(*timeline_, open_index(), accounts, lsn);
+  return find_balances(*timeline_, accounts, lsn);
 }
 
 Result<void> Past::check_served(const AccountId& account, uint64_t lsn) {
@@ -139,7 +138,7 @@ Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
                                const RecordSink& sink) {
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
-  return open_index().read(keys, range, [&](const log::Record& record) {
+  return Index(*timeline_).read(keys, range, [&](const log::Record& record) {
     return sink(api::translate(timeline_->core(), record));
   });
 }
@@ -163,7 +162,7 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   const IndexKey keys[] = {key_of_balance(opening.account.index, book::kAvailable),
                            key_of_balance(opening.account.index, book::kHeld)};
-  auto read = open_index().read(keys, range, [&](const log::Record& record) {
+  auto read = Index(*timeline_).read(keys, range, [&](const log::Record& record) {
     const AccountBalance before = balance;
     bool is_moved = false;
     for (const log::Change& change : std::span(record.changes, record.change_count)) {
@@ -186,7 +185,8 @@ Result<std::optional<LogRecord>> Past::find_last(
     const std::function<bool()>& must_stop) {
   std::optional<LogRecord> found;
   bool is_stopped = false;
-  for (auto pieces = open_index().list_pieces(); !found && !pieces.empty(); pieces.pop_back()) {
+  for (auto pieces = Index(*timeline_).list_pieces(); !found && !pieces.empty();
+       pieces.pop_back()) {
     const Range& piece = pieces.back().records;
     const auto read =
         read_records_of(id, {piece.first - 1, piece.last}, [&](const LogRecord& record) {

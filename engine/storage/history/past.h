@@ -11,7 +11,6 @@
 
 namespace casbook::past {
 
-class Index;
 class Timeline;
 
 // The records behind the LSN `after`, up to and with `until`.
@@ -23,6 +22,7 @@ struct Period {
 struct Gap {
   uint64_t first_lsn = 0, last_lsn = 0;
   int64_t before_ms = 0, behind_ms = 0;
+  bool is_dropped = false;
 };
 
 // A record that changed an account.
@@ -35,13 +35,13 @@ class Past {
  public:
   // Errors: those of Book::observe() and of reading the journal.
   static Result<Past> open(const std::string& book, const std::string& directory);
+  // Precondition: the timeline is open, and belongs to this book.
+  Past(Book book, std::unique_ptr<Timeline> timeline);
   Past(Past&&) noexcept;
   ~Past();
 
   const Book& book() const { return book_; }
   Timeline& timeline() { return *timeline_; }
-  // Opens the index at the first call.
-  Index& open_index();
   Position end() const;
   bool has_undurable_tail() const;
   std::vector<Gap> list_gaps();
@@ -57,8 +57,9 @@ class Past {
   // no gap.
   Result<Period> find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms);
 
+  // Appends the record to `encoded` too.
   // Errors also: undone; bad_argument: behind the end.
-  Result<LogRecord> fetch(Position position);
+  Result<LogRecord> fetch(Position position, std::vector<uint64_t>* encoded = nullptr);
   // Returns what the accounts held behind that record, without those that were opened later.
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
   // Fails with slot_moved, naming the group, if another group had the account behind that record.
@@ -83,13 +84,10 @@ class Past {
   Result<PaymentInfo> find_payment(const PaymentId& id, const std::function<bool()>& must_stop);
 
  private:
-  Past(Book book, std::unique_ptr<Timeline> timeline);
-
   Result<void> read_listed(std::span<const uint64_t> keys, Period period, const RecordSink& sink);
 
   Book book_;
   std::unique_ptr<Timeline> timeline_;
-  std::unique_ptr<Index> index_;
 };
 
 }  // namespace casbook::past

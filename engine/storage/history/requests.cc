@@ -2,9 +2,10 @@
 
 #include <cstring>
 
+#include "api/book_impl.h"
 #include "api/payment_uses.h"
-#include "commit/read.h"
 #include "history/account_page.h"
+#include "history/catalog_calls.h"
 #include "history/past.h"
 #include "log/terms.h"
 
@@ -20,31 +21,21 @@ Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
                                     const std::function<bool()>& must_stop) {
   const auto id = PaymentId::parse({request.id, strnlen(request.id, sizeof request.id)});
   if (!id) return id.error();
-  const bool has_position = request.position != Position{};
-  const auto use = has_position
-                       ? api::expect_use(past.fetch(request.position), *id, request.position)
-                       : past.find_payment(*id, must_stop);
-  if (!use) return use.error();
+  Position position = request.position;
+  if (position == Position{}) {
+    const auto found = past.find_payment(*id, must_stop);
+    if (!found) return found.error();
+    position = found->position;
+  }
   HistoryReply reply;
-  const uint64_t lsn = use->position.lsn();
-  const auto read = past.timeline().read({lsn, lsn}, [&](const log::Record& record) {
-    append_encoded(record, reply.records);
-    return true;
-  });
-  if (!read) return read.error();
+  const auto use = api::expect_use(past.fetch(position, &reply.records), *id, position);
+  if (!use) return use.error();
   return reply;
 }
 
-// No record before the account's opening or after its last change is needed, so a gap there does
-// not matter.
 Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
   const api::Core& core = past.timeline().core();
-  const Position opened{
-      commit::peek_word(core.store, core.tables.profile(request.account), book::kOpenedMs).version};
-  const Position changed{
-      commit::peek_word(core.store, core.tables.account(request.account), book::kAvailable)
-          .version};
-  Range records{opened.lsn() + 1, std::min(changed.lsn(), past.end().lsn())};
+  Range records = intersect(find_account_records(core, request.account), {1, past.end().lsn()});
   // The library's own cursors have no term, and are not kept.
   const Position cursor = request.position;
   if (cursor.term() != 0 && log::standing_of(core.store, cursor) == log::Standing::undone)
@@ -74,7 +65,7 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
     return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
   const auto records = find_page_records(past, request);
   if (!records) return records.error();
-  auto page = read_account_page(past.timeline(), past.open_index(),
+  auto page = read_account_page(past.timeline(),
                                 {.account = {static_cast<uint32_t>(request.account), 0},
                                  .records = *records,
                                  .is_newest_first = request.kind == HistoryKind::newest_first,
@@ -95,20 +86,29 @@ Error name_last_gap(Past& past, Error error) {
 
 }  // namespace
 
-Result<HistoryReply> answer_request(const std::string& book, const std::string& directory,
-                                    const HistoryRequest& request,
+Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
+                                    const HistoryRequest& request, std::span<const uint64_t> call,
                                     const std::function<bool()>& must_stop) {
   if (request.protocol != api::kHistoryProtocol)
     return base::error_of(Code::format_newer, "the library is newer than the daemon");
-  auto past = Past::open(book, directory);
-  if (!past) return past.error();
-  if (request.book != api::BookMark::of(past->timeline().core())) return Code::book_moved;
-  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::newest_first)
-    return base::bad_argument("kind: expected 1 to 3");
-  auto reply = (request.kind == HistoryKind::payment ? answer_payment : answer_page)(*past, request,
-                                                                                     must_stop);
+  if (request.kind == HistoryKind::catalog) {
+    auto words = answer_catalog_call(*catalog, call);
+    if (!words) return words.error();
+    return HistoryReply{std::move(*words)};
+  }
+  if (request.book != api::BookMark::of(*catalog->core())) return Code::book_moved;
+  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::catalog)
+    return base::bad_argument("kind: expected 1 to 4");
+  const bool is_payment = request.kind == HistoryKind::payment;
+  const bool needs_tail = !is_payment || request.position == Position{};
+  auto timeline = std::make_unique<Timeline>(catalog);
+  const auto opened =
+      timeline->open(needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted);
+  if (!opened) return opened.error();
+  Past past(BookAccess::wrap(catalog->core()), std::move(timeline));
+  auto reply = (is_payment ? answer_payment : answer_page)(past, request, must_stop);
   if (reply || reply.error().code != Code::past_missing) return reply;
-  return name_last_gap(*past, reply.error());
+  return name_last_gap(past, reply.error());
 }
 
 }  // namespace casbook::past

@@ -4,14 +4,16 @@
 #include <functional>
 
 #include "api/history_protocol.h"
+#include "history/catalog.h"
 
 namespace casbook::past {
 
-// The request is input. Blocks until the answer is complete, or soon after `must_stop` is true.
-// Errors: bad_argument, format_newer, book_moved, payment_missing, past_missing,
-// wait_timeout, those of Past::open() and of reading.
-Result<api::HistoryReply> answer_request(const std::string& book, const std::string& directory,
+// The request and the `call` that followed it are input. Blocks until the answer is complete, or
+// soon after `must_stop` is true. Errors: bad_argument, format_newer, book_moved, payment_missing,
+// past_missing, wait_timeout, those of Catalog::list() and of reading.
+Result<api::HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
                                          const api::HistoryRequest& request,
+                                         std::span<const uint64_t> call,
                                          const std::function<bool()>& must_stop);
 
 }  // namespace casbook::past

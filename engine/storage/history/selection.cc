@@ -17,11 +17,21 @@ void Selection::add(Range range) {
 
 void Selection::advance() {
   CASBOOK_ASSERT(!is_done());
+  ++taken_count_;
   Range& range = ranges_[at_];
   if (range.first == range.last)
     ++at_;
   else
     ++range.first;
+}
+
+std::vector<Range> Selection::list_next(uint64_t count) const {
+  std::vector<Range> next;
+  for (size_t i = at_; i < ranges_.size() && count != 0; ++i) {
+    next.push_back(intersect(ranges_[i], {ranges_[i].first, ranges_[i].first + count - 1}));
+    count -= next.back().count();
+  }
+  return next;
 }
 
 BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted,

@@ -15,6 +15,7 @@ struct Range {
   uint64_t last = 0;
 
   bool has(uint64_t lsn) const { return first <= lsn && lsn <= last; }
+  bool has(Range other) const { return has(other.first) && has(other.last); }
   bool is_empty() const { return first > last; }
   uint64_t count() const { return is_empty() ? 0 : last - first + 1; }
   bool operator==(const Range&) const = default;
@@ -37,10 +38,15 @@ class Selection {
   uint64_t next() const { return ranges_[at_].first; }
   void advance();
   void drop_rest() { at_ = ranges_.size(); }
+  // Returns how many LSNs advance() has consumed.
+  uint64_t taken_count() const { return taken_count_; }
+  // Returns the next `count` LSNs, or fewer if fewer are left.
+  std::vector<Range> list_next(uint64_t count) const;
 
  private:
   std::vector<Range> ranges_;
   size_t at_ = 0;
+  uint64_t taken_count_ = 0;
 };
 
 // Takes the words of one record, and returns whether to go on.

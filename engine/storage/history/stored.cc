@@ -162,7 +162,8 @@ void Stored::add_resized_journal(Position last, std::vector<Landmark> landmarks,
   if (!layouts.failure)
     stretches_.push_back(
         {.range = {layouts.searched.last + 1, UINT64_MAX}, .fault = layouts.failure.error()});
-  if (!may_be_kept) cache.layouts.reset();
+  is_provisional_ = !may_be_kept;
+  if (is_provisional_) cache.layouts.reset();
 }
 
 // Records move from the segments to the archive, and then to the cold directory. A listing in that
@@ -174,10 +175,10 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
   const auto checkpoints = journal::list_checkpoints(*journal_);
   if (!checkpoints) return checkpoints.error();
   auto hot = archive_ ? list_files(*archive_, cache) : Result<void>();
-  auto cold = archive_ && hot ? list_cold_files(cache) : Result<void>();
-  if (!hot || has_vanished(cold)) {
+  if (archive_ && hot) cold_state_ = list_cold_files(cache);
+  if (!hot || has_vanished(cold_state_)) {
     cache.headers.merge(headers_);
-    return hot ? cold : hot;
+    return hot ? cold_state_ : hot;
   }
   sort_files();
   std::vector<Landmark> landmarks;
@@ -199,9 +200,9 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
     stretches_.push_back(
         {{segments_[0].header.next_lsn, UINT64_MAX}, segments_[0].header.shape.header});
   // Any gap may be in the directory that cannot be read.
-  if (!cold)
+  if (!cold_state_)
     for (const Range& gap : list_gaps(last.lsn()))
-      stretches_.push_back({.range = gap, .fault = cold.error()});
+      stretches_.push_back({.range = gap, .fault = cold_state_.error()});
   return {};
 }
 

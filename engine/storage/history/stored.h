@@ -56,8 +56,12 @@ class Stored {
   const journal::Storage* archive() const { return archive_.get(); }
   // Returns the directory of old files, or null.
   const journal::Storage* cold() const { return cold_.get(); }
+  // Returns why that directory could not be listed.
+  const Result<void>& cold_state() const { return cold_state_; }
   uint64_t journal_id() const { return segments_.empty() ? 0 : segments_[0].header.journal_id; }
   uint64_t dropped_lsn() const { return dropped_lsn_; }
+  // Returns whether the layouts may be wrong for records after those that were asked for.
+  bool is_provisional() const { return is_provisional_; }
   // Returns the stretches that have a `file`, in the order of their first records.
   std::span<const Stretch> files() const {
     return std::span(stretches_).first(file_reaches_.size());
@@ -78,7 +82,9 @@ class Stored {
   std::unique_ptr<journal::Storage> journal_;
   std::unique_ptr<journal::Storage> archive_;
   std::unique_ptr<journal::Storage> cold_;
+  Result<void> cold_state_;
   uint64_t dropped_lsn_ = 0;
+  bool is_provisional_ = false;
   std::vector<journal::Segment> segments_;
   std::map<std::string, ArchiveHeader> headers_;  // by path
   std::vector<Stretch> stretches_;                // first those of files()

@@ -14,17 +14,20 @@ class CutWalk {
       : timeline_(timeline), searches_(searches) {}
 
   Result<void> add(const IndexPart& piece) {
-    if (piece.run) return add_indexed(*piece.run, piece.records);
-    const auto file = timeline_.find_file(piece.records.first);
-    if (file && file->records() == piece.records && try_add(file->dates)) return {};
-    return scan(piece.records);
+    if (piece.dates && try_add(*piece.dates)) return {};
+    if (piece.is_indexed) return add_indexed(piece.records);
+    const auto has_piece = [&](const Range& range) { return range.has(piece.records); };
+    const bool is_undated = std::ranges::any_of(timeline_.contents().unreadable, has_piece);
+    auto scanned = scan(piece.records);
+    if (scanned || !is_undated) return scanned;
+    for (CutSearch& search : searches_) search.skip(piece.records, scanned.error());
+    return {};
   }
 
  private:
   // The run may list records that this host no longer has, so `range` can be a part of it.
-  Result<void> add_indexed(const RunFile& run, Range range) {
-    if (run.records() == range && try_add(run.header().dates)) return {};
-    const auto chunks = run.read_chunks();
+  Result<void> add_indexed(Range range) {
+    const auto chunks = timeline_.source().read_chunks(range);
     if (!chunks) return scan(range);
     for (const Dates& chunk : *chunks) {
       const Range lsns{chunk.first_lsn, chunk.last_lsn};
@@ -72,12 +75,14 @@ void CutSearch::add(const Dates& dates) {
 Result<uint64_t> CutSearch::finish(const Timeline& timeline) const {
   const Range undated{lsn_ + 1, next_lsn_ ? next_lsn_ - 1 : timeline.end().lsn()};
   if (!timeline.has(undated)) return Code::past_missing;
+  for (const auto& [records, error] : skipped_)
+    if (!intersect(records, undated).is_empty()) return error;
   return lsn_;
 }
 
-Result<void> search_cuts(Timeline& timeline, const Index& index, std::span<CutSearch> searches) {
+Result<void> search_cuts(Timeline& timeline, std::span<CutSearch> searches) {
   CutWalk walk(timeline, searches);
-  for (const IndexPart& piece : index.list_pieces())
+  for (const IndexPart& piece : Index(timeline).list_pieces())
     if (auto added = walk.add(piece); !added) return added;
   return {};
 }

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/assert.h"
 #include "base/error.h"
-#include "journal/directory_storage.h"
+#include "history/catalog_calls.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -15,8 +16,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kDurableWait{2000};  // for what was paid a moment ago
 // The daemon removes segments, and a follower's disk may be behind its book.
-constexpr uint32_t kReadTriesMax = 5;
+constexpr uint32_t kReadTriesMax = 6;
 constexpr std::chrono::milliseconds kReadPause{20};
+// A paused daemon delays a reader that can see the files by no more than this.
+constexpr std::chrono::seconds kDaemonPatience{2};
 
 // Ledgers and accounts keep their numbers over a resize. A cell that stands where a hash says is
 // only moved into its table.
@@ -33,11 +36,6 @@ uint64_t move_unit(uint64_t unit, const arena::FixedHeader& from, const arena::F
   return unit;
 }
 
-bool is_empty_directory(const std::string& path) {
-  const auto names = journal::DirectoryStorage::at(path).list();
-  return names && names->empty();
-}
-
 }  // namespace
 
 void move_changes(log::Record& record, const arena::FixedHeader& from,
@@ -47,77 +45,86 @@ void move_changes(log::Record& record, const arena::FixedHeader& from,
         commit::make_where(move_unit(change.unit(), from, to), change.word(), change.mode());
 }
 
+std::string find_journal_directory(const api::Core& core) {
+  return log::is_journaled(core.store) ? api::read_journal_status(core, {}).directory : "";
+}
+
+Position find_history_end(const commit::Store& store) {
+  const Position last = log::last_position(store);
+  const Position durable = log::durable_position(store);
+  return log::is_journaled(store) && durable.lsn() < last.lsn() ? durable : last;
+}
+
+Timeline::Timeline(std::shared_ptr<api::Core> core)
+    : core_(std::move(core)), catalog_(std::make_shared<Catalog>(core_)), asks_daemon_(true) {}
+
+Timeline::Timeline(const std::shared_ptr<Catalog>& catalog)
+    : core_(catalog->core()), catalog_(catalog) {}
+
+Timeline::Timeline(std::shared_ptr<api::Core> core, std::shared_ptr<const Source> source)
+    : core_(std::move(core)), end_(find_history_end(core_->store)) {
+  use(std::move(source));
+}
+
 Result<void> Timeline::open(Tail tail) {
+  CASBOOK_ASSERT(catalog_ != nullptr);
   const commit::Store& store = core_->store;
-  end_ = log::last_position(store);
-  if (log::is_journaled(store)) {
-    directory_ = api::read_journal_status(*core_, {}).directory;
-    if (tail == Tail::awaited && api::is_daemon_alive(*core_))
-      (void)!api::wait_held(*core_, end_, Level::durable, kDurableWait);  // else it ends earlier
-    const Position durable = log::durable_position(store);
-    has_undurable_tail_ = durable.lsn() < end_.lsn();
-    if (has_undurable_tail_) end_ = durable;
-  }
+  const Position last = log::last_position(store);
+  if (tail == Tail::awaited && log::is_journaled(store) && api::is_daemon_alive(*core_))
+    (void)!api::wait_held(*core_, last, Level::durable, kDurableWait);  // else it ends earlier
+  end_ = std::min(last, find_history_end(store));
+  has_undurable_tail_ = end_.lsn() < last.lsn();
   return list();
 }
 
-Result<void> Timeline::list() {
-  const commit::Store& store = core_->store;
-  auto stored = Stored::open(directory_, end_);
-  if (!stored) return stored.error();
-  stored_ = std::move(*stored);
-  // A container may have an empty directory at that path, which is not a book without records.
-  if (stored_->journal_id() == 0 && is_empty_directory(directory_))
-    return base::error_of(Code::io_error, "this process sees no journal in " + directory_);
-  if (stored_->journal_id() != 0 && stored_->journal_id() != log::journal_of(store).id)
-    return base::error_of(Code::foreign_journal, directory_);
-  if (auto own = stored_->expect_history_of(store, end_); !own) return own;
-  std::vector<Range> ranges{{std::max(log::log_floor(store), commit::kFirstLsn), UINT64_MAX}};
-  for (const Stretch& stretch : stored_->stretches()) ranges.push_back(stretch.range);
+Result<std::shared_ptr<const Source>> Timeline::find_source() const {
+  auto asked = asks_daemon_ ? ask_daemon(core_, kDaemonPatience) : Code::not_served;
+  if (asked) return asked;
+  const auto listing = catalog_->list();
+  if (listing) return std::shared_ptr<const Source>(*listing);
+  const Code code = asked.error().code;
+  if (code == Code::wait_timeout) return ask_daemon(core_, kCatalogCallTimeout);
+  return code == Code::not_served || code == Code::bad_argument ? listing.error() : asked;
+}
+
+void Timeline::use(std::shared_ptr<const Source> source) {
+  source_ = std::move(source);
+  std::vector<Range> ranges = contents().stored;
+  ranges.push_back({std::max(log::log_floor(core_->store), commit::kFirstLsn), UINT64_MAX});
   runs_ = join_ranges(std::move(ranges));
+}
+
+Result<void> Timeline::list() {
+  auto source = find_source();
+  if (!source) return source.error();
+  use(std::move(*source));
   return {};
 }
 
 bool Timeline::has(Range range) const {
-  const auto has_all = [&](const Range& run) {
-    return run.has(range.first) && run.has(range.last);
-  };
+  const auto has_all = [&](const Range& run) { return run.has(range); };
   return range.is_empty() || std::ranges::any_of(runs_, has_all);
-}
-
-std::optional<ArchiveHeader> Timeline::find_file(uint64_t lsn) const {
-  const Stretch* const stretch = stored_->find(lsn);
-  if (!stretch || !stretch->file || stretch->range.first != lsn) return {};
-  return *stretch->file;
-}
-
-std::vector<uint64_t> Timeline::list_starts() const {
-  std::vector<uint64_t> starts;
-  for (const Range& run : runs_) starts.push_back(run.first);
-  for (const Stretch& stretch : stored_->stretches())
-    if (stretch.file) starts.insert(starts.end(), {stretch.range.first, stretch.range.last + 1});
-  std::ranges::sort(starts);
-  starts.erase(std::unique(starts.begin(), starts.end()), starts.end());
-  return starts;
 }
 
 // Takes what it has passed on out of `wanted`; all of it when the sink has had enough.
 Result<void> Timeline::read_stored(Selection& wanted, bool moves, const UnmovedSink& sink) const {
-  const std::shared_ptr<const Stored> stored = stored_;
-  const Stretch* const stretch = stored->find(wanted.next());
-  if (!stretch || !wanted.has_next_in(stretch->range)) return {};
+  const std::shared_ptr<const Source> source = source_;
   const arena::FixedHeader& today = core_->mapping->header();
-  const bool is_moved =
-      moves && journal::digest_cell_layout(stretch->layout) != journal::digest_cell_layout(today);
+  arena::FixedHeader layout{};
+  bool is_moved = false;
+  const auto begin = [&](const arena::FixedHeader& next) {
+    layout = next;
+    is_moved = moves && journal::digest_cell_layout(layout) != journal::digest_cell_layout(today);
+  };
   const auto record = std::make_unique<log::Record>();
-  return stored->read(*stretch, wanted, [&](std::span<const uint64_t> words) {
+  return source->read(wanted, begin, [&](std::span<const uint64_t> words) {
     // A follower's disk may still have the tail of a deposed leader.
     if (position_in(words).term() < end_.term() &&
         log::standing_of(core_->store, position_in(words)) == log::Standing::undone)
       return false;
     log::unpack(words, *record);
-    if (is_moved) move_changes(*record, stretch->layout, today);
-    if (sink(*record, stretch->layout)) return true;
+    if (is_moved) move_changes(*record, layout, today);
+    if (sink(*record, layout)) return true;
     wanted.drop_rest();
     return false;
   });
@@ -144,11 +151,12 @@ Result<void> Timeline::read_records(Selection wanted, bool moves, const UnmovedS
     auto read = read_stored(wanted, moves, sink);
     tries = wanted.has_next_in({next, next}) ? tries + 1 : 0;
     if (tries == 0) continue;
-    if (tries == kReadTriesMax && !read) return read;
-    if (tries == kReadTriesMax)
+    const bool is_last_try = tries == kReadTriesMax || !catalog_;
+    if (is_last_try && !read) return read;
+    if (is_last_try)
       return base::error_of(Code::past_missing,
                             "the record at LSN " + std::to_string(next) + " is missing");
-    std::this_thread::sleep_for(kReadPause * tries);
+    std::this_thread::sleep_for(kReadPause * (tries - 1));
     if (auto listed = list(); !listed) return listed;
   }
   return {};

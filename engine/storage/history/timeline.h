@@ -3,10 +3,18 @@
 #pragma once
 
 #include "api/core.h"
+#include "history/source.h"
 #include "history/stored.h"
 #include "log/record.h"
 
 namespace casbook::past {
+
+class Catalog;
+
+// Returns the journal's directory, or "" for a book without a journal.
+std::string find_journal_directory(const api::Core& core);
+// Returns the last record that no recovery undoes.
+Position find_history_end(const commit::Store& store);
 
 // Makes the record name the cells of another layout. Two cells of a hashed table can become one.
 void move_changes(log::Record& record, const arena::FixedHeader& from,
@@ -14,14 +22,18 @@ void move_changes(log::Record& record, const arena::FixedHeader& from,
 
 class Timeline {
  public:
-  explicit Timeline(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
+  // Asks the book's daemon, and reads the files itself only if no daemon answers.
+  explicit Timeline(std::shared_ptr<api::Core> core);
+  // Uses only this catalog.
+  explicit Timeline(const std::shared_ptr<Catalog>& catalog);
+  // Uses only this source, and retries no read. Such a timeline is open already.
+  Timeline(std::shared_ptr<api::Core> core, std::shared_ptr<const Source> source);
 
   // Whether open() waits a moment for the newest records to become durable.
   enum class Tail { awaited, omitted };
-  // Finds the end, and lists what is there. Errors: those of Stored::open().
+  // Finds the end, and lists what is there. Errors: those of Catalog::list().
   Result<void> open(Tail tail = Tail::awaited);
-  // Returns the journal's directory, or "" for a book without a journal.
-  const std::string& directory() const { return directory_; }
+  std::string directory() const { return find_journal_directory(*core_); }
   const api::Core& core() const { return *core_; }
   // Returns the last record that no recovery undoes, as of open().
   Position end() const { return end_; }
@@ -30,10 +42,9 @@ class Timeline {
   const std::vector<Range>& runs() const { return runs_; }
   // Returns whether the range has no gap.
   bool has(Range range) const;
-  // Returns the file that begins with `lsn`, for a caller that can do with its header.
-  std::optional<ArchiveHeader> find_file(uint64_t lsn) const;
-  // Returns the LSNs at which files and runs begin, in order.
-  std::vector<uint64_t> list_starts() const;
+  // These are valid until the next read.
+  const Source& source() const { return *source_; }
+  const Contents& contents() const { return source_->contents(); }
 
   // Passes on each record of `range` until `sink` returns false. Its changes name the cells that
   // the book has today. Errors: past_missing, damaged, those of the disk.
@@ -45,13 +56,16 @@ class Timeline {
   Result<void> read_unmoved(Selection wanted, const UnmovedSink& sink);
 
  private:
+  Result<std::shared_ptr<const Source>> find_source() const;
+  void use(std::shared_ptr<const Source> source);
   Result<void> list();
   Result<void> read_records(Selection wanted, bool moves, const UnmovedSink& sink);
   Result<void> read_stored(Selection& wanted, bool moves, const UnmovedSink& sink) const;
 
   const std::shared_ptr<api::Core> core_;
-  std::shared_ptr<const Stored> stored_;  // a sink may read too, and so list anew
-  std::string directory_;
+  const std::shared_ptr<Catalog> catalog_;
+  const bool asks_daemon_ = false;
+  std::shared_ptr<const Source> source_;  // A sink may read too, and so replace it.
   std::vector<Range> runs_;
   Position end_;
   bool has_undurable_tail_ = false;

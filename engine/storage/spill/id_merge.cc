@@ -105,7 +105,8 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
                                 const Expiry& expiry, const std::function<bool()>& must_stop) {
   CASBOOK_ASSERT(!inputs.empty());
   const uint64_t hash_seed = inputs.front().header().hash_seed;
-  book::SpillRange range{inputs.front().range().after, inputs.front().range().after};
+  const uint64_t after = std::max(inputs.front().range().after, target.within.after);
+  book::SpillRange range{after, after};
   std::vector<IdMergeInput> open;
   book::NumberRanges numbers;
   int64_t forgotten_ms = -1;
@@ -114,7 +115,7 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
     open.push_back({book::RunCursor(run), range.until, hash_seed});
     if (auto advanced = open.back().advance(); !advanced) return advanced.error();
     if (open.back().cursor.is_done()) open.pop_back();
-    range.until = run.range().until;
+    range.until = std::min(run.range().until, target.within.until);
     numbers.add(run.header().numbers);
     forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
   }
@@ -124,7 +125,8 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);
-    if (const SpillEntry entry = least->cursor.entry(); !may_drop(entry, expiry, forgotten_ms))
+    const SpillEntry entry = least->cursor.entry();
+    if (entry.position() <= range.until && !may_drop(entry, expiry, forgotten_ms))
       if (auto added = writer.add(entry, least->hash); !added) return added.error();
     if (auto advanced = least->advance(); !advanced) return advanced.error();
     if (least->cursor.is_done()) open.erase(least);

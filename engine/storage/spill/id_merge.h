@@ -24,6 +24,7 @@ struct MergeTarget {
   journal::Storage& storage;
   std::string purpose;  // as for UnfinishedRun
   uint64_t salt;
+  book::SpillRange within{0, UINT64_MAX};  // Other entries are left out.
 };
 // Leaves the inputs in place, unless the result has the name of one.
 // Precondition: they leave no gap. Errors: damaged, wait_cancelled, those of the storage.

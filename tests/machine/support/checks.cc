@@ -36,7 +36,7 @@ Result<void> compare_history(Site& site) {
   auto history = past::Past::open(host.config().book, host.shared_memory());
   if (!history) return history.error();
   const past::Period period = history->unbroken();
-  require(period.after == 0 || site.is_cluster(),
+  require(period.after <= history->timeline().contents().dropped_lsn || site.is_cluster(),
           "the history has a gap up to lsn " + std::to_string(period.after));
   const auto executions = read_executions(*history);
   if (!executions) return executions.error();

@@ -4,6 +4,7 @@
 #include <cstdarg>
 #include <filesystem>
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -165,6 +166,19 @@ int link(const char* from, const char* to) noexcept {
   if (file.fails(Operation::create) || CASBOOK_REAL(link)(from, to) != 0) return -1;
   if (file.disk) file.disk->add_name(file.path, file.disk->look_up(find_file(from).path));
   return 0;
+}
+
+// The kernel's times depend on the real clock. A directory gets one that changes with its entries.
+int lstat(const char* path, struct stat* status) noexcept {
+  if (CASBOOK_REAL(lstat)(path, status) != 0) return -1;
+  DIR* const entries =
+      S_ISDIR(status->st_mode) && machine::Scheduler::find() ? opendir(path) : nullptr;
+  if (!entries) return 0;
+  status->st_ctim = {};
+  while (const dirent* const entry = readdir(entries))
+    status->st_ctim.tv_sec ^=
+        static_cast<time_t>(std::hash<std::string>()(entry->d_name + std::to_string(entry->d_ino)));
+  return closedir(entries);
 }
 
 int unlink(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(unlink)); }

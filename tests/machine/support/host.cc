@@ -13,6 +13,7 @@ Host::Host(const std::string& directory, daemon::Config config)
     : disk_(directory + "/disk"), config_(std::move(config)) {
   config_.create.directory = directory + "/shm";
   config_.journal.directory = make_path("journal");
+  if (!config_.journal.cold_directory.empty()) config_.journal.cold_directory = disk_.root();
   config_.journal.in_memory = true;
   clear_memory();
 }

@@ -19,7 +19,7 @@ struct Command {
 
 class Host {
  public:
-  // The host adds its own directories to the configuration.
+  // The host adds its own directories to the configuration. It replaces a cold directory.
   Host(const std::string& directory, daemon::Config config);
 
   Disk& disk() { return disk_; }

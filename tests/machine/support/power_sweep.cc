@@ -1,6 +1,7 @@
 #include "machine/support/power_sweep.h"
 
 #include "history/index/index.h"
+#include "history/retention.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "spill/run_directory.h"
@@ -43,6 +44,36 @@ struct SweptSite {
     admin.take_checkpoint(host);
     site.await_jobs();
   }
+  // After the restarts, only the archive has the earlier records.
+  void prepare_small_files() {
+    for (int i = 0; i < 3; ++i) admin.restart();
+    site.await_jobs();
+    scheduler().pause("archivist");
+    for (int i = 0; i < 9; ++i) {
+      site.send_requests(15);
+      admin.take_checkpoint(host);
+    }
+  }
+  void merge_small_files() {
+    scheduler().resume("archivist");
+    site.await_jobs();
+  }
+  void age_files() {
+    for (int i = 0; i < 3; ++i) admin.restart();
+    site.await_jobs();
+    scheduler().skip(100 * kDay);
+  }
+  void prepare_drop() {
+    const uint64_t lsn = Position{list_runs().front().until}.lsn() - 5;
+    for (int i = 0; i < 3; ++i) admin.restart();
+    site.await_jobs();
+    must(past::mark_dropped(host.journal(), lsn), "mark_dropped");
+  }
+  void lose_run_after_drop() {
+    prepare_drop();
+    take_checkpoint();
+    lose_run();
+  }
   void resize() { admin.resize(200); }
   void back_up() { admin.back_up(); }
   void restore() { admin.restore(); }
@@ -69,6 +100,10 @@ const std::vector<SweptActivity> kSweptActivities = {
     {"spill", &SweptSite::send_a_few, &SweptSite::send_until_spill, "/ids"},
     {"merge", &SweptSite::prepare_merge, &SweptSite::await_tidying, "/ids"},
     {"repair", &SweptSite::lose_run, &SweptSite::await_tidying, "/ids"},
+    {"archive_merge", &SweptSite::prepare_small_files, &SweptSite::merge_small_files, "/archive"},
+    {"cold_move", &SweptSite::age_files, &SweptSite::await_tidying},
+    {"drop", &SweptSite::prepare_drop, &SweptSite::take_checkpoint, "/archive"},
+    {"repair_after_drop", &SweptSite::lose_run_after_drop, &SweptSite::await_tidying, "/ids"},
     {"resize", &SweptSite::send_a_few, &SweptSite::resize},
     {"backup", &SweptSite::send_a_few, &SweptSite::back_up, "/backup"},
     {"restore", &SweptSite::back_up, &SweptSite::restore},
@@ -82,6 +117,7 @@ void cut_power_at(const PowerCut& cut, const SweptActivity& activity,
   SiteOptions options{.hosts = activity.hosts};
   options.config.create.accounts = 32;
   options.config.create.payments = 100;
+  if (activity.name == "cold_move") options.config.journal.cold_directory = "/";
   SweptSite swept{Site(directory, options)};
   Site& site = swept.site;
   site.send_requests(130);

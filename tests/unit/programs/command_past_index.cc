@@ -88,10 +88,10 @@ class CommandPastIndex : public testing::Test {
   }
 
   Result<uint64_t> update_index(uint64_t run_records = 150) {
-    past::Timeline timeline(must(api::open_core(place_.shm, "b", arena::Access::read_only)));
-    must(timeline.open());
+    const auto core = must(api::open_core(place_.shm, "b", arena::Access::read_only));
     return past::update_index(
-        timeline, {.new_records_min = 1, .new_records_max = run_records, .chunk_records = 32});
+        std::make_shared<past::Catalog>(core),
+        {.new_records_min = 1, .new_records_max = run_records, .chunk_records = 32});
   }
   // Returns how many records are read to find the last use of the ID.
   uint64_t count_reads_for(const std::string& id, std::optional<Code> expected = {}) {

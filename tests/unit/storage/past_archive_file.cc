@@ -2,7 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
-#include "history/archive_file.h"
+#include "history/archive_tidying.h"
+#include "journal/paced_storage.h"
 #include "log/record.h"
 #include "support/faulty_storage.h"
 #include "support/small_book.h"
@@ -48,6 +49,38 @@ TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
   EXPECT_LT(file.file_bytes, file.record_bytes / 3);
   EXPECT_EQ(must(count_records(disk)), 12'000u);
   EXPECT_EQ(must(count_records(disk, {6001, 11'500})), 5500u);
+}
+
+TEST(ArchiveFile, ALookupReadsOneSmallFrame) {
+  FaultyStorage disk(1);
+  must(write(disk, 40'000));
+  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  uint64_t read_bytes = 0;
+  const journal::PacedStorage counted(disk, [&](uint64_t bytes) {
+    read_bytes += bytes;
+    return Result<void>();
+  });
+  uint64_t found = 0;
+  must(past::read_archive_file(counted, file, {39'000, 39'000}, [&](auto words) {
+    found = words.back();
+    return true;
+  }));
+  EXPECT_EQ(found, 39'000u);
+  EXPECT_LE(read_bytes, 16u << 10);
+}
+
+TEST(ArchiveFile, MergesLeaveFewFilesAndRewriteEachRecordSeldom) {
+  std::vector<uint64_t> sizes;
+  uint64_t total = 0;
+  uint64_t rewritten = 0;
+  for (uint64_t hour = 0; hour < 87'600; ++hour) {
+    total += sizes.emplace_back(hour % 24 < 8 ? 1 : 1 + hour * 7919 % 500);
+    const size_t count = past::count_files_to_merge(sizes);
+    for (size_t i = 1; i < count; ++i, sizes.pop_back()) sizes[sizes.size() - 2] += sizes.back();
+    rewritten += count == 0 ? 0 : sizes.back();
+    ASSERT_LE(sizes.size(), 7 + std::bit_width(total));
+  }
+  EXPECT_LE(rewritten, 17 * total);
 }
 
 TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
@@ -108,11 +141,14 @@ TEST(ArchiveFile, RefusesFlippedBytesAndACutEnd) {
   FaultyStorage disk(1);
   must(write(disk, 100));
   const std::string name = must(disk.list()).at(0);
+  const past::ArchiveHeader header = must(past::read_archive_header(disk, name));
+  must(past::check_archive_file(disk, header));
   std::vector<std::byte> bytes = disk.content(name);
   for (size_t at = 0; at < bytes.size(); at += 7) {
     bytes[at] ^= std::byte{4};
     disk.put(name, bytes);
     EXPECT_FALSE(count_records(disk)) << at;
+    EXPECT_FALSE(past::check_archive_file(disk, header)) << at;
     bytes[at] ^= std::byte{4};
   }
   disk.put(name, std::span(bytes).first(journal::kBlockBytes));

@@ -21,6 +21,7 @@
 #include "lookup/payment_finder.h"
 #include "shared/time_text.h"
 #include "spill/run_directory.h"
+#include "spill/spare_runs.h"
 
 namespace casbook::cli {
 
@@ -171,6 +172,9 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
                          {"records", archive->records},
                          {"bytes", archive->bytes},
                          {"unpacked_bytes", archive->record_bytes}};
+    if (archive->dropped_lsn != 0) object["archive"]["dropped_lsn"] = archive->dropped_lsn;
+    if (const auto spare = spill::verify_runs(spill::spare_runs_path(arguments.directory)); !spare)
+      return refuse(common, spare.error());
     const auto index = past::verify_index(arguments.directory);
     if (!index) return refuse(common, index.error());
     object["index"] = {
@@ -337,6 +341,7 @@ void add_journal_commands(Menu& menu) {
       ->type_name("DIR")
       ->default_str("/dev/shm");
   add_renumber_command(menu, group);
+  add_drop_history_command(menu, group);
 }
 
 }  // namespace casbook::cli

@@ -1,13 +1,13 @@
 // log, history: what happened, in order.
 #include <algorithm>
 
-#include "api/ring_history.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
 #include "cli/record_json.h"
 #include "cli/stop_signals.h"
+#include "lookup/account_history.h"
 #include "lookup/payment_finder.h"
 #include "shared/time_text.h"
 
@@ -33,10 +33,10 @@ constexpr CommandText kLogText{
     "  casbook log demo --from 281474976710700 --follow --json"};
 
 constexpr CommandText kHistoryText{
-    "history", "List the recent payments of an account, oldest first",
-    "Lists the payments that are still in the record ring in memory. For older\n"
-    "payments, use casbook statement. With --csv, the output has the format that\n"
-    "casbook apply reads.\n"
+    "history", "List the payments of an account, oldest first",
+    "Lists payments of any age, including those that are not durable yet, and warns\n"
+    "if this host lacks some of their records. For a period, use casbook statement.\n"
+    "With --csv, the output has the format that casbook apply reads.\n"
     "\n"
     "Examples:\n"
     "  casbook history demo alice\n"
@@ -44,7 +44,6 @@ constexpr CommandText kHistoryText{
 
 constexpr milliseconds kFollowPause{20};  // between two looks at the end of the log
 constexpr uint32_t kRecordsBetweenStops = 256;
-constexpr uint32_t kHistoryTriesMax = 10;  // a ring that turns over meanwhile overruns it
 
 struct LogArguments {
   std::string book;
@@ -172,24 +171,16 @@ Json history_json(const HistoryLine& line, Account account, Names& names) {
   return object;
 }
 
-Result<std::vector<HistoryLine>> read_history(const Book& book, Account account,
-                                              const HistoryArguments& arguments) {
-  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
-  auto lines = api::read_recent_history(book, account, arguments.from, limit);
-  for (uint32_t i = 1; i < kHistoryTriesMax; ++i) {
-    if (lines || lines.error().code != Code::overrun) break;
-    lines = api::read_recent_history(book, account, arguments.from, limit);
-  }
-  return lines;
-}
-
 ExitCode print_history(const HistoryArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
   auto account = book->find_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  auto lines = read_history(*book, *account, arguments);
-  if (!lines) return refuse(common, lines.error());
+  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
+  const auto history = lookup::read_account_history(*book, *account, arguments.from, limit);
+  if (!history) return refuse(common, history.error());
+  if (!history->gaps.empty()) print_error("warning: " + lookup::describe_omissions(*history));
+  const std::vector<HistoryLine>& lines = history->lines;
   Table table({{"position", Align::right},
                {"time"},
                {"payment"},
@@ -204,13 +195,12 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
   Names names(*book);
   std::optional<PaymentExport> csv;
   if (arguments.as_csv) csv.emplace(*book, PaymentExport::Rows::chosen);
-  if (csv) warn_of_older_records(*book, arguments.from);
-  for (const HistoryLine& line : *lines)
+  for (const HistoryLine& line : lines)
     if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
   table.finish();
-  if (!lines->empty() && lines->size() >= arguments.limit)
+  if (!lines.empty() && lines.size() >= arguments.limit)
     print_error("there may be more payments. Continue with --from " +
-                std::to_string(lines->back().payment.position.value + 1));
+                std::to_string(lines.back().payment.position.value + 1));
   return ExitCode::done;
 }
 

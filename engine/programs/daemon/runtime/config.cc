@@ -271,6 +271,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.flag("in_memory", config.journal.in_memory);
   journal.flag("archive", config.journal.archive);
   config.omits_archive = !journal.has("archive");
+  journal.text("cold_directory", config.journal.cold_directory);
+  journal.duration("cold_after", config.journal.cold_after);
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
@@ -456,6 +458,10 @@ MaybeFault find_fault(const Config& config) {
   if (config.create.directory.empty()) return Fault{"arena.directory", "expected a directory"};
   if (config.journal.directory.empty())
     return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
+  if (const std::string& cold = config.journal.cold_directory; !cold.empty() && cold[0] != '/')
+    return Fault{"journal.cold_directory", "expected an absolute path, got " + base::quoted(cold)};
+  if (!config.journal.cold_directory.empty() && !config.journal.archive)
+    return Fault{"journal.cold_directory", "expected journal.archive = true with this key"};
   if (auto fault = find_out_of_range(config)) return fault;
   if (config.journal.segment_bytes % journal::kBlockBytes != 0)
     return Fault{"journal.segment", "expected a multiple of 4KiB, got " +

@@ -28,6 +28,8 @@ struct JournalConfig {
   bool direct = true;  // O_DIRECT where the file system can
   bool in_memory = false;  // for tests: a directory in memory is taken, and nothing is durable
   bool archive = false;    // keeps an archive; an active one is kept up in any case
+  std::string cold_directory{};  // for archive files that are older than `cold_after`
+  std::chrono::milliseconds cold_after{std::chrono::days(90)};
 };
 
 struct CheckpointConfig {

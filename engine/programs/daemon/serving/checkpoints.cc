@@ -210,13 +210,13 @@ bool Checkpoints::must_archive() const {
   return is_archive_configured_ || past::is_archive_active(storage_.describe());
 }
 
-Result<void> Checkpoints::update_archive(Position last) const {
+Result<void> Checkpoints::update_archive(Position last) {
   const std::string directory = storage_.describe();
   if (!past::is_archive_active(directory)) {
     if (auto activated = past::activate_archive(directory); !activated) return activated;
     log_event(Severity::warn, "archive_recreated", {{"directory", past::archive_path(directory)}});
   }
-  return past::update_archive(directory, store_, last, [this] { return must_stop(); });
+  return past::update_archive(directory, store_, last, [this] { return must_stop(); }, &listing_cache_);
 }
 
 void Checkpoints::archive_up_to(Position last) {
@@ -233,6 +233,7 @@ void Checkpoints::archive_up_to(Position last) {
                    .text = done.error().message() +
                            ". The journal keeps growing until its records are "
                            "archived. The daemon retries at each checkpoint"});
+    listing_cache_ = {};
     const std::lock_guard lock(mutex_);
     has_met_damage_ |= journal::is_damage(done.error().code);
   }

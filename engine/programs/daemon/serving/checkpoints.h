@@ -10,6 +10,7 @@
 #include "daemon/runtime/background_job.h"
 #include "daemon/runtime/config.h"
 #include "daemon/serving/memory_check.h"
+#include "history/stored.h"
 #include "journal/checkpoint.h"
 #include "journal/known_headers.h"
 #include "journal/segment_holds.h"
@@ -68,7 +69,7 @@ class Checkpoints {
   Result<void> write();
   void mend_segment_headers();
   bool must_archive() const;
-  Result<void> update_archive(Position last) const;
+  Result<void> update_archive(Position last);
   void archive_up_to(Position last);
   Result<uint64_t> copy_records(uint64_t from, uint64_t to,
                                 const std::function<void(std::span<const uint64_t>)>& sink) const;
@@ -90,6 +91,7 @@ class Checkpoints {
   int64_t last_ns_;
   bool has_last_failed_ = false;  // the thread's while it runs
   uint64_t archived_below_ = 0;   // an LSN; likewise
+  past::ListingCache listing_cache_;
   MemoryCheck memory_check_{store_, storage_, journal_id_};
   journal::KnownHeaders known_headers_;
 

@@ -3,6 +3,7 @@
 #include "arena/local_socket.h"
 #include "base/assert.h"
 #include "daemon/runtime/troubles.h"
+#include "history/catalog_calls.h"
 #include "history/requests.h"
 #include "spill/run_copy.h"
 
@@ -63,7 +64,24 @@ Result<void> HistoryService::listen() {
   return {};
 }
 
+Result<std::shared_ptr<past::Catalog>> HistoryService::find_catalog() {
+  const std::lock_guard lock(catalog_mutex_);
+  if (catalog_ && !catalog_->core()->has_moved_by_now()) return catalog_;
+  catalog_.reset();
+  const auto core = api::open_core(directory_, book_, arena::Access::read_only);
+  if (!core) return core.error();
+  catalog_ = std::make_shared<past::Catalog>(*core);
+  return catalog_;
+}
+
+void HistoryService::release_stale_files() {
+  const std::lock_guard lock(catalog_mutex_);
+  if (catalog_ && catalog_->core()->has_moved()) catalog_.reset();
+  if (catalog_) catalog_->close_if_idle();
+}
+
 void HistoryService::refresh() {
+  release_stale_files();
   const auto listening = has_name() ? Result<void>() : listen();
   if (!listening)
     return raise_trouble({.name = "history_unavailable",
@@ -75,7 +93,7 @@ void HistoryService::refresh() {
   arena::share_like_book(path_, book_path_);
 }
 
-void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const {
+void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) {
   const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
   uint64_t first_word = 0;
   const auto receive = [&](auto& value, size_t known_bytes) {
@@ -89,16 +107,23 @@ void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop
     return;
   }
   api::HistoryRequest request{.protocol = first_word};
-  if (receive(request, sizeof first_word)) answer(socket, request, must_stop);
+  if (!receive(request, sizeof first_word)) return;
+  const bool has_call =
+      request.kind == api::HistoryKind::catalog && request.count_max <= past::kCatalogCallWordsMax;
+  std::vector<uint64_t> call(has_call ? request.count_max : 0);
+  if (arena::receive_all(socket, std::as_writable_bytes(std::span(call)), until_ns))
+    answer(socket, request, call, must_stop);
 }
 
 void HistoryService::answer(const arena::OsFile& socket, const api::HistoryRequest& request,
-                            const Acceptor::MustStop& must_stop) const {
+                            std::span<const uint64_t> call, const Acceptor::MustStop& must_stop) {
   const int64_t begun_ns = base::monotonic_ns();
   const auto timeout_ms = std::min<uint64_t>(request.timeout_ms, api::kHistoryTimeoutMax.count());
   const int64_t until_ns = begun_ns + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
-  const auto reply = past::answer_request(
-      book_, directory_, request, [&] { return must_stop() || base::monotonic_ns() > until_ns; });
+  const auto is_over = [&] { return must_stop() || base::monotonic_ns() > until_ns; };
+  const auto catalog = find_catalog();
+  const auto reply =
+      catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
   const std::span<const std::byte> body = reply ? std::as_bytes(std::span(reply->records))
                                                 : std::as_bytes(std::span(reply.error().detail));
   api::HistoryReplyHead head{.body_bytes = body.size()};
@@ -106,7 +131,9 @@ void HistoryService::answer(const arena::OsFile& socket, const api::HistoryReque
     head.next = reply->next;
     head.end = reply->end;
   } else {
-    head.code = static_cast<uint64_t>(reply.error().code);
+    // The library takes no_permission for a fault of the socket, and retries.
+    const Code code = reply.error().code;
+    head.code = static_cast<uint64_t>(code == Code::no_permission ? Code::io_error : code);
   }
   const int64_t sent_ns = base::monotonic_ns() + kHistoryPatienceNs;
   if (arena::send_all(socket, std::as_bytes(std::span(&head, 1)), sent_ns))

@@ -1,11 +1,12 @@
-// Answers the library's requests about the history (api/history_protocol.h) and for pages of ID
-// runs, for every user who may read the book's file. Requests run at a low priority, a few at a
-// time.
+// Keeps the catalog of the history open. Answers requests about the history
+// (api/history_protocol.h) and for pages of ID runs, for every user who may read the book's file.
+// Requests run at a low priority, a few at a time.
 #pragma once
 
 #include "api/history_protocol.h"
 #include "daemon/runtime/acceptor.h"
 #include "daemon/runtime/config.h"
+#include "history/catalog.h"
 
 namespace casbook::daemon {
 
@@ -19,15 +20,18 @@ class HistoryService {
   HistoryService& operator=(const HistoryService&) = delete;
 
   // Listens again if the socket has lost its name, and gives it the permissions of the book.
-  // Raises the trouble `history_unavailable` if it cannot. One thread at a time.
+  // Raises the trouble `history_unavailable` if it cannot. Also lets go of a book or of files that
+  // have been replaced. One thread at a time.
   void refresh();
 
  private:
   bool has_name() const;
   Result<void> listen();
+  Result<std::shared_ptr<past::Catalog>> find_catalog();
+  void release_stale_files();
   void answer(const arena::OsFile& socket, const api::HistoryRequest& request,
-              const Acceptor::MustStop& must_stop) const;
-  void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) const;
+              std::span<const uint64_t> call, const Acceptor::MustStop& must_stop);
+  void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop);
 
   const std::string book_;
   const std::string directory_;
@@ -35,6 +39,8 @@ class HistoryService {
   const std::string path_;
   const std::string runs_directory_;
   arena::FileIdentity identity_;
+  std::mutex catalog_mutex_;
+  std::shared_ptr<past::Catalog> catalog_;  // null until the first request
   std::unique_ptr<Acceptor> acceptor_;
 };
 

@@ -10,13 +10,11 @@ namespace {
 
 constexpr int64_t kIndexRestNs = 1'000'000'000;
 constexpr int64_t kIndexRetryNs = 60'000'000'000;
-// Listing a long history takes time, which must remain a small share of a core.
-constexpr int64_t kRestPerListingTime = 20;
 
 }  // namespace
 
-Indexing::Indexing(std::shared_ptr<api::Core> core, std::string journal_directory)
-    : core_(std::move(core)), directory_(std::move(journal_directory)) {
+Indexing::Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_directory)
+    : catalog_(std::move(catalog)), directory_(std::move(journal_directory)) {
   options_.new_records_min /= base::tuning.file_size_divisor;
   options_.must_stop = [this] { return job_.must_stop(); };
 }
@@ -44,21 +42,15 @@ void Indexing::begin_if_due() {
 
 void Indexing::update() {
   Result<void> done;
-  int64_t listing_ns = 0;
   if (past::is_archive_active(directory_)) {
-    const int64_t begun_ns = base::monotonic_ns();
-    past::Timeline timeline(core_);
-    done = timeline.open(past::Timeline::Tail::omitted);
-    listing_ns = base::monotonic_ns() - begun_ns;
-    const auto left = done ? past::update_index(timeline, options_) : done.error();
-    if (left)
-      handled_lsn_ = timeline.end().lsn() - *left;
+    const auto handled = past::update_index(catalog_, options_);
+    if (handled)
+      handled_lsn_ = *handled;
     else
-      done = left.error();
+      done = handled.error();
   }
   has_failed_ = !done && done.error().code != Code::wait_cancelled;
-  rest_until_ns_ = base::monotonic_ns() + (has_failed_ ? kIndexRetryNs : kIndexRestNs) +
-                   kRestPerListingTime * listing_ns;
+  rest_until_ns_ = base::monotonic_ns() + (has_failed_ ? kIndexRetryNs : kIndexRestNs);
   if (!has_failed_) {
     clear_trouble("index_failed");
     return;

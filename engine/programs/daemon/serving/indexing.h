@@ -9,7 +9,7 @@ namespace casbook::daemon {
 
 class Indexing {
  public:
-  Indexing(std::shared_ptr<api::Core> core, std::string journal_directory);
+  Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_directory);
   // Gives up the update that is running.
   ~Indexing();
   Indexing(const Indexing&) = delete;
@@ -22,7 +22,8 @@ class Indexing {
  private:
   void update();
 
-  const std::shared_ptr<api::Core> core_;
+  const std::shared_ptr<past::Catalog> catalog_;
+  const std::shared_ptr<api::Core> core_ = catalog_->core();
   const std::string directory_;
   past::IndexerOptions options_;
   // These describe the last update. Its thread owns them while it runs.

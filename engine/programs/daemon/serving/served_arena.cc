@@ -56,7 +56,9 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
   equip(*checkpoints_);
   checkpoints_->tell_kept();
-  indexing_ = std::make_unique<Indexing>(core(), storage.describe());
+  const auto catalog = std::make_shared<past::Catalog>(core());
+  archive_upkeep_ = std::make_unique<ArchiveUpkeep>(catalog, config_.journal);
+  indexing_ = std::make_unique<Indexing>(catalog, storage.describe());
   scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);
   spilling_ = std::make_unique<Spilling>(core(), storage.describe(), journal_id);
 }
@@ -67,6 +69,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
+    if (archive_upkeep_) archive_upkeep_->begin_if_due();
     if (indexing_) indexing_->begin_if_due();
     // The other hosts can replace a damaged entry only until their next checkpoints.
     if (scrub_ && checkpoints_->take_damage() && store().is_replicated()) scrub_->hurry();
@@ -97,10 +100,12 @@ void ServedArena::end_checkpoints() {
   if (spilling_) spilling_->stop();
   // They are destroyed without the mutex, because they wait for their threads.
   std::unique_ptr<Checkpoints> ended;
+  std::unique_ptr<ArchiveUpkeep> ended_upkeep;
   std::unique_ptr<Indexing> ended_indexing;
   std::unique_ptr<Scrub> ended_scrub;
   const std::lock_guard lock(mutex_);
   ended = std::move(checkpoints_);
+  ended_upkeep = std::move(archive_upkeep_);
   ended_indexing = std::move(indexing_);
   ended_scrub = std::move(scrub_);
 }

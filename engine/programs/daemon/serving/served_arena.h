@@ -10,6 +10,7 @@
 
 #include "api/core.h"
 #include "daemon/runtime/lock_file.h"
+#include "daemon/serving/archive_upkeep.h"
 #include "daemon/serving/checkpoints.h"
 #include "daemon/serving/clock_watch.h"
 #include "daemon/serving/hold_expiry.h"
@@ -98,6 +99,7 @@ class ServedArena {
   std::optional<log::Follower> follower_;
   mutable std::mutex mutex_;  // of what follows
   std::unique_ptr<Checkpoints> checkpoints_;
+  std::unique_ptr<ArchiveUpkeep> archive_upkeep_;
   std::unique_ptr<Indexing> indexing_;
   std::unique_ptr<Scrub> scrub_;
   std::array<uint64_t, 3> segments_kept_for_{};

@@ -7,9 +7,11 @@
 #include "book/pay/hold_reading.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/own_session.h"
+#include "history/catalog.h"
 #include "log/log_reader.h"
 #include "spill/run_builder.h"
 #include "spill/run_rebuild.h"
+#include "spill/spare_runs.h"
 
 namespace casbook::daemon {
 
@@ -153,8 +155,11 @@ Result<void> Spilling::repair(std::span<const book::SpillRange> gaps, const Fetc
   const auto must_stop = [this] { return tidier_.must_stop(); };
   if (fetch && fetch(gaps, must_stop))
     if (auto published = ids_.publish(must_stop); !published) return published;
+  for (const book::SpillRange& gap : find_gaps())
+    if (spill::restore_from_spare_runs(past::find_journal_directory(*core_), gap, must_stop))
+      if (auto published = ids_.publish(must_stop); !published) return published;
   for (const book::SpillRange& gap : find_gaps()) {
-    past::Timeline timeline(core_);
+    past::Timeline timeline(std::make_shared<past::Catalog>(core_));
     if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened;
     if (auto rebuilt = spill::rebuild_runs(timeline, gap, must_stop); !rebuilt) return rebuilt;
   }

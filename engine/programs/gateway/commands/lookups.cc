@@ -10,12 +10,11 @@ namespace casbook::gateway {
 
 namespace {
 
-// Reads the history, or asks the daemon if the gateway cannot open it. It runs as a job.
+// Reads the history. It runs as a job.
 class JournalSearch {
  public:
   JournalSearch(const Call& call, const PaymentId& id)
-      : book_(call.file->share_book()),
-        name_(call.service.config.book),
+      : name_(call.service.config.book),
         directory_(call.service.config.directory),
         id_(id),
         until_ns_(base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs) {}
@@ -23,10 +22,9 @@ class JournalSearch {
   // Without a position, it returns what Past::find_payment() does.
   Result<PaymentInfo> find(std::optional<Position> position) const {
     auto past = past::Past::open(name_, directory_);
-    if (past && position) return api::expect_use(past->fetch(*position), id_, *position);
-    if (past) return past->find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
-    const std::chrono::milliseconds left((until_ns_ - base::monotonic_ns()) / base::kNsPerMs);
-    return book_->find_payment(id_, position.value_or(Position{}), left);
+    if (!past) return past.error();
+    if (position) return api::expect_use(past->fetch(*position), id_, *position);
+    return past->find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
   }
 
   Result<PaymentInfo> complete(const PaymentInfo& known, Reach reach) const {
@@ -43,7 +41,6 @@ class JournalSearch {
   }
 
  private:
-  std::shared_ptr<const Book> book_;
   std::string name_;
   std::string directory_;
   PaymentId id_;

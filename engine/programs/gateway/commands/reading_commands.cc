@@ -1,5 +1,5 @@
 // CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
-#include "api/ring_history.h"
+#include "api/book_impl.h"
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
@@ -8,6 +8,7 @@
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "lookup/account_history.h"
 
 namespace casbook::gateway {
 
@@ -66,25 +67,36 @@ void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scal
   }
 }
 
-// May read the whole ring, so it runs as a job.
+// May read the disk, so it runs as a job. The reply has no place for a warning, so a gap fails.
 Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
                                                    Position since, uint32_t count) {
-  if (since.value == 0) return api::read_recent_history(book, account, {}, count);
-  auto lines = api::read_recent_history(book, account, {since.value + 1}, count);
-  // It skips what has left the ring: a page must not hide a gap.
-  if (const auto reader = book.read_log(since, Level::memory); !reader) return reader.error();
-  return lines;
+  const auto is_undone = [core = BookAccess::core_of(book)](Position position) {
+    return log::standing_of(core->store, position) == log::Standing::undone;
+  };
+  if (since.value != 0) {
+    const auto reader = book.read_log(since, Level::memory);
+    if (!reader && reader.error().code != Code::overrun) return reader.error();
+    if (is_undone(since)) return Code::undone;
+  }
+  auto history = lookup::read_account_history(book, account, {since.value + 1}, count);
+  if (!history) return history.error();
+  if (history->gaps.empty()) return std::move(history->lines);
+  Position next = Position::of(book.position().term(), history->gaps.back().last);
+  while (next.term() > 1 && is_undone(next)) next = Position::of(next.term() - 1, next.lsn());
+  return base::error_of(Code::overrun, lookup::describe_omissions(*history) +
+                                           ". For later ones, use SINCE " +
+                                           std::to_string(next.value));
 }
 
 Result<void> run_history(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kHistoryOptions);
   if (!account) return account.error();
-  const auto lines = call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
-                                  [book = call.file->share_book(), of = account->account,
-                                   since = query.since.value_or(Position{}), count = query.count] {
-                                    return read_history_page(*book, of, since, count);
-                                  });
+  const auto lines =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book(), of = account->account,
+                    since = query.since.value_or(Position{}),
+                    count = query.count] { return read_history_page(*book, of, since, count); });
   if (!lines) return lines.error();
   write_lines(call.reply, *lines, account->scale);
   return {};

@@ -58,27 +58,29 @@ class NewRun {
 
 class Indexer {
  public:
-  Indexer(Timeline& timeline, journal::Storage& storage, const IndexerOptions& options)
-      : timeline_(timeline), storage_(storage), options_(options) {}
+  Indexer(const std::shared_ptr<Catalog>& catalog, journal::Storage& storage,
+          const IndexerOptions& options)
+      : catalog_(*catalog), timeline_(catalog), storage_(storage), options_(options) {}
 
   Result<void> run() {
-    const auto index = open_tidy_index();
-    if (!index) return index.error();
-    for (const IndexPart& part : index->list_parts()) {
-      if (part.run) continue;
+    if (const auto tidy = remove_useless_runs(); !tidy) return tidy.error();
+    if (auto opened = timeline_.open(Timeline::Tail::omitted); !opened) return opened;
+    for (const IndexPart& part : Index(timeline_).list_parts()) {
+      if (part.is_indexed) continue;
       if (auto done = index_range(part.records); !done) return done;
     }
     if (auto merged = merge(); !merged) return merged;
     return first_read_error_;
   }
-  uint64_t left_count() const { return left_count_; }
+  uint64_t handled_lsn() const { return timeline_.end().lsn() - left_count_; }
 
  private:
-  Result<Index> open_tidy_index() {
-    Index index(timeline_);
-    for (const std::string& name : index.useless_names())
+  Result<std::shared_ptr<const Listing>> remove_useless_runs() {
+    auto listing = catalog_.list_afresh();
+    if (!listing) return listing;
+    for (const std::string& name : (*listing)->index().useless_names)
       if (auto removed = storage_.remove(name); !removed) return removed.error();
-    return index;
+    return listing;
   }
 
   Result<void> index_range(Range rest) {
@@ -117,13 +119,14 @@ class Indexer {
   // Each round leaves fewer runs, because it removes the inputs of a merge.
   Result<void> merge() {
     for (;;) {
-      const auto index = open_tidy_index();
-      if (!index) return index.error();
+      const auto listing = remove_useless_runs();
+      if (!listing) return listing.error();
+      const std::span<const RunFile> runs = (*listing)->index().runs;
       std::vector<Range> ranges;
-      for (const RunFile& run : index->runs()) ranges.push_back(run.records());
+      for (const RunFile& run : runs) ranges.push_back(run.records());
       const MergeChoice choice = choose_merge(ranges);
       if (choice.count == 0) return {};
-      const auto inputs = std::span(index->runs()).subspan(choice.first, choice.count);
+      const auto inputs = runs.subspan(choice.first, choice.count);
       uint64_t bytes = 0;
       for (const RunFile& input : inputs) bytes += input.bytes();
       // The index is complete without this merge, which a later update tries again.
@@ -148,7 +151,8 @@ class Indexer {
   static constexpr uint64_t kRecordsBetweenLooks = 4096;
   static constexpr uint64_t kRunsBetweenMerges = 16;
 
-  Timeline& timeline_;
+  Catalog& catalog_;
+  Timeline timeline_;
   journal::Storage& storage_;
   const IndexerOptions& options_;
   Result<void> first_read_error_;
@@ -158,15 +162,17 @@ class Indexer {
 
 }  // namespace
 
-Result<uint64_t> update_index(Timeline& timeline, const IndexerOptions& options) {
-  CASBOOK_ASSERT(!timeline.directory().empty() && options.chunk_records != 0);
+Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
+                              const IndexerOptions& options) {
+  const std::string directory = find_journal_directory(*catalog->core());
+  CASBOOK_ASSERT(!directory.empty() && options.chunk_records != 0);
   CASBOOK_ASSERT(options.new_records_min != 0 && options.new_records_max != 0);
   CASBOOK_ASSERT(options.new_records_max <= uint64_t{1} << NewRun::kOffsetBits);
-  const auto storage = journal::DirectoryStorage::open(index_path(timeline.directory()));
+  const auto storage = journal::DirectoryStorage::open(index_path(directory));
   if (!storage) return storage.error();
-  Indexer indexer(timeline, **storage, options);
+  Indexer indexer(catalog, **storage, options);
   if (auto done = indexer.run(); !done) return done.error();
-  return indexer.left_count();
+  return indexer.handled_lsn();
 }
 
 }  // namespace casbook::past

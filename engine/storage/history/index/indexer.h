@@ -1,7 +1,7 @@
 // Keeps the index of a book's history up to date. Everything here blocks.
 #pragma once
 
-#include "history/timeline.h"
+#include "history/catalog.h"
 
 namespace casbook::past {
 
@@ -17,9 +17,10 @@ struct IndexerOptions {
 
 // Removes useless runs, indexes the durable records that no run covers, and merges runs. Records
 // that cannot be read are skipped, and the first such error is returned at the end. Otherwise it
-// returns the number of new records that it has left for a later run.
-// Preconditions: `timeline` is open, its journal has an archive, and no other indexer runs.
+// returns the LSN after which it has left the records for a later run.
+// Preconditions: the journal has an archive, and no other indexer runs.
 // Errors: wait_cancelled, damaged, past_missing, those of the disk.
-Result<uint64_t> update_index(Timeline& timeline, const IndexerOptions& options = {});
+Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
+                              const IndexerOptions& options = {});
 
 }  // namespace casbook::past

@@ -1,0 +1,155 @@
+// journal drop-history: gives up the oldest records of this host.
+#include <thread>
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "cli/answers.h"
+#include "cli/asked_past.h"
+#include "history/retention.h"
+#include "history/timeline.h"
+#include "shared/time_text.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kDropText{
+    "drop-history", "Delete this host's records from before a date",
+    "Without --yes, the command only reports what would be lost. Balances do not\n"
+    "change, and a retry of an old payment still gets its first answer.\n"
+    "\n"
+    "The daemon must be running. In a cluster, run the command on each host. It does\n"
+    "not change backups.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook journal drop-history demo --before 2020-01-01\n"
+    "  casbook journal drop-history demo --before 2020-01-01 --yes"};
+
+constexpr std::chrono::minutes kDropPatience{10};
+constexpr std::chrono::milliseconds kDropPause{100};
+
+struct DropArguments {
+  std::string book;
+  int64_t before_ms = 0;
+  bool is_sure = false;
+};
+
+struct HistoryLoss {
+  std::string directory;
+  uint64_t last_lsn = 0;
+  uint64_t records = 0;
+  bool weakens_apply = false;
+};
+
+// The record that placed a hold is needed to repair the hold's entry in an ID run.
+Result<void> expect_no_open_hold(const Book& book, uint64_t last_lsn) {
+  const auto holds = book.holds();
+  if (!holds) return holds.error();
+  for (const HoldInfo& hold : *holds)
+    if (hold.state == HoldState::open && hold.placed.lsn() <= last_lsn)
+      return base::bad_argument("--before: expected a time up to " + format_time(hold.placed_ms) +
+                                ", when the open hold " + base::quoted(hold.id.value.text()) +
+                                " was placed. End that hold, or choose an earlier date");
+  return {};
+}
+
+Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Common& common) {
+  if (arguments.before_ms > base::wall_clock_ms())
+    return base::bad_argument("--before: expected a time in the past, got " +
+                              format_time(arguments.before_ms));
+  auto past = past::Past::open(arguments.book, common.directory);
+  if (!past) return past.error();
+  const past::Timeline& timeline = past->timeline();
+  if (!timeline.contents().is_archive_active)
+    return base::bad_argument(
+        "expected a book with journal.archive. Any other book deletes its old "
+        "records by itself");
+  const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
+  auto cut = past->find_cut(arguments.before_ms);
+  // The time may lie in what was dropped before, as it does when the command is repeated.
+  if (!cut && cut.error().code == Code::past_missing &&
+      std::ranges::all_of(past->list_gaps(), &past::Gap::is_dropped))
+    cut = dropped_lsn;
+  if (!cut) return lookup::explain_past(*past, cut.error());
+  HistoryLoss loss{.directory = timeline.directory(),
+                   .last_lsn = std::max(*cut, dropped_lsn),
+                   .weakens_apply = timeline.core().ids.age().peek_horizon() != 0};
+  if (auto ended = expect_no_open_hold(past->book(), loss.last_lsn); !ended) return ended.error();
+  for (const past::Range& run : timeline.runs())
+    loss.records += past::intersect(run, {dropped_lsn + 1, loss.last_lsn}).count();
+  return loss;
+}
+
+Result<void> await_deletion(const Book& book, const HistoryLoss& loss) {
+  const auto is_left = [&](const past::Stretch& file) {
+    return !file.name.empty() && file.range.first <= loss.last_lsn;
+  };
+  past::ListingCache cache;
+  for (auto left = kDropPatience / kDropPause; left > 0; --left) {
+    const auto stored = past::Stored::open(loss.directory, {}, &cache);
+    if (!stored) return stored.error();
+    if (!(*stored)->cold_state()) return (*stored)->cold_state();
+    if (std::ranges::none_of((*stored)->stretches(), is_left)) return {};
+    if (!api::is_daemon_alive(*BookAccess::core_of(book))) break;
+    std::this_thread::sleep_for(kDropPause);
+  }
+  return base::error_of(Code::wait_timeout, "see casbook health");
+}
+
+Result<void> drop_history(const HistoryLoss& loss, const DropArguments& arguments,
+                          const Common& common) {
+  auto book = Book::attach(arguments.book, common.directory);
+  if (!book) return book.error();
+  // This checkpoint archives the records, and the next one wakes the daemon's upkeep.
+  if (const auto taken = book->request_checkpoint(kDropPatience); !taken) return taken.error();
+  if (auto marked = past::mark_dropped(loss.directory, loss.last_lsn); !marked) return marked;
+  const auto woken = book->request_checkpoint(kDropPatience);
+  const auto deleted = woken ? await_deletion(*book, loss) : woken.error();
+  if (deleted) return {};
+  return base::reword(deleted.error(),
+                      "the records are marked as dropped, but the daemon has not deleted them "
+                      "yet: " +
+                          deleted.error().detail);
+}
+
+ExitCode run_drop(const DropArguments& arguments, const Common& common) {
+  const auto loss = find_history_loss(arguments, common);
+  if (!loss) return refuse(common, loss.error());
+  if (arguments.is_sure)
+    if (const auto dropped = drop_history(*loss, arguments, common); !dropped)
+      return refuse(common, dropped.error());
+  print_object({{"before", format_time(arguments.before_ms)},
+                {"records", loss->records},
+                {"last_lsn", loss->last_lsn},
+                {"dropped", arguments.is_sure}},
+               common.json);
+  if (loss->records == 0) return ExitCode::done;
+  print_error(
+      "without these records, this host cannot show, refund or feed their payments, and cannot "
+      "print statements or balances for that time or restore the book to it");
+  if (loss->weakens_apply)
+    print_error(
+        "this book forgets IDs after its window, so casbook apply cannot recognise a file that was "
+        "paid before that date either");
+  if (!arguments.is_sure)
+    print_error("nothing was changed. To delete the records, repeat this command with --yes");
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_drop_history_command(Menu& menu, CLI::App& group) {
+  auto arguments = std::make_shared<DropArguments>();
+  CLI::App& command = menu.command(
+      group, kDropText, [arguments](const Common& common) { return run_drop(*arguments, common); });
+  add_book(command, arguments->book);
+  const auto store = [arguments](const std::string& text) {
+    arguments->before_ms = *parse_time(text);
+  };
+  add_time(command, "--before", store, "First day or time to keep (UTC unless it has an offset)")
+      ->required();
+  command.add_flag("--yes", arguments->is_sure, "Delete the records");
+}
+
+}  // namespace casbook::cli

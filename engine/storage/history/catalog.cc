@@ -1,0 +1,168 @@
+#include "history/catalog.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "history/archive.h"
+#include "history/timeline.h"
+
+namespace casbook::past {
+
+namespace {
+
+// Two changes within one tick of the kernel's clock leave a directory with the same stamp.
+constexpr int64_t kStampTickNs = 20'000'000;
+// Some file systems keep only seconds, so a listing is repeated once more after this time. It is
+// also the life of a listing with a fault or an undecided file.
+constexpr int64_t kDoubtNs = 2'000'000'000;
+constexpr int64_t kIdleCatalogNs = 60'000'000'000;
+
+bool is_empty_directory(const std::string& path) {
+  const auto names = journal::DirectoryStorage::at(path).list();
+  return names && names->empty();
+}
+
+journal::FileStamp read_directory_stamp(const std::string& path) {
+  if (path.empty()) return {};
+  const auto stamp = journal::DirectoryStorage::at(path).read_stamp(".");
+  return stamp ? *stamp : journal::FileStamp{};
+}
+
+}  // namespace
+
+Listing::Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is_archive_active)
+    : stored_(std::move(stored)),
+      index_(std::move(index)),
+      contents_{stored_->dropped_lsn(), is_archive_active} {
+  for (const RunFile& run : index_.runs)
+    contents_.index_runs.push_back({run.records(), run.header().dates});
+  for (const Stretch& stretch : stored_->stretches()) {
+    contents_.stored.push_back(stretch.range);
+    if (stretch.fault) contents_.unreadable.push_back(stretch.range);
+    if (stretch.file && !find_run(stretch.range))
+      contents_.unindexed_files.push_back({stretch.range, stretch.file->dates});
+  }
+  contents_.stored = join_ranges(std::move(contents_.stored));
+  contents_.unreadable = join_ranges(std::move(contents_.unreadable));
+}
+
+Result<void> Listing::read(Selection& wanted, const LayoutSink& begin, const WordSink& sink) const {
+  CASBOOK_ASSERT(!wanted.is_done());
+  const uint64_t lsn = wanted.next();
+  bool has_passed_any = false;
+  const auto read_from = [&](const Stretch& stretch) {
+    return stored_->read(stretch, wanted, [&](std::span<const uint64_t> record) {
+      if (!std::exchange(has_passed_any, true)) begin(stretch.layout);
+      return sink(record);
+    });
+  };
+  const Stretch* const preferred = stored_->find(lsn);
+  auto read = preferred ? read_from(*preferred) : Result<void>();
+  if (has_passed_any) return {};
+  failed_lsn_.store_relaxed(lsn);
+  // The journal or an overlapping file may have what is damaged there.
+  for (const Stretch& other : stored_->stretches()) {
+    if (&other != preferred) (void)!read_from(other);
+    if (has_passed_any) return {};
+  }
+  return read;
+}
+
+const RunFile* Listing::find_run(Range records) const {
+  const auto run = std::ranges::find_if(
+      index_.runs, [&](const RunFile& one) { return one.records().has(records); });
+  return run == index_.runs.end() ? nullptr : &*run;
+}
+
+Result<std::vector<uint64_t>> Listing::find(const IndexQuery& query) const {
+  CASBOOK_ASSERT(!query.keys.empty());
+  const RunFile* const run = find_run(query.records);
+  if (!run) return Code::past_missing;
+  if (query.pick == IndexQuery::Pick::all) return run->find_any(query.keys, query.records);
+  if (query.pick == IndexQuery::Pick::last)
+    return run->find_last(query.keys[0], query.records, query.count_max);
+  return run->find(query.keys[0], query.records, query.count_max);
+}
+
+Result<std::vector<Dates>> Listing::read_chunks(Range records) const {
+  const RunFile* const run = find_run(records);
+  if (!run) return Code::past_missing;
+  return run->read_chunks();
+}
+
+Catalog::Stamps Catalog::read_stamps() const {
+  if (directory_.empty()) return {};
+  return {read_directory_stamp(directory_), read_directory_stamp(archive_path(directory_)),
+          read_directory_stamp(index_path(directory_)), read_directory_stamp(cold_directory_)};
+}
+
+Result<std::shared_ptr<const Stored>> Catalog::open_stored() {
+  const commit::Store& store = core_->store;
+  const Position end = find_history_end(store);
+  auto stored = Stored::open(directory_, end, &cache_);
+  if (!stored) return stored.error();
+  const uint64_t journal_id = (*stored)->journal_id();
+  // A container may have an empty directory at that path, which is not a book without records.
+  if (journal_id == 0 && is_empty_directory(directory_))
+    return base::error_of(Code::io_error, "this process sees no journal in " + directory_);
+  if (journal_id != 0 && journal_id != log::journal_of(store).id)
+    return base::error_of(Code::foreign_journal, directory_);
+  if (auto own = (*stored)->expect_history_of(store, end); !own) {
+    cache_ = {};
+    return own.error();
+  }
+  return std::shared_ptr<const Stored>(std::move(*stored));
+}
+
+Result<void> Catalog::list_again(int64_t now_ns) {
+  const uint64_t failed_lsn = listing_ ? listing_->failed_lsn() : 0;
+  std::erase_if(cache_.headers,
+                [&](const auto& known) { return known.second.records().has(failed_lsn); });
+  listing_.reset();
+  const uint64_t end_lsn = find_history_end(core_->store).lsn();
+  const auto stored = open_stored();
+  if (!stored) return stored.error();
+  cold_directory_ = (*stored)->cold() ? (*stored)->cold()->describe() : "";
+  Timeline records(core_, std::make_shared<Listing>(*stored, IndexFiles{}, false));
+  const bool has_archive = (*stored)->archive() != nullptr;
+  listing_ = std::make_shared<Listing>(
+      *stored, has_archive ? open_index_files(directory_, records, proven_runs_) : IndexFiles{},
+      has_archive && is_archive_active(directory_));
+  const auto is_ahead = [&](const Stretch& file) { return file.range.last > end_lsn; };
+  const bool has_doubts = now_ns < changed_ns_ + kDoubtNs || listing_->index().has_undecided ||
+                          !listing_->contents().unreadable.empty() ||
+                          std::ranges::any_of((*stored)->files(), is_ahead);
+  valid_until_ns_ = has_doubts ? now_ns + kDoubtNs : INT64_MAX;
+  if (now_ns < changed_ns_ + kStampTickNs || (*stored)->is_provisional()) valid_until_ns_ = 0;
+  return {};
+}
+
+Result<std::shared_ptr<const Listing>> Catalog::list() {
+  const std::lock_guard lock(mutex_);
+  directory_ = find_journal_directory(*core_);
+  const Stamps stamps = read_stamps();
+  const int64_t now_ns = base::monotonic_ns();
+  used_ns_ = now_ns;
+  if (std::exchange(stamps_, stamps) != stamps) {
+    changed_ns_ = now_ns;
+    valid_until_ns_ = 0;
+  }
+  if (!listing_ || listing_->failed_lsn() != 0 || now_ns >= valid_until_ns_)
+    if (auto listed = list_again(now_ns); !listed) return listed.error();
+  return listing_;
+}
+
+Result<std::shared_ptr<const Listing>> Catalog::list_afresh() {
+  std::unique_lock lock(mutex_);
+  valid_until_ns_ = 0;
+  lock.unlock();
+  return list();
+}
+
+void Catalog::close_if_idle() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (lock && base::monotonic_ns() > used_ns_ + kIdleCatalogNs) listing_.reset();
+}
+
+}  // namespace casbook::past

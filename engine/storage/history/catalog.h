@@ -1,0 +1,77 @@
+// The open catalog of a book's history: which file has which records, and the runs of the index.
+//
+// The directories are the truth, so the catalog has no crash windows, and a writer of files need
+// not tell it anything. It lists them again when one has changed or a read has failed, and then
+// reads only the headers that it does not know. Any thread may call.
+#pragma once
+
+#include <mutex>
+
+#include "api/core.h"
+#include "history/index/index_files.h"
+#include "history/source.h"
+#include "history/stored.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::past {
+
+// The catalog at one moment.
+class Listing final : public Source {
+ public:
+  Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is_archive_active);
+
+  const Stored& stored() const { return *stored_; }
+  const IndexFiles& index() const { return index_; }
+  // Returns the last record that could not be read, or 0.
+  uint64_t failed_lsn() const { return failed_lsn_.load_relaxed(); }
+
+  const Contents& contents() const override { return contents_; }
+  Result<void> read(Selection& wanted, const LayoutSink& begin,
+                    const WordSink& sink) const override;
+  Result<std::vector<uint64_t>> find(const IndexQuery& query) const override;
+  Result<std::vector<Dates>> read_chunks(Range records) const override;
+
+ private:
+  const RunFile* find_run(Range records) const;
+
+  const std::shared_ptr<const Stored> stored_;
+  const IndexFiles index_;
+  Contents contents_;
+  // Relaxed: it orders nothing, and only causes another listing.
+  mutable base::AtomicU64 failed_lsn_{};
+};
+
+class Catalog {
+ public:
+  explicit Catalog(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
+
+  const std::shared_ptr<api::Core>& core() const { return core_; }
+  // Errors: io_error if this process cannot see the journal; those of Stored::open().
+  Result<std::shared_ptr<const Listing>> list();
+  // Does not rely on the directories' stamps. It is for a caller that goes on to remove files.
+  Result<std::shared_ptr<const Listing>> list_afresh();
+  // Closes the runs of the index after a minute without a listing, because a removed run keeps its
+  // space while it is open. Never waits for a listing.
+  void close_if_idle();
+
+ private:
+  using Stamps = std::array<journal::FileStamp, 4>;
+
+  Stamps read_stamps() const;
+  Result<std::shared_ptr<const Stored>> open_stored();
+  Result<void> list_again(int64_t now_ns);
+
+  const std::shared_ptr<api::Core> core_;
+  std::mutex mutex_;  // of what follows
+  std::string directory_;
+  std::string cold_directory_;
+  Stamps stamps_{};
+  int64_t changed_ns_ = 0;  // when those stamps were first seen
+  std::shared_ptr<const Listing> listing_;
+  int64_t used_ns_ = 0;
+  int64_t valid_until_ns_ = 0;
+  ListingCache cache_;
+  ProvenRuns proven_runs_;
+};
+
+}  // namespace casbook::past

@@ -50,6 +50,8 @@ AIMS = [
         make_own_ratio("catch-up", "restarted follower", "apply_rate", "write_rate"), 1),
     *(Aim(f"`{command}` with 100 times the history", Figure("history", "old book", name, ("young book", name)), 2, True)
       for command, name in (("payment show", "show_ms"), ("refund", "refund_ms"), ("statement", "statement_ms"))),
+    Aim("A refund's processor time after five years of hourly checkpoints",
+        Figure("old-refunds", "old book", "cpu_us", ("young book", "cpu_us")), 2, True),
     Aim("The rate with 100 million old random IDs to an empty book's",
         make_own_ratio("old-ids", "random IDs", "last_rate", "first_rate"), 0.6),
     Aim("The last fifth of 300 million UUIDv7 payments to the first",

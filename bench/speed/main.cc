@@ -29,6 +29,7 @@ constexpr Part kParts[] = {
     {"mutex", measure_mutex},
     {"catch-up", measure_catch_up},
     {"history", measure_history},
+    {"old-refunds", measure_old_refunds},
     {"old-ids", measure_old_ids},
 };
 

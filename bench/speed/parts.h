@@ -13,6 +13,7 @@ void measure_one_caller(const Scale& scale);
 void measure_mutex(const Scale& scale);
 void measure_catch_up(const Scale& scale);
 void measure_history(const Scale& scale);
+void measure_old_refunds(const Scale& scale);
 void measure_old_ids(const Scale& scale);
 
 }  // namespace casbook::bench

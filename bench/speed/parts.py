@@ -124,6 +124,7 @@ PARTS: dict[str, Measure] = {
     "tigerbeetle": measure_tigerbeetle,
     "catch-up": sample_part("catch-up"),
     "history": sample_part("history"),
+    "old-refunds": sample_part("old-refunds"),
     "old-ids": sample_part("old-ids"),
     "bursts": measure_bursts,
     "cluster": with_root(measure_cluster),

@@ -22,6 +22,7 @@ struct Scale {
   // only. A book is in its steady state once that many entries have been written.
   uint64_t warm_entries_per_id = 5;
   uint64_t young_history = 200'000;        // payments
+  uint64_t hours = 43'800;                 // of five years
   uint64_t lasting_table_ids = 4'000'000;  // of a book whose window is forever
   uint64_t old_random_ids = 100'000'000;
   uint64_t old_dated_ids = 300'000'000;
@@ -44,6 +45,7 @@ struct Scale {
             .ids_for_shapes = 600'000,
             .warm_entries_per_id = 0,
             .young_history = 100,
+            .hours = 40,
             .lasting_table_ids = 2000,
             .old_random_ids = 10'000,
             .old_dated_ids = 10'000,

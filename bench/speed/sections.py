@@ -114,6 +114,12 @@ SECTIONS = {
         ["young book", "old book"],
         {"Payments": show("payments"), "`payment show`, ms": show("show_ms"), "`refund`, ms": show("refund_ms"),
          "`statement`, ms": show("statement_ms"), "Index bytes for each payment": show("index_bytes")}),
+    "old-refunds": Section(
+        "Refunds in an old book",
+        "Both books have the same payments, and the old one took a checkpoint after each. The library refunds "
+        "payments from all over the archive. The time is that of the caller and the daemon together.",
+        ["young book", "old book"],
+        {"Checkpoints": show("checkpoints"), "Processor time of a refund, µs": show("cpu_us")}),
     "old-ids": Section(
         "Old IDs on disk",
         "One caller pays durable batches into a book whose window is forever. With random IDs, the first rate is "

@@ -13,9 +13,9 @@ class PowerLoss : public testing::TestWithParam<std::string> {};
 
 TEST_P(PowerLoss, AtEveryStepLosesNothingDurable) {
   const uint64_t seed = test_support::first_seed();
-  // This activity has 150 steps, and each takes three hosts.
-  const bool is_sampled =
-      GetParam() == "catch_up" && test_support::number_from("CASBOOK_LONG", 0) == 0;
+  // These activities have over 150 steps.
+  const bool is_sampled = (GetParam() == "catch_up" || GetParam() == "follow") &&
+                          test_support::number_from("CASBOOK_LONG", 0) == 0;
   uint64_t cuts = 0;
   for (uint64_t nth = 1;; nth += is_sampled ? 5 : 1, ++cuts) {
     Outcome outcome = simulate_power_cut(seed, {GetParam(), nth});
@@ -60,10 +60,13 @@ const NeededSync kNeededSyncs[] = {
     {"resize", "journalN: rename install.new", {4, 5, 6}},
     {"resize", "journalN: rename incoming.segment-N"},
     {"backup", "disk: create backupN"},
-    {"backup", "backupN: write unfinished.checkpoint.new"},
-    {"backup", "backupN: rename unfinished.checkpoint-N"},
-    {"backup", "ids: write copy.new"},
-    {"backup", "ids: rename copy.new"},
+    {"backup", "backupN: write unfinished.checkpoint-N"},
+    {"backup", "backupN: write unfinished.manifest"},
+    {"later_backup", "backupN: rename unfinished.manifest"},
+    {"later_backup", "archive: write unfinished.records-N"},
+    {"later_backup", "archive: rename unfinished.records-N"},
+    {"backup", "ids: write unfinished.N"},
+    {"backup", "ids: rename unfinished.N"},
     {"restore", "journalN: rename state.new"},
     {"renumber", "backupN: rename checkpoint.new"},
     {"catch_up", "ids.received: write copy.new"},

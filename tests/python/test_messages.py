@@ -83,14 +83,15 @@ class Commands(FileScene):
 
 
 class Daemons(Scene):
-    def test_restoring_a_journal_without_until_warns_of_the_dropped_records(self):
+    def test_restoring_a_checkpoint_of_a_journal_warns_of_the_dropped_records(self):
         host = self.served_host()
         host.run(f"backup till {self.folder}/backup")
         host.run(payment("later"))
         host.daemon.pause()
         shutil.copytree(host.journal, self.folder / "copy", ignore=list_sockets)
         host.daemon.end()
-        self.assertRegex(host.run(f"restore {self.folder}/copy --dir {self.folder}/a").stderr, "has records.*--until")
+        checkpoint = max(self.folder.glob("copy/checkpoint-*"))
+        self.assertRegex(host.run(f"restore {checkpoint} --dir {self.folder}/a").stderr, "has records.*the directory")
         self.assertEqual(host.run(f"restore {self.folder}/backup --dir {self.folder}/b").stderr, "")
         self.assertIn("freezes", host.run("restore --help").stdout)
 

@@ -198,7 +198,9 @@ INSTANTIATE_TEST_SUITE_P(At, GrowthKilled,
 TEST_F(ClusterFounding, ServesOneBackupOnThreeHosts) {
   begin_and_settle();
   expect_done(2, {"backup", "b", "backup"});
-  const std::string file = fs::directory_iterator(path(2, "backup"))->path();
+  std::string file;
+  for (const auto& entry : fs::directory_iterator(path(2, "backup")))
+    if (entry.path().filename().string().starts_with("checkpoint-")) file = entry.path();
   // One restored host does not disturb a group that lives.
   restore(1, file);
   daemons().start(1);

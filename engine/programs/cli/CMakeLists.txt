@@ -9,7 +9,7 @@ set(command_libraries CLI11::CLI11 PkgConfig::command_packages nlohmann_json::nl
 
 casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
-set(probed_sources asked_to_write.cc levels.cc commands/drop_history.cc
+set(probed_sources asked_to_write.cc journal_swap.cc levels.cc commands/drop_history.cc
   apply/answered_step.cc apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc
   apply/apply_worker.cc apply/known_ids.cc
   apply/dry_book.cc apply/dry_payments.cc apply/local_dry_source.cc apply/paid_history.cc

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 
 #include "arena/header.h"
+#include "backup/book_restore.h"
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
@@ -49,6 +50,7 @@ Result<void> check_journal(const Config& config) {
   if (!is_there) return {};
   const auto storage = journal::DirectoryStorage::observe(directory);
   if (!storage) return storage.error();
+  if (auto whole = backup::expect_no_unfinished_restore(**storage); !whole) return whole;
   const auto state = journal::read_state(**storage);
   if (!state) return state.error().code == Code::book_missing ? Result<void>() : state.error();
   const auto segments = journal::list_segments(**storage, state->journal_id);

@@ -1,73 +1,332 @@
 #include "backup/book_backup.h"
 
+#include <algorithm>
+#include <cstring>
+
 #include <unistd.h>
 
 #include "api/book_impl.h"
+#include "api/live_resize.h"
+#include "backup/backup_lock.h"
+#include "backup/backup_time.h"
+#include "backup/file_copy.h"
+#include "backup/history_copy.h"
+#include "backup/saved_states.h"
+#include "base/clock.h"
 #include "base/error.h"
+#include "base/sleep.h"
 #include "book/spill/spill_state.h"
-#include "history/archive.h"
+#include "history/retention.h"
 #include "journal/backup.h"
-#include "journal/directory_storage.h"
 #include "journal/ownership.h"
-#include "journal/prefixed_storage.h"
-#include "spill/run_copy.h"
+#include "journal/resize_note.h"
+#include "log/durable.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
 
 namespace casbook::backup {
 
 namespace {
 
-constexpr const char* kUnfinishedPrefix = "unfinished.";
+// This empty file exists until the first manifest does. It permits clearing the directory.
+constexpr const char* kFirstBackupMark = "unfinished.backup";
+constexpr int64_t kBackupRetryNs = 50'000'000;
+constexpr uint32_t kBackupTriesMax = 40;
+constexpr int64_t kNoteIntervalMs = 5000;
 
-Result<std::unique_ptr<journal::DirectoryStorage>> open_backup_target(const std::string& directory,
-                                                                      const std::string& target) {
-  const auto owner = geteuid() == 0 ? journal::find_owner(directory) : std::nullopt;
-  if (auto made = journal::make_directory_for(target, owner); !made) return made.error();
-  auto to = journal::DirectoryStorage::open(target);
-  if (!to) return to;
-  if (auto empty = journal::expect_empty(**to); !empty) return empty.error();
-  return to;
+Position find_newest_checkpoint(const FileList& files) {
+  const std::vector<Position> checkpoints = checkpoints_in(files);
+  return checkpoints.empty() ? Position{} : checkpoints.back();
 }
 
-// Without them, a restored book would refuse payments.
-Result<void> copy_id_runs(const Book& book, const std::string& directory,
-                          const std::string& target) {
-  const auto core = BookAccess::core_of(book);
-  const uint64_t spilled = book::read_spill_state(core->store, core->tables).spilled;
-  const auto copied = spill::copy_runs(directory, target, spilled);
-  if (copied) return {};
-  return base::reword(copied.error(),
-                      "the backup in " + target +
-                          " lacks old payment IDs, and is incomplete: " + copied.error().detail);
+// Returns the last position that a replay from the newest checkpoint reaches.
+Position find_reach(const FileList& files) {
+  Position reach = find_newest_checkpoint(files);
+  for (const auto& [path, file] : files)
+    if (const auto records = records_in(path); records && records->has(reach.lsn() + 1))
+      reach = past::parse_archive_name(path.substr(std::strlen(kArchiveFolder)))->last;
+  return reach;
+}
+
+Result<void> expect_backup_or_empty(const journal::Storage& target) {
+  auto names = target.list();
+  if (!names) return names.error();
+  std::erase(*names, kLockName);
+  if (names->empty() || std::ranges::count(*names, kManifestName) != 0 ||
+      std::ranges::count(*names, kFirstBackupMark) != 0)
+    return {};
+  return base::bad_argument(
+      "TARGET: expected an empty directory or a backup with a manifest, but " + target.describe() +
+      " contains " + names->front());
+}
+
+Result<void> describe_original(const Original& original, Archive archive, ManifestHead& head) {
+  const auto retention = past::read_retention(original.directory);
+  if (!retention) return retention.error();
+  // A resize can take the name of the book's file away for a moment.
+  if (const auto shape = journal::shape_of(original.book.mapping());
+      shape || head.incarnation == 0) {
+    if (!shape) return shape.error();
+    head.shape = *shape;
+  }
+  head.dropped_lsn = retention->dropped_lsn;
+  head.incarnation = log::Ancestry(original.book).incarnation_of(original.last);
+  if (archive == Archive::included) head.archive = read_archive_state(original.directory);
+  return {};
 }
 
 }  // namespace
 
-Result<journal::CheckpointInfo> copy_book(const Book& book, Position position,
-                                          const std::string& target, Archive archive) {
-  const std::string directory = book.status().journal.directory;
-  const auto from = journal::DirectoryStorage::observe(directory);
-  if (!from) return from.error();
-  const auto to = open_backup_target(directory, target);
-  if (!to) return to.error();
-  // The checkpoint is copied first, because the daemon may remove it soon.
-  journal::PrefixedStorage unfinished(**to, kUnfinishedPrefix);
-  const std::string name = journal::checkpoint_name(position);
-  auto checkpoint = journal::back_up(**from, name, unfinished);
-  if (!checkpoint) return checkpoint;
-  auto copied = copy_id_runs(book, directory, target);
-  if (copied && archive == Archive::included && past::has_archive(directory))
-    if (auto archived = past::copy_history(directory, target, position); !archived)
-      copied = archive_not_copied(target, archived.error());
-  auto named = (*to)->rename(kUnfinishedPrefix + name, name);
-  if (named) named = (*to)->sync_directory();
-  if (!named) return named.error();
-  if (!copied) return copied.error();
-  return checkpoint;
+void BackupWriter::attach(const std::string& name, std::string text) {
+  text.resize(journal::round_up_to_block(text.size() + 1) - 1, ' ');
+  attachments_[name] = text + '\n';
 }
 
-Error archive_not_copied(const std::string& target, const Error& cause) {
-  return base::reword(cause, "the book was copied completely to " + target +
-                                 ", but its archive was not: " + cause.detail);
+Result<void> BackupWriter::open_target(const std::string& journal_directory) {
+  lock_.reset();
+  const auto owner = geteuid() == 0 ? journal::find_owner(journal_directory) : std::nullopt;
+  // A target that has gone may be on a disk that is no longer mounted.
+  if (!target_) {
+    if (auto made = journal::make_directory_for(path_, owner); !made) return made;
+    auto target = journal::DirectoryStorage::open(path_);
+    if (!target) return target.error();
+    target_ = std::move(*target);
+  }
+  if (auto fit = expect_backup_or_empty(*target_); !fit) return fit;
+  auto lock = lock_for_writing(*target_);
+  if (!lock) return lock.error();
+  lock_ = std::move(*lock);
+  return load_manifest();
+}
+
+Result<void> BackupWriter::load_manifest() {
+  auto manifest = read_manifest(*target_);
+  if (manifest) {
+    manifest_ = std::move(*manifest);
+    // Its writer may have died before this sync.
+    return target_->sync_directory();
+  }
+  if (manifest.error().code != Code::book_missing || manifest_.head.incarnation != 0)
+    return manifest.error();
+  if (const auto mark = target_->create(kFirstBackupMark);
+      !mark && mark.error().code != Code::book_exists)
+    return mark.error();
+  if (auto synced = target_->sync_directory(); !synced) return synced;
+  return remove_unlisted(*target_, {{kFirstBackupMark, {}}});
+}
+
+Result<void> BackupWriter::forget_lost_files(Manifest& next) const {
+  for (const auto& [path, file] : manifest_.files) {
+    auto whole = check_size(*target_, path, file);
+    if (whole) continue;
+    if (whole.error().code != Code::damaged) return whole;
+    warn_(whole.error().detail + ". Its content is copied again, if the book still has it");
+    next.files.erase(path);
+    for (const Position checkpoint : checkpoints_in(next.files))
+      if (run_in(path) && file.belongs_to(checkpoint))
+        next.files.erase(journal::checkpoint_name(checkpoint));
+  }
+  return {};
+}
+
+Result<void> BackupWriter::expect_continuation(const Original& original) const {
+  const ManifestHead& head = manifest_.head;
+  if (head.incarnation == 0) return {};
+  const auto refuse = [&](const std::string& what) {
+    return base::bad_argument("TARGET: expected a backup of this book's history, but " + path_ +
+                              " " + what + ". Choose a new directory");
+  };
+  if (head.shape.header.geometry.hash_seed != original.book.mapping().geometry().hash_seed)
+    return refuse("has another book");
+  const bool is_behind = original.last.lsn() < head.last.lsn();
+  const log::Ancestry ancestry(original.book);
+  if (is_behind && original.book.is_replicated() && !ancestry.has_dropped(head.last))
+    return base::error_of(Code::wait_timeout,
+                          "this host has not yet reached the position of the backup in " + path_);
+  if (head.incarnation != ancestry.incarnation_of(original.last))
+    return refuse("is separated from it by a restore or a recovery");
+  if (is_behind ||
+      (head.last.value != 0 && log::standing_of(original.book, head.last) == log::Standing::undone))
+    return refuse("has records that the book lacks");
+  return {};
+}
+
+Result<void> BackupWriter::add_checkpoint(const Original& original, Manifest& next) {
+  const auto from = journal::DirectoryStorage::at(original.directory);
+  const auto names = journal::list_all_checkpoints(from);
+  if (!names) return names.error();
+  const auto name = std::ranges::find_if(*names, [&](const std::string& each) {
+    return *journal::any_checkpoint_position(each) <= original.last;
+  });
+  const Position position =
+      name == names->end() ? Position{} : *journal::any_checkpoint_position(*name);
+  if (const Position own = find_newest_checkpoint(next.files); position <= own) {
+    if (own.value == 0 || own == checkpoint_.position) return {};
+    const auto verified = journal::verify_checkpoint(*target_, journal::checkpoint_name(own));
+    if (!verified) return verified.error();
+    checkpoint_ = *verified;
+    return {};
+  }
+  // An open file stays readable when the daemon removes it.
+  const auto file = from.open(*name, journal::Storage::Access::read);
+  if (!file) return file.error();
+  const uint64_t spilled =
+      book::read_spill_state(original.book, book::Tables(original.book)).spilled;
+  if (auto saved = save_runs(original.directory, path_, position, spilled, next.files); !saved)
+    return base::reword(
+        saved.error(),
+        "the backup would be incomplete without its old payment IDs: " + saved.error().detail);
+  const auto copied = copy_checkpoint(**file, position, *target_, checkpoint_);
+  if (!copied)
+    return base::reword(copied.error(), "cannot copy " + original.directory + "/" + *name + ": " +
+                                            copied.error().detail);
+  next.files[checkpoint_.name] = *copied;
+  thin_checkpoints(next.files);
+  return {};
+}
+
+Result<void> BackupWriter::add_small_files(const Original& original, Manifest& next) {
+  const auto notes = journal::list_resize_notes(journal::DirectoryStorage::at(original.directory));
+  if (!notes) return notes.error();
+  for (const journal::ResizeNote& note : *notes) {
+    if (note.after > original.last || next.files.contains(note.name())) continue;
+    if (auto written = journal::write_resize_note(*target_, note); !written) return written;
+    const auto measured = measure_file(*target_, note.name());
+    if (!measured) return measured.error();
+    next.files[note.name()] = *measured;
+  }
+  for (const auto& [name, text] : attachments_) {
+    if (next.files.contains(name)) continue;
+    const auto written = write_file(*target_, name, text);
+    if (!written) return written.error();
+    next.files[name] = *written;
+  }
+  return {};
+}
+
+Result<void> BackupWriter::add_records(const Original& original, Manifest& next) {
+  const uint64_t arena = original.book.mapping().header().incarnation;
+  if (std::exchange(cached_arena_, arena) != arena) cache_ = {};
+  HistoryReader reader(original.directory, original.last, nullptr, &cache_);
+  HistoryCopy copy(path_, next.files, &original.book);
+  if (const auto merged = copy.merge_small_files(); !merged)
+    warn_("the backup's small files could not be merged: " + merged.error().message());
+  const bool is_first = manifest_.head.incarnation == 0;
+  const Position checkpoint = find_newest_checkpoint(next.files);
+  // The tail comes first, because the daemon may remove its segments soon.
+  if (auto filled = copy.fill(reader, {checkpoint.lsn() + 1, original.last.lsn()}); !filled)
+    return filled;
+  if (!copy.damage()) return copy.damage();
+  next.head.last = find_reach(next.files);
+  if (next.head.last <
+      (is_current_ && original.book.is_replicated() ? manifest_.head.last : original.last))
+    return base::error_of(Code::book_missing,
+                          original.directory + " lacks " +
+                              describe_records({next.head.last.lsn() + 1, original.last.lsn()}));
+  if (is_current_ && checkpoint == find_newest_checkpoint(manifest_.files)) return {};
+  const bool wants_all = archive_ == Archive::included && next.head.archive != ArchiveState::none;
+  const uint64_t since = (is_first ? checkpoint : manifest_.head.last).lsn();
+  const uint64_t after = wants_all ? std::min(since, next.head.dropped_lsn) : since;
+  if (auto filled = copy.fill(reader, {after + 1, checkpoint.lsn()}); !filled) return filled;
+  history_damage_ = wants_all ? copy.damage() : Result<void>();
+  if (wants_all) next.head.is_partial = history_damage_ ? 0 : 1;
+  // The daemon has merged these as far as it is worthwhile.
+  if (is_first)
+    for (auto& [path, file] : next.files) file.merge_bytes = 0;
+  return {};
+}
+
+Result<void> BackupWriter::commit(Manifest next) {
+  if (is_current_ && next.files == manifest_.files &&
+      next.head.dropped_lsn == manifest_.head.dropped_lsn) {
+    const auto stamp = target_->read_stamp(kManifestName);
+    return stamp ? Result<void>() : stamp.error();
+  }
+  next.head.written_ms = base::wall_clock_ms();
+  if (auto synced = target_->sync_directory(); !synced) return synced;
+  if (auto written = write_manifest(*target_, next); !written) return written;
+  manifest_ = std::move(next);
+  // The next update removes what this one cannot.
+  if (!has_readers(*lock_)) (void)!remove_unlisted(*target_, manifest_.files);
+  return {};
+}
+
+Result<BackupReport> BackupWriter::try_update(const Original& original) {
+  auto done = journal::expect_no_installation(journal::DirectoryStorage::at(original.directory));
+  if (done && !is_current_) done = open_target(original.directory);
+  if (done) done = expect_continuation(original);
+  Manifest next = manifest_;
+  if (done && !is_current_) done = forget_lost_files(next);
+  const FileList former = next.files;
+  if (done) done = describe_original(original, archive_, next.head);
+  if (done) done = add_checkpoint(original, next);
+  if (done) done = add_small_files(original, next);
+  if (done) done = add_records(original, next);
+  if (done) done = commit(std::move(next));
+  is_current_ = static_cast<bool>(done);
+  if (!done) return done.error();
+  const ManifestHead& head = manifest_.head;
+  BackupReport report{.checkpoint = checkpoint_, .last = head.last};
+  for (const auto& [path, file] : manifest_.files)
+    if (!former.contains(path)) report.copied_bytes += file.bytes;
+  report.has_gaps =
+      head.archive != ArchiveState::none &&
+      !find_missing_records(manifest_.files, {head.dropped_lsn + 1, head.last.lsn()}).empty();
+  return report;
+}
+
+void BackupWriter::note_time(const std::string& journal_directory, int64_t time_ms) {
+  if (time_ms >= noted_ms_ && time_ms < noted_ms_ + kNoteIntervalMs) return;
+  const auto noted = write_backup_time(journal_directory, time_ms);
+  if (std::exchange(noted_ms_, time_ms) == 0 && !noted)
+    warn_("the metric casbook_backup_age_seconds will not show this backup: " +
+          noted.error().message());
+}
+
+Result<BackupReport> BackupWriter::update(const Original& original) {
+  const int64_t begun_ms = base::wall_clock_ms();
+  auto report = try_update(original);
+  // A checkpoint or a resize can remove a file just after it was listed.
+  for (uint32_t tries = 1; !report && report.error().code == Code::book_missing; ++tries) {
+    if (tries == kBackupTriesMax) return base::error_of(Code::io_error, report.error().detail);
+    base::sleep_ns(kBackupRetryNs);
+    report = try_update(original);
+  }
+  if (!report) return report;
+  if (!history_damage_)
+    return base::reword(history_damage_.error(),
+                        "the book was copied completely to " + path_ +
+                            ", but its archive was not: " + history_damage_.error().detail);
+  if (report->last == original.last) note_time(original.directory, begun_ms);
+  return report;
+}
+
+Result<BackupReport> BackupWriter::update(const Book& book, std::optional<Position> last) {
+  const auto core = BookAccess::core_of(book);
+  const commit::Store& store = core->store;
+  if (!log::is_journaled(store)) return Code::not_served;
+  if (!last) last = std::min(log::durable_position(store), log::last_position(store));
+  return update({api::read_journal_status(*core, {}).directory, store, *last});
+}
+
+Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
+                                                     const std::string& shm_directory,
+                                                     std::chrono::milliseconds timeout) {
+  const int64_t until_ns = base::monotonic_ns() + std::chrono::nanoseconds(timeout).count();
+  for (;; base::sleep_ns(kBackupRetryNs)) {
+    auto attached = Book::attach(book, shm_directory);
+    if (!attached) return attached.error();
+    const auto position = attached->request_checkpoint(timeout);
+    if (position) return std::optional(*position);
+    const Code code = position.error().code;
+    if (code != Code::not_served && code != Code::book_moved) return position.error();
+    const auto is_served = arena::is_served(shm_directory, book);
+    const bool may_answer = is_served && *is_served && attached->status().journal.state != "failed";
+    if (!may_answer && !api::is_being_resized(*BookAccess::core_of(*attached)))
+      return std::optional<Position>();
+    if (base::monotonic_ns() >= until_ns) return Code::wait_timeout;
+  }
 }
 
 }  // namespace casbook::backup

@@ -1,22 +1,88 @@
-// The backup of a served book: a checkpoint, the payment IDs on disk, and the archive.
+// Writes a backup, or adds to an earlier backup of the same book what it lacks.
 //
-// The checkpoint gets its name last, so a restore refuses the result of an interrupted backup.
+// 1. A file that the manifest names never changes.
+// 2. The newest checkpoint, its ID runs and the records after it give the book at `last`.
+// 3. All files belong to one incarnation of the book and its ancestors.
+//
+// Crash windows:
+//   B1 The first manifest is missing. A restore refuses the directory, and the next backup clears
+//   it. B2 Some files are not in the manifest. A restore ignores them, and the next backup removes
+//   them.
 #pragma once
 
 #include <casbook/book.h>
 
-#include "journal/checkpoint.h"
+#include "backup/history_reader.h"
+#include "journal/directory_storage.h"
 
 namespace casbook::backup {
 
 enum class Archive { included, omitted };
 
-// Copies the book as of its checkpoint at `position` to the directory `target`, which must be new
-// or empty. Errors: book_missing if the daemon has removed that checkpoint; any disk error.
-Result<journal::CheckpointInfo> copy_book(const Book& book, Position position,
-                                          const std::string& target, Archive archive);
+// A journal, and a book that has its records up to `last`. Those records are durable.
+struct Original {
+  std::string directory;
+  const commit::Store& book;
+  Position last;
+};
 
-// Returns the error for a complete copy of a book in `target` whose archive could not be copied.
-Error archive_not_copied(const std::string& target, const Error& cause);
+struct BackupReport {
+  journal::CheckpointInfo checkpoint{};  // the newest in the backup
+  Position last{};
+  uint64_t copied_bytes = 0;
+  bool has_gaps = false;  // The book has an archive, but the backup lacks a part of the history.
+};
+
+class BackupWriter {
+ public:
+  BackupWriter(std::string target, Archive archive, Warn warn)
+      : path_(std::move(target)), archive_(archive), warn_(std::move(warn)) {}
+
+  // Makes the next update add a text file, padded with blanks.
+  void attach(const std::string& name, std::string text);
+  // Brings the backup up to `original.last`. In a cluster, a later call stops earlier if this
+  // host's disk lags. The first call locks the target for the life of the writer. Errors:
+  // bad_argument if the target is in use, or holds anything but a backup of this book; damaged;
+  // those of the disks. After an error the backup is as it was, unless the error says that only
+  // history is missing.
+  Result<BackupReport> update(const Original& original);
+  // Does the same for a book in memory, by default up to its durable position. Errors also:
+  // not_served if it has no journal.
+  Result<BackupReport> update(const Book& book, std::optional<Position> last = {});
+  // Returns true if the last update has saved the book, even if it lacks a part of the history.
+  bool is_current() const { return is_current_; }
+
+ private:
+  Result<void> open_target(const std::string& journal_directory);
+  Result<void> load_manifest();
+  Result<void> forget_lost_files(Manifest& next) const;
+  Result<void> expect_continuation(const Original& original) const;
+  Result<void> add_checkpoint(const Original& original, Manifest& next);
+  Result<void> add_small_files(const Original& original, Manifest& next);
+  Result<void> add_records(const Original& original, Manifest& next);
+  Result<void> commit(Manifest next);
+  Result<BackupReport> try_update(const Original& original);
+  void note_time(const std::string& journal_directory, int64_t time_ms);
+
+  const std::string path_;
+  const Archive archive_;
+  const Warn warn_;
+  std::map<std::string, std::string> attachments_;
+  std::unique_ptr<journal::DirectoryStorage> target_;
+  std::unique_ptr<journal::File> lock_;
+  Manifest manifest_;
+  bool is_current_ = false;  // The last update succeeded, so `manifest_` describes the disk.
+  journal::CheckpointInfo checkpoint_;
+  Result<void> history_damage_;
+  past::ListingCache cache_;
+  uint64_t cached_arena_ = 0;
+  int64_t noted_ms_ = 0;
+};
+
+// Asks the daemon for a checkpoint, and waits for a resize that is under way. Returns nothing if no
+// daemon serves the book. Errors: those of Book::attach() and Book::request_checkpoint().
+Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
+                                                     const std::string& shm_directory,
+                                                     std::chrono::milliseconds timeout);
 
 }  // namespace casbook::backup

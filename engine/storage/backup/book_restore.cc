@@ -1,63 +1,200 @@
 #include "backup/book_restore.h"
 
-#include "backup/book_backup.h"
-#include "base/assert.h"
+#include <algorithm>
+#include <filesystem>
+
+#include "backup/backup_lock.h"
+#include "backup/file_copy.h"
+#include "backup/history_copy.h"
 #include "base/error.h"
 #include "history/archive.h"
-#include "spill/run_copy.h"
+#include "history/retention.h"
+#include "journal/backup.h"
+#include "journal/installation.h"
+#include "spill/run_directory.h"
 
 namespace casbook::backup {
 
 namespace {
 
-Result<void> restore_archive(const std::string& from, const std::string& to, Position last,
-                             const Warn& warn) {
-  const auto copied = past::copy_history(from, to, last);
-  if (copied) return {};
-  if (past::has_archive(from)) return archive_not_copied(to, copied.error());
-  warn("the history in " + from + " was not copied: " + copied.error().message());
-  return {};
+constexpr const char* kRestoreMark = "restoring";
+// The operator had put archive files or runs there, so the next restore must not clear them.
+constexpr const char* kSharedMark = "restoring.shared";
+
+// Returns the files in the folders `archive` and `ids`.
+Result<FileList> list_folders(const journal::DirectoryStorage& directory) {
+  FileList files;
+  for (const std::string folder : {kArchiveFolder, kRunsFolder}) {
+    if (directory.lacks(folder)) continue;
+    const auto names = journal::DirectoryStorage::at(directory.describe() + "/" + folder).list();
+    if (!names) return names.error();
+    for (const std::string& name : *names) files[folder + name] = {};
+  }
+  return files;
 }
 
-// Precondition: the checkpoint and the archive have been restored.
-Result<void> restore_id_runs(const std::string& from, const journal::Storage& to,
-                             const journal::CheckpointInfo& checkpoint, const Warn& warn) {
-  const auto spilled = spill::read_spilled_position(to, checkpoint.name);
-  if (!spilled) return spilled.error();
-  const auto copied = spill::copy_runs(from, to.describe(), *spilled);
-  if (copied || *spilled == 0) return {};
-  if (copied.error().code == Code::damaged && past::has_archive(to.describe())) {
-    const auto archive = past::verify_archive(to.describe(), checkpoint.position);
-    if (archive && archive->gaps.empty() && archive->records >= Position{*spilled}.lsn()) {
-      warn(copied.error().detail +
-           ". The book refuses payments until its daemon has rebuilt those payment IDs from the "
-           "archive");
-      return {};
-    }
+Result<void> write_restore_mark(journal::Storage& storage, const char* name) {
+  const auto mark = storage.create(name);
+  return mark || mark.error().code == Code::book_exists ? storage.sync_directory() : mark.error();
+}
+
+Result<std::unique_ptr<journal::DirectoryStorage>> open_marked(
+    const std::string& path, std::optional<journal::Owner> owner) {
+  auto done = journal::make_directory_for(path, owner);
+  if (const auto found = journal::find_owner(path); done && !owner && found && found->user == 0)
+    done = journal::make_directory_for(path, journal::find_service_user_as_root());
+  if (!done) return done.error();
+  auto storage = journal::DirectoryStorage::open(path);
+  if (!storage) return storage;
+  journal::DirectoryStorage& directory = **storage;
+  if (directory.has(kManifestName) || directory.has(kLockName))
+    return base::error_of(Code::book_exists, path + " contains a backup. Choose a new directory");
+  if (!directory.has(kRestoreMark) || !directory.lacks("state")) {
+    const auto present = list_folders(directory);
+    done = present ? journal::expect_no_journal(directory) : present.error();
+    if (done && !present->empty()) done = write_restore_mark(directory, kSharedMark);
   }
-  return base::reword(
-      copied.error(),
-      "the journal in " + to.describe() +
-          " lacks old payment IDs, so its book would refuse payments: " + copied.error().detail);
+  if (done) done = write_restore_mark(directory, kRestoreMark);
+  if (!done) return done.error();
+  return storage;
+}
+
+Result<void> expect_as_listed(const RestoreSource& from, const std::string& path,
+                              const ListedFile& copy) {
+  if (!from.manifest) return {};
+  const auto listed = from.manifest->files.find(path);
+  return listed == from.manifest->files.end() || listed->second.checksum == copy.checksum
+             ? Result<void>()
+             : from.check(path);
+}
+
+Result<spill::OpenChain> open_runs_of(const RestoreSource& from, const Start& start) {
+  const std::string directory = book::id_runs_path(from.directory());
+  if (!from.manifest) return spill::open_chain(directory);
+  spill::OpenChain chain;
+  for (const book::SpillRange& range : runs_of(from.manifest->files, start.position())) {
+    const auto sound = from.check(kRunsFolder + range.name());
+    auto run = sound ? book::RunReader::open(directory, range) : sound.error();
+    if (run)
+      chain.runs.push_back(std::move(*run));
+    else if (chain.first_error)
+      chain.first_error = run.error();
+  }
+  return chain;
+}
+
+Result<void> restore_records(const RestoreSource& from, past::Range wanted, const std::string& to,
+                             FileList& files) {
+  HistoryCopy copy(to, files);
+  if (auto filled = copy.fill(*from.history, wanted); !filled) return filled;
+  for (const auto& [path, file] : files)
+    if (auto same = expect_as_listed(from, path, file); !same)
+      if (auto accepted = from.tolerate(same.error()); !accepted) return accepted;
+  if (copy.damage()) return {};
+  if (from.archive != ArchiveState::none || from.manifest)
+    return from.tolerate(copy.damage().error());
+  from.warn("the history in " + from.directory() +
+            " was not copied: " + copy.damage().error().message());
+  return {};
 }
 
 }  // namespace
 
-Result<journal::CheckpointInfo> restore_book(const journal::Storage& from,
-                                             const journal::Storage& to,
-                                             journal::RestoreRequest request,
-                                             const RestoreCheckpoint& restore_checkpoint,
-                                             const Warn& warn) {
-  CASBOOK_ASSERT(!request.before_state && restore_checkpoint && warn);
-  Result<void> copied;
-  request.before_state = [&](const journal::CheckpointInfo& checkpoint) {
-    copied = restore_archive(from.describe(), to.describe(), checkpoint.position, warn);
-    // A book without its archive can still be served, but not one without its runs.
-    if (auto runs = restore_id_runs(from.describe(), to, checkpoint, warn); !runs) copied = runs;
-  };
-  auto restored = restore_checkpoint(request);
-  if (restored && !copied) return copied.error();
-  return restored;
+Result<void> expect_no_unfinished_restore(const journal::Storage& journal) {
+  const auto names = journal.list();
+  if (!names) return names.error();
+  if (std::ranges::count(*names, kRestoreMark) == 0 || std::ranges::count(*names, "state") != 0)
+    return {};
+  return base::error_of(Code::damaged, "a restore into " + journal.describe() +
+                                           " has not finished. Run `casbook restore` again");
+}
+
+Result<std::unique_ptr<journal::DirectoryStorage>> begin_restore(
+    const std::string& path, std::optional<journal::Owner> owner) {
+  if (path.empty()) return base::bad_argument("--dir: expected a path");
+  auto absolute = std::filesystem::absolute(path);
+  if (!absolute.has_filename()) absolute = absolute.parent_path();
+  auto parent = journal::DirectoryStorage::at(absolute.parent_path());
+  // A new directory appears with its mark, because a daemon would begin a book in an empty one.
+  if (const std::string name = absolute.filename(); parent.lacks(name)) {
+    const std::string hidden = "." + name + ".new";
+    if (const auto marked = open_marked(absolute.parent_path() / hidden, owner); !marked)
+      return base::reword(marked.error(), "cannot create " + path + ": " + marked.error().detail);
+    if (auto named = parent.rename(hidden, name); !named) return named.error();
+  }
+  return open_marked(absolute, owner);
+}
+
+Result<void> clear_earlier_restore(journal::DirectoryStorage& journal) {
+  // Another restore may have finished before the caller got the lock.
+  if (!journal.lacks("state")) return journal::expect_no_journal(journal);
+  if (auto discarded = journal::discard_copy(journal); !discarded) return discarded;
+  const auto present = list_folders(journal);
+  if (!present) return present.error();
+  if (!journal.lacks(kSharedMark)) return remove_unlisted(journal, *present);
+  // The archive also has marks, which the next source may not want.
+  for (const auto& [path, file] : *present)
+    if (!records_in(path) && !run_in(path))
+      if (auto removed = journal.remove(path); !removed) return removed;
+  if (auto removed = remove_unlisted(journal, {}); !removed) return removed;
+  // A folder that is a link or a mount point stays.
+  if (!present->empty()) (void)!journal.remove_directory("archive");
+  return {};
+}
+
+void end_restore(journal::Storage& journal) {
+  // Beside `state`, a mark that stays means nothing.
+  (void)!journal.remove(kRestoreMark);
+  (void)!journal.remove(kSharedMark);
+}
+
+Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_t spilled,
+                          const std::string& to) {
+  if (spilled == 0) return {};
+  const auto chain = open_runs_of(from, start);
+  if (!chain) return chain.error();
+  Result<void> sound = chain->first_error;
+  if (chain->runs.empty()) return sound;
+  const auto storage = journal::DirectoryStorage::open(book::id_runs_path(to));
+  if (!storage) return storage.error();
+  for (const book::RunReader& run : chain->runs) {
+    if (run.range().after >= spilled) break;
+    const auto copied = copy_run(run, **storage);
+    if (!copied && copied.error().code != Code::damaged) return copied.error();
+    if (!copied && sound) sound = copied.error();
+  }
+  auto trimmed = spill::trim_runs((*storage)->describe(), spilled);
+  return trimmed ? sound : trimmed;
+}
+
+Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
+                                                 const journal::CheckpointHeader& checkpoint,
+                                                 journal::Storage& to) {
+  const std::string directory = to.describe();
+  const uint64_t last_lsn = Position{checkpoint.position}.lsn();
+  const uint64_t dropped_lsn = std::min(from.dropped_lsn, last_lsn);
+  const auto first = from.history->find(commit::kFirstLsn);
+  if (!first) return first.error();
+  FileList files;
+  if (from.archive != ArchiveState::none || dropped_lsn != 0 ||
+      (*first && (*first)->range.first <= last_lsn)) {
+    auto done = from.archive == ArchiveState::active ? past::activate_archive(directory)
+                                                     : past::ensure_archive(directory);
+    if (done && dropped_lsn != 0) done = past::mark_dropped(directory, dropped_lsn);
+    if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, directory, files);
+    const size_t notes = journal::count_notes_before(from.notes, checkpoint);
+    for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
+    if (!done) return done.error();
+  }
+  warn_of_gaps(from, find_missing_records(files, {dropped_lsn + 1, last_lsn}));
+  return find_missing_records(files, {commit::kFirstLsn, last_lsn});
+}
+
+void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps) {
+  if (gaps.empty() || source.archive == ArchiveState::none) return;
+  source.warn("the history in " + source.directory() + " has gaps, beginning with " +
+              describe_records(gaps.front()) +
+              ". Old payments may be missing from statements, and refunds of them may fail");
 }
 
 }  // namespace casbook::backup

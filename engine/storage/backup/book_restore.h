@@ -1,23 +1,36 @@
-// The restore of a whole book: its checkpoint, its payment IDs on disk, and its archive.
+// The directory that a restore fills, and the files that it gets besides its checkpoint.
 //
-// The file `state` is written last, so no daemon serves the result of an interrupted restore.
+// The empty file `restoring` is written first, and `state` last. While only the first exists, no
+// daemon serves the directory, no restore reads it, and another restore into it begins afresh.
 #pragma once
 
-#include "journal/backup.h"
+#include "backup/restore_source.h"
+#include "journal/ownership.h"
 
 namespace casbook::backup {
 
-// Does what journal::restore() does, for the state of the book that the caller wants.
-using RestoreCheckpoint =
-    std::function<Result<journal::CheckpointInfo>(const journal::RestoreRequest&)>;
-using Warn = std::function<void(const std::string&)>;
+// Errors: damaged.
+Result<void> expect_no_unfinished_restore(const journal::Storage& journal);
 
-// Errors: those of `restore_checkpoint`. If only the archive or the IDs could not be copied, the
-// error says so, and the journal exists.
-Result<journal::CheckpointInfo> restore_book(const journal::Storage& from,
-                                             const journal::Storage& to,
-                                             journal::RestoreRequest request,
-                                             const RestoreCheckpoint& restore_checkpoint,
-                                             const Warn& warn);
+// Creates and marks the directory. Without an `owner`, root gives it to the owner of the directory
+// or of its parent, or else to the service. Errors: book_exists if it has a journal or a backup.
+Result<std::unique_ptr<journal::DirectoryStorage>> begin_restore(
+    const std::string& path, std::optional<journal::Owner> owner);
+// Removes what an interrupted restore has left. The caller holds the journal's lock.
+Result<void> clear_earlier_restore(journal::DirectoryStorage& journal);
+// Removes the mark. Precondition: `state` is synced.
+void end_restore(journal::Storage& journal);
+
+// Copies the ID runs for `start`, up to the position `spilled`. It reports a damaged run only
+// after it has copied the others. Errors: damaged, those of the disks.
+Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_t spilled,
+                          const std::string& to);
+// Copies the history up to a checkpoint, and returns the records that are missing or dropped.
+Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
+                                                 const journal::CheckpointHeader& checkpoint,
+                                                 journal::Storage& to);
+
+// Warns if a source whose history should be complete lacks a part of it.
+void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps);
 
 }  // namespace casbook::backup

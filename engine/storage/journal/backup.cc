@@ -83,6 +83,7 @@ class Reidentified {
   }
   Result<void> copy_header(CheckpointHeader header) {
     header.journal_id = to_id_;
+    header.reserved_time = header.created_ms;
     seal(header);
     std::memset(buffer_.get(), 0, kBlockBytes);
     std::memcpy(buffer_.get(), &header, sizeof header);
@@ -141,27 +142,6 @@ Result<void> expect_empty(const Storage& storage) {
                   "expected an empty directory, but it contains " + present->front());
 }
 
-Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to) {
-  if (auto empty = expect_empty(to); !empty) return empty.error();
-  const auto position = checkpoint_position(name);
-  if (!position) return error_in(from, Code::bad_argument, name + " is not a checkpoint");
-  auto file = from.open(name, Storage::Access::read);
-  if (!file) return file.error();
-  auto copy = Copy::begin(to);
-  if (!copy) return copy.error();
-  const Buffer buffer(static_cast<std::byte*>(std::aligned_alloc(kBlockBytes, kChunkBytesMax)));
-  if (!buffer) return Code::no_memory;
-  const uint64_t bytes = (*file)->bytes();
-  for (uint64_t offset = 0; offset < bytes; offset += kChunkBytesMax) {
-    const uint64_t step = std::min(bytes - offset, kChunkBytesMax);
-    std::memset(buffer.get(), 0, kChunkBytesMax);
-    if (auto read = (*file)->read(offset, {buffer.get(), step}); !read) return read.error();
-    if (auto done = copy->write(offset, {buffer.get(), round_up_to_block(step)}); !done)
-      return done.error();
-  }
-  return copy->finish(*position);
-}
-
 Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string& name, Storage& to,
                                           uint64_t journal_id, const BookShape* shape) {
   if (auto verified = verify_checkpoint(from, name); !verified) return verified;
@@ -190,25 +170,24 @@ Result<void> expect_no_journal(const Storage& storage) {
   return {};
 }
 
+Result<void> expect_no_installation(const Storage& storage) {
+  const auto mark = storage.open("install", Storage::Access::read);
+  if (!mark) return mark.error().code == Code::book_missing ? Result<void>() : mark.error();
+  return error_in(storage, Code::book_missing, "the journal's files are being replaced. Its daemon has to finish that first");
+}
+
 Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
                                const RestoreRequest& request) {
   if (auto free = expect_no_journal(journal); !free) return free.error();
-  const auto names = list_checkpoints(backup);
-  if (!names) return names.error();
-  if (names->empty())
-    return error_in(
-        backup, Code::book_missing,
-        "the directory contains no checkpoint. It is not a backup, or the backup was interrupted");
-  const std::string& name = request.checkpoint.empty() ? names->front() : request.checkpoint;
+  const std::string& name = request.checkpoint;
   auto header = read_checkpoint_header(backup, name);
   if (!header) return header.error();
-  const auto original = read_state(backup);  // where it is a journal's directory
-  const uint64_t promised_term = original ? original->reserved_term : 0;
+  const uint64_t promised_term = request.promised_term;
   const uint64_t term = Position{header->position}.term();
   if (!is_unserved_restore(backup, *header))
     header->shape.mark_restored(header->position, last_term_to_skip(term, promised_term));
   JournalState state{
-      .journal_id = request.journal_id ? request.journal_id : base::random_word(),
+      .journal_id = base::random_word(),
       .reserved_term = std::max<uint64_t>(header->shape.restored_term, promised_term)};
   const RestoreNote note(journal.describe(), header->shape);
   if (request.on_note_failure)
@@ -216,7 +195,6 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);
   if (!restored) return restored;
-  if (request.before_state) request.before_state(*restored);
   if (request.on_note_failure)
     if (auto noted = note.write(state.reserved_term); !noted)
       request.on_note_failure(noted.error());

@@ -1,14 +1,9 @@
-// Backups: a checkpoint in a directory of its own, and a journal made from one.
+// Makes a journal from a checkpoint.
 #pragma once
 
 #include "journal/checkpoint.h"
 
 namespace casbook::journal {
-
-// Copies the checkpoint `name` of `from` into `to`, checks all of the copy, syncs it and its
-// directory. Errors: bad_argument (`to` is not empty), damaged, and those of the storages. A crash
-// leaves the copy whole or without its name. Blocking.
-Result<CheckpointInfo> back_up(const Storage& from, const std::string& name, Storage& to);
 
 // The checkpoint `name` of `from` under the identity of another journal, whose name it keeps; of a
 // book that looks like `shape`, if that is given. Checked before and behind, synced. Errors: damaged,
@@ -20,16 +15,16 @@ Result<CheckpointInfo> restore_checkpoint(const Storage& from, const std::string
 Result<void> expect_empty(const Storage& storage);
 // Refuses, with book_exists, a directory that holds a journal or a part of one.
 Result<void> expect_no_journal(const Storage& storage);
+// Refuses, with book_missing, a journal whose files are being replaced (installation.h).
+Result<void> expect_no_installation(const Storage& storage);
 
 struct RestoreRequest {
   std::string book;         // its name from now on; empty: as it was
-  uint64_t journal_id = 0;  // 0: a random one
-  std::string checkpoint{};  // its name in the backup; empty: the newest
+  std::string checkpoint{};  // its name in the backup
+  uint64_t promised_term = 0;  // The original may have used the terms up to this one.
   // Set if `journal` is a directory of the file system: a RestoreNote is then kept beside it. The
   // function is told if the note cannot be written, which does not fail the restore.
   std::function<void(const Error&)> on_note_failure{};
-  // Copies the book's other files, after the checkpoint and before the directory becomes a journal.
-  std::function<void(const CheckpointInfo&)> before_state{};
 };
 // Makes `journal` the journal of a book that is as a checkpoint of `backup` says, under an
 // identity of its own: what the original journal wrote later never fits. The book skips terms

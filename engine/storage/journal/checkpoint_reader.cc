@@ -10,6 +10,7 @@
 #include "journal/checkpoint_format.h"
 #include "journal/pipeline.h"
 #include "journal/record_replay.h"
+#include "journal/resize_note.h"
 #include "journal/value_sum.h"
 
 namespace casbook::journal {
@@ -293,7 +294,7 @@ Result<OpenCheckpoint> open_checkpoint(const Storage& storage, const std::string
     return error_in(storage, name, checked.error().code, checked.error().detail);
   if (!is_zero(std::span(block).subspan(sizeof header)))
     return error_in(storage, name, Code::damaged, "the padding after the header is not zero");
-  if (checkpoint_position(name) != Position{header.position})
+  if (any_checkpoint_position(name) != Position{header.position})
     return error_in(storage, name, Code::damaged,
                     "the file name does not match the header, which has position " +
                         std::to_string(header.position));

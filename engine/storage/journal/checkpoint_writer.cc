@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "journal/cell_item.h"
 #include "journal/chunk_writer.h"
+#include "journal/resize_note.h"
 #include "journal/value_sum.h"
 #include "log/log_reader.h"
 #include "log/record.h"
@@ -224,8 +225,10 @@ Result<void> remove_if_there(Storage& storage, const std::string& name) {
 }
 
 Result<void> remove_older(Storage& storage) {
-  const auto names = list_checkpoints(storage);
+  const auto names = list_all_checkpoints(storage);
   if (!names) return names.error();
+  // A saved checkpoint goes only together with the checkpoint of its resize.
+  if (names->size() <= kCheckpointsKept || !checkpoint_position((*names)[kCheckpointsKept])) return {};
   for (size_t i = kCheckpointsKept; i < names->size(); ++i)
     if (auto removed = remove_if_there(storage, (*names)[i]); !removed) return removed;
   return {};

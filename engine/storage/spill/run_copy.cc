@@ -48,26 +48,6 @@ Result<void> RunReceiver::take(std::span<const book::RunPage> pages) {
   return is_whole() ? file_.take_name(range_) : Result<void>();
 }
 
-Result<void> copy_runs(const std::string& from_journal, const std::string& to_journal,
-                       uint64_t spilled) {
-  const std::string from = book::id_runs_path(from_journal);
-  const auto chain = open_chain(from);
-  if (!chain) return chain.error();
-  Result<void> sound = chain->first_error;
-  for (const book::RunReader& run : chain->runs) {
-    const auto to = journal::DirectoryStorage::open(book::id_runs_path(to_journal));
-    if (!to) return to.error();
-    RunReceiver receiver(**to, run.range());
-    auto copied = send_run(run, std::bind_front(&RunReceiver::take, &receiver));
-    if (!copied && copied.error().code != Code::damaged) return copied;
-    if (sound) sound = copied;
-    spilled = std::max(spilled, run.range().until);
-  }
-  const auto gaps = find_gaps(chain->ranges(), spilled);
-  if (!sound || gaps.empty()) return sound;
-  return base::error_of(Code::damaged, from + "/" + gaps.front().name() + " is missing");
-}
-
 std::string received_runs_path(const std::string& journal_directory) {
   return book::id_runs_path(journal_directory) + ".received";
 }

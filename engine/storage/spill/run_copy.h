@@ -28,12 +28,6 @@ class RunReceiver {
   uint64_t next_page_ = 0;
 };
 
-// Copies the runs of one journal or backup into another. It creates nothing if there are none. A
-// damaged run is left out, and so is reported only after the others have been copied.
-// Errors: damaged, also if the runs leave a gap or end before `spilled`; those of the disks.
-Result<void> copy_runs(const std::string& from_journal, const std::string& to_journal,
-                       uint64_t spilled = 0);
-
 // Runs that come with a copy of another host's journal wait here until that is installed.
 std::string received_runs_path(const std::string& journal_directory);
 // Returns whether the run is waiting there, after linking this host's own if it has one.

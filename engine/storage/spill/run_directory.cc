@@ -7,6 +7,7 @@
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
+#include "journal/resize_note.h"
 #include "spill/run_writer.h"
 
 namespace casbook::spill {
@@ -138,12 +139,12 @@ Result<RunTotals> verify_runs(const std::string& directory, uint64_t spilled) {
 
 uint64_t find_oldest_state(const std::string& journal_directory) {
   const auto storage = journal::DirectoryStorage::observe(journal_directory);
-  const auto checkpoints = storage ? journal::list_checkpoints(**storage) : storage.error();
+  const auto checkpoints = storage ? journal::list_all_checkpoints(**storage) : storage.error();
   if (!checkpoints || checkpoints->empty()) return 0;
   const auto segments = journal::list_segments(**storage, 0);
   if (!segments || (!segments->empty() && segments->front().header.next_lsn == commit::kFirstLsn))
     return 0;
-  return journal::checkpoint_position(checkpoints->back()).value_or(Position{}).value;
+  return journal::any_checkpoint_position(checkpoints->back()).value_or(Position{}).value;
 }
 
 Result<uint64_t> read_spilled_position(const journal::Storage& storage,

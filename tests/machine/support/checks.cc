@@ -1,5 +1,6 @@
 #include "machine/support/checks.h"
 
+#include "backup/verification.h"
 #include "history/archive.h"
 #include "history/index/index.h"
 #include "history/past.h"
@@ -89,17 +90,18 @@ Result<void> verify_files(const std::string& directory) {
   return archive ? Result<void>() : archive.error();
 }
 
-void check_backup(const std::string& directory, bool is_acknowledged) {
+void check_backup(const std::string& directory, bool is_acknowledged, Position acknowledged) {
+  const auto verified =
+      backup::verify_backup(directory, [](const std::string& text) { fail(text); });
+  if (!verified && !is_acknowledged && verified.error().code != Code::damaged) return;
+  const Position last = must(verified, "the backup").last;
+  require(last >= acknowledged, "the backup has lost what it had");
   const auto storage = journal::DirectoryStorage::at(directory);
-  const auto checkpoints = journal::list_checkpoints(storage);
-  if (!checkpoints || checkpoints->empty())
-    return require(!is_acknowledged, "a finished backup has no checkpoint");
+  const std::string checkpoint = journal::checkpoint_name({verified->checkpoints.back().position});
   must(verify_files(directory), "the backup");
-  const uint64_t spilled =
-      must(spill::read_spilled_position(storage, checkpoints->front()), "the backup");
+  const uint64_t spilled = must(spill::read_spilled_position(storage, checkpoint), "the backup");
   must(spill::verify_runs(book::id_runs_path(directory), spilled), "the backup");
-  const Position last = *journal::checkpoint_position(checkpoints->front());
-  require(must(past::verify_archive(directory, last), "the backup").records == last.lsn(),
+  require(must(past::verify_archive(directory, last), "the backup").records >= last.lsn(),
           "the backup lacks a part of the history");
 }
 

@@ -12,7 +12,7 @@ void check_book(Site& site, uint64_t retries = UINT64_MAX);
 void check_history(Site& site);
 // Reads the checkpoints, ID runs, index and archive of a journal or a backup.
 Result<void> verify_files(const std::string& directory);
-// A single host's backup must be complete, unless it was interrupted and has no checkpoint.
-void check_backup(const std::string& directory, bool is_acknowledged);
+// A single host's backup must be complete, unless it was interrupted and is refused.
+void check_backup(const std::string& directory, bool is_acknowledged, Position acknowledged);
 
 }  // namespace casbook::machine

@@ -1,12 +1,12 @@
 #include "machine/support/operator.h"
 
 #include "backup/book_backup.h"
-#include "backup/book_restore.h"
-#include "daemon/serving/point_in_time.h"
+#include "base/clock.h"
+#include "daemon/serving/opening.h"
 #include "daemon/serving/renumbering.h"
 #include "daemon/serving/resize.h"
+#include "daemon/serving/restore.h"
 #include "journal/directory_storage.h"
-#include "journal/ownership.h"
 #include "machine/support/checks.h"
 #include "machine/support/simulation.h"
 
@@ -16,46 +16,52 @@ namespace {
 
 constexpr std::chrono::seconds kCheckpointTimeout{10};
 
-// Without a target it only takes the checkpoint.
-Result<void> run_backup(const Host& host, const std::string& target) {
+Result<void> run_checkpoint(const Host& host) {
   auto book = Book::attach(host.config().book, host.shared_memory());
   const auto position = book ? book->request_checkpoint(kCheckpointTimeout) : book.error();
+  return position ? Result<void>() : position.error();
+}
+
+Result<void> run_backup(const Host& host, const std::string& target, uint64_t rounds,
+                        const std::function<void(Position)>& acknowledge) {
+  auto position =
+      backup::checkpoint_if_served(host.config().book, host.shared_memory(), kCheckpointTimeout);
   if (!position) return position.error();
-  if (target.empty()) return {};
-  const auto copied = backup::copy_book(*book, *position, target, backup::Archive::included);
-  return copied ? Result<void>() : copied.error();
+  backup::BackupWriter writer(target, backup::Archive::included, [](const std::string& text) {
+    require(text.find("copied again") == text.npos, text);
+  });
+  for (uint64_t round = 0; round < rounds; ++round) {
+    const auto book = Book::observe(host.config().book, host.shared_memory());
+    const auto report = book ? writer.update(*book, std::exchange(*position, {})) : book.error();
+    if (!report) return report.error();
+    acknowledge(report->last);
+    if (round + 1 < rounds) scheduler().sleep(5 * kMillisecond);
+  }
+  return {};
 }
 
 Result<void> run_restore(const Host& host, const std::string& source, const std::string& target,
                          std::optional<int64_t> until_ms) {
-  const auto from = journal::DirectoryStorage::observe(source);
-  if (!from) return from.error();
-  if (auto made = journal::make_directory_for(target, {}); !made) return made;
-  const auto to = journal::DirectoryStorage::open(target);
-  if (!to) return to.error();
-  const auto restore_checkpoint =
-      [&](const journal::RestoreRequest& request) -> Result<journal::CheckpointInfo> {
-    if (!until_ms) return journal::restore(**from, **to, request);
-    const auto cut = daemon::restore_until(**from, **to, request, *until_ms, host.shared_memory());
-    if (!cut) return cut.error();
-    return cut->checkpoint;
-  };
-  // An operator who is warned tries again.
+  // An operator who is warned tries again. Only a host of a cluster may have gaps.
   Result<void> unwarned;
-  const auto restored = backup::restore_book(
-      **from, **to, {.on_note_failure = [&](const Error& error) { unwarned = error; }},
-      restore_checkpoint,
-      [&](const std::string& text) { unwarned = Error{.code = Code::damaged, .detail = text}; });
+  const auto from = backup::open_restore_source(source, false, [&](const std::string& text) {
+    if (!host.config().cluster.is_set() || text.find("has gaps") == text.npos)
+      unwarned = Error{.code = Code::damaged, .detail = text};
+  });
+  if (!from) return from.error();
+  const auto restored = daemon::restore_book(**from, {.directory = target,
+                                                      .shm_directory = host.shared_memory(),
+                                                      .limit = {until_ms.value_or(INT64_MAX)}});
   return restored ? unwarned : restored.error();
 }
 
 }  // namespace
 
 Result<void> Operator::run_beside_client(Host& host, const std::string& name,
-                                         std::function<Result<void>()> main) {
-  constexpr uint64_t kRequestsMax = 15;
+                                         std::function<Result<void>()> main,
+                                         uint64_t requests_max) {
   const Command& command = host.run(name, std::move(main));
-  for (uint64_t i = 0; i < kRequestsMax && command.is_running(); ++i) site_.send_requests(1);
+  for (uint64_t i = 0; i < requests_max && command.is_running(); ++i) site_.send_requests(1);
   site_.await(name, [&] { return command.is_running() ? Code::wait_timeout : Result<void>(); });
   Result<void> result = command.result.value_or(Code::wait_cancelled);
   note(name + (result ? " done" : std::string(" failed with ") + code_name(result.error().code)));
@@ -63,7 +69,7 @@ Result<void> Operator::run_beside_client(Host& host, const std::string& name,
 }
 
 void Operator::take_checkpoint(Host& host) {
-  (void)!run_beside_client(host, "ask-checkpoint", [&host] { return run_backup(host, {}); });
+  (void)!run_beside_client(host, "ask-checkpoint", [&host] { return run_checkpoint(host); });
 }
 
 void Operator::restart() {
@@ -86,15 +92,31 @@ void Operator::drop_backup() {
   backup_.reset();
 }
 
-void Operator::back_up() {
-  drop_backup();
+void Operator::update_backup(uint64_t rounds) {
   Host& host = site_.await_leader();
-  const std::string path = host.make_path("backup");
-  const auto done = run_beside_client(host, "backup", [&] { return run_backup(host, path); });
-  backup_ = {&host, path, static_cast<bool>(done)};
-  // An operator cannot know how far a killed backup has got, but does not use one that has failed.
-  if (!done && done.error().code != Code::wait_cancelled) drop_backup();
+  if (!backup_ || backup_->host != &host || !backup_->may_continue) {
+    drop_backup();
+    backup_ = {.host = &host, .path = host.make_path("backup"), .may_continue = true};
+  }
+  const auto acknowledge = [this](Position last) {
+    if (backup_->is_acknowledged && last > backup_->acknowledged) note("backup continued");
+    backup_->is_acknowledged = true;
+    backup_->acknowledged = last;
+  };
+  const uint64_t errors = site_.faults().errors();
+  const auto done = run_beside_client(
+      host, "backup", [&] { return run_backup(host, backup_->path, rounds, acknowledge); },
+      15 * rounds);
+  backup_->is_interrupted = !done;
+  if (done) return;
+  require(done.error().code != Code::bad_argument, done.error().message());
+  // It may lack a part of the history, and has said so.
+  if (site_.faults().errors() != errors) drop_backup();
 }
+
+void Operator::back_up() { update_backup(1); }
+
+void Operator::follow() { update_backup(10); }
 
 void Operator::renumber() {
   drop_backup();
@@ -113,7 +135,7 @@ void Operator::renumber() {
 }
 
 void Operator::check_last_backup() const {
-  if (backup_) check_backup(backup_->path, backup_->is_acknowledged);
+  if (backup_) check_backup(backup_->path, backup_->is_acknowledged, backup_->acknowledged);
 }
 
 void Operator::leave_host_behind(Host& host) {
@@ -135,26 +157,29 @@ void Operator::stop_all() {
 // Returns nothing if an interrupted backup is refused.
 std::optional<Position> Operator::restore_host(Host& host, const Backup& backup,
                                                std::optional<int64_t> until_ms) {
+  const std::string path = host.make_path("journal");
   // Progress: a fault strikes only once, and lasts for less than a second.
   for (;; scheduler().sleep(kSecond)) {
     backup.host->boot();
     const uint64_t errors = site_.faults().errors();
-    const std::string path = host.make_path("journal");
     const Command& command =
         host.run("restore", [&] { return run_restore(host, backup.path, path, until_ms); });
     scheduler().wait([&] { return !command.is_running(); });
     host.boot();
-    const auto target = journal::DirectoryStorage::at(path);
+    auto target = journal::DirectoryStorage::at(path);
     // After a crash, a supervisor starts the daemon on whatever looks like a journal.
     if (command.result ? static_cast<bool>(*command.result) : target.has("state")) {
       host.replace_journal(path);
       return journal::checkpoint_position(must(journal::list_checkpoints(target), "list").at(0));
     }
-    host.disk().erase(path);
+    if (target.has("state")) host.disk().erase(path);
+    require(target.lacks(".") || !daemon::open_journal(target),
+            "a daemon would serve an unfinished restore");
     if (!command.result || site_.faults().errors() != errors) continue;
     const Code code = command.result->error().code;
     if (backup.is_acknowledged || (code != Code::book_missing && code != Code::bad_argument))
       must(*command.result, "restore");
+    host.disk().erase(path);
     note("restore refused");
     return std::nullopt;
   }
@@ -163,25 +188,51 @@ std::optional<Position> Operator::restore_host(Host& host, const Backup& backup,
 void Operator::restore() {
   if (!backup_) return;
   stop_all();
-  // The name of its checkpoint might not survive a loss of power between two hosts.
-  if (!backup_->is_acknowledged && site_.is_cluster()) backup_->host->cut_power();
+  // The name of its manifest might not survive a loss of power between two hosts, or two restores.
+  if (backup_->is_interrupted) backup_->host->cut_power();
+  backup_->may_continue = false;
   for (Host& host : site_.hosts()) {
     const auto position = restore_host(host, *backup_, {});
     if (!position) return;
+    require(*position >= backup_->acknowledged, "a restore has lost what its backup had");
     site_.client().go_back_to(*position);
   }
   note("restore done");
 }
 
-void Operator::restore_to_time() {
-  CASBOOK_ASSERT(!site_.is_cluster());
+void Operator::choose_time() {
+  test::Random& random = scheduler().random();
+  const uint64_t resize_turn = random.below(3);
+  if (resize_turn == 0) resize(400);
+  site_.send_requests(5);
   site_.await_durable();
-  const int64_t until_ms = base::wall_clock_ms();
+  kept_lsn_ = site_.client().ledger().model().lsn();
+  until_ms_ = base::wall_clock_ms();
   site_.send_requests(20);
+  if (resize_turn == 1) resize(400);
+  // Two more checkpoints leave only the archive, or the backup's older checkpoints.
+  if (random.one_in(2)) {
+    take_checkpoint(site_.await_leader());
+    back_up();
+  }
+}
+
+void Operator::restore_to_time() {
+  if (!until_ms_) choose_time();
+  const auto until_ms = std::exchange(until_ms_, {});
+  Host& leader = site_.await_leader();
   stop_all();
-  Host& host = site_.hosts().front();
-  const auto position = restore_host(host, {&host, host.journal()}, until_ms);
+  const bool uses_backup = backup_ && backup_->may_continue && backup_->host == &leader &&
+                           backup_->acknowledged.lsn() > kept_lsn_;
+  // A cluster's host may lack the records, and a single host may be in the middle of a resize.
+  const bool must_work =
+      !site_.is_cluster() && journal::DirectoryStorage::at(leader.journal()).lacks("install");
+  const auto position = restore_host(
+      leader, {&leader, uses_backup ? backup_->path : leader.journal(), must_work}, until_ms);
   if (!position) return;
+  require(position->lsn() >= kept_lsn_, "a restore to a time has lost earlier commits");
+  for (Host& host : site_.hosts())
+    if (&host != &leader) restore_host(host, {&leader, leader.journal(), true}, {});
   site_.client().go_back_to(*position);
   drop_backup();
   note("restore to a time done");

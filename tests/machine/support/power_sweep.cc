@@ -76,6 +76,13 @@ struct SweptSite {
   }
   void resize() { admin.resize(200); }
   void back_up() { admin.back_up(); }
+  void back_up_and_go_on() {
+    back_up();
+    send_until_spill();
+    resize();
+  }
+  void follow() { admin.follow(); }
+  void choose_time() { admin.choose_time(); }
   void restore() { admin.restore(); }
   void restore_to_time() { admin.restore_to_time(); }
   void renumber() { admin.renumber(); }
@@ -106,8 +113,10 @@ const std::vector<SweptActivity> kSweptActivities = {
     {"repair_after_drop", &SweptSite::lose_run_after_drop, &SweptSite::await_tidying, "/ids"},
     {"resize", &SweptSite::send_a_few, &SweptSite::resize},
     {"backup", &SweptSite::send_a_few, &SweptSite::back_up, "/backup"},
+    {"later_backup", &SweptSite::back_up_and_go_on, &SweptSite::back_up, "/backup"},
+    {"follow", &SweptSite::back_up, &SweptSite::follow, "/backup"},
     {"restore", &SweptSite::back_up, &SweptSite::restore},
-    {"restore_to_time", &SweptSite::send_a_few, &SweptSite::restore_to_time},
+    {"restore_to_time", &SweptSite::choose_time, &SweptSite::restore_to_time},
     {"renumber", &SweptSite::send_a_few, &SweptSite::renumber, "/backup"},
     {"cluster_resize", &SweptSite::send_a_few, &SweptSite::resize, "/host1", 3},
     {"catch_up", &SweptSite::leave_host_behind, &SweptSite::await_catch_up, "/host1", 3}};
@@ -133,6 +142,10 @@ void cut_power_at(const PowerCut& cut, const SweptActivity& activity,
     must(verify_files(host.journal()), "the files");
   }
   swept.admin.check_last_backup();
+  if (activity.act == &SweptSite::back_up || activity.act == &SweptSite::follow) {
+    if (cut.nth % 2 == 0) swept.back_up();
+    swept.restore();
+  }
   site.send_requests(10);
   check_book(site);
   check_history(site);

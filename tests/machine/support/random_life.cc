@@ -55,9 +55,12 @@ class RandomLife {
         [&] { operator_.take_checkpoint(site_.any_host()); },
         [&] { operator_.restart(); },
         [&] { operator_.resize(50 << random_.below(5)); },
-        [&] { operator_.back_up(); },
+        [&] { random_.one_in(3) ? operator_.follow() : operator_.back_up(); },
         [&] { operator_.restore(); },
-        [&] { site_.is_cluster() ? leave_host_behind() : operator_.restore_to_time(); },
+        [&] {
+          site_.is_cluster() && !random_.one_in(3) ? leave_host_behind()
+                                                   : operator_.restore_to_time();
+        },
         [&] { slow_down_job(); },
         [&] { damage(); },
         [&] { damage(); },

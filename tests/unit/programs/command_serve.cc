@@ -191,7 +191,7 @@ TEST_F(CommandServe, CheckpointsAndBackupsAreTakenWhileItRuns) {
   const std::string backup = bench_.directory() + "/backup";
   const Ended backed = run({"backup", "b", backup, "--json"});
   ASSERT_EQ(backed.exit_code, 0) << backed.err;
-  EXPECT_EQ(run({"backup", "b", backup}).exit_code, 2) << "it is not empty any more";
+  EXPECT_EQ(run({"backup", "b", bench_.directory()}).exit_code, 2) << "it has other files";
   ASSERT_EQ(pay("later").exit_code, 0);
 
   const std::string restored = bench_.directory() + "/restored";

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "backup/book_restore.h"
+#include "backup/saved_states.h"
 #include "book/spill/spilled_entries.h"
 #include "journal/directory_storage.h"
 #include "spill/id_audit.h"
@@ -329,12 +331,19 @@ TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
   const ScratchDirectory whole;
   const ScratchDirectory part;
   const uint64_t reach = b.ids.state().reach;
-  must(spill::copy_runs(b.directory.path(), whole.path(), reach));
+  const auto save = [&](uint64_t spilled) {
+    backup::FileList files;
+    return backup::save_runs(b.directory.path(), whole.path(), {spilled}, spilled, files);
+  };
+  must(save(reach));
   EXPECT_EQ(must(spill::verify_runs(book::id_runs_path(whole.path()))).ids,
             b.ids.state().published.ids);
-  EXPECT_EQ(code_of(spill::copy_runs(b.directory.path(), whole.path(), reach + 1)), Code::damaged);
+  EXPECT_EQ(code_of(save(reach + 1)), Code::damaged);
   flip_byte(b.ids.directory() + "/" + b.ids.state().sound[3].name(), 5000);
-  EXPECT_EQ(code_of(spill::copy_runs(b.directory.path(), part.path())), Code::damaged);
+  EXPECT_EQ(code_of(save(reach)), Code::damaged);
+  backup::RestoreSource source;
+  source.storage = must(journal::DirectoryStorage::observe(b.directory.path()));
+  EXPECT_EQ(code_of(backup::restore_runs(source, {}, reach, part.path())), Code::damaged);
   EXPECT_EQ(spill::find_gaps(must(spill::list_runs(book::id_runs_path(part.path()))), reach),
             Ranges{b.ids.state().sound[3]});
 }

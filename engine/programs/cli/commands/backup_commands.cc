@@ -1,24 +1,25 @@
 // checkpoint, backup, restore.
-#include <filesystem>
+#include <csignal>
+#include <thread>
 
 #include "backup/book_backup.h"
-#include "backup/book_restore.h"
+#include "backup/verification.h"
+#include "base/atomic.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/journal_swap.h"
 #include "cli/owner_option.h"
 #include "daemon/cluster/divergence.h"
-#include "history/archive.h"
-#include "journal/directory_storage.h"
-#include "journal/segment_records.h"
+#include "daemon/serving/opening.h"
+#include "daemon/serving/restore.h"
 #include "shared/time_text.h"
 
 namespace casbook::cli {
 
 namespace {
 
-using journal::DirectoryStorage;
 using std::chrono::milliseconds;
 
 constexpr CommandText kCheckpointText{
@@ -31,17 +32,21 @@ constexpr CommandText kCheckpointText{
     "  casbook checkpoint demo"};
 
 constexpr CommandText kBackupText{
-    "backup", "Back up a book while its daemon is running",
-    "Writes a checkpoint, copies it to the directory TARGET, and verifies the copy.\n"
-    "If the journal has an archive, the backup includes it. Payments continue\n"
-    "meanwhile.\n"
+    "backup", "Back up a book, or verify a backup",
+    "Copies a checkpoint, the old payment IDs and the archive to the directory TARGET,\n"
+    "checks the copies, and writes a manifest last. Payments continue meanwhile.\n"
     "\n"
-    "TARGET must be new or empty. Missing parent directories are created. If root\n"
-    "runs the command, the backup belongs to the owner of the journal.\n"
+    "TARGET must be new, be empty, or hold an earlier backup of this book, to which\n"
+    "only what is new is added. An interrupted backup can be repeated. If root runs\n"
+    "the command, the backup belongs to the owner of the journal.\n"
+    "\n"
+    "The daemon need not be running. If the book is not in memory either, as after a\n"
+    "reboot, name its journal with --journal.\n"
     "\n"
     "Examples:\n"
-    "  casbook backup demo /backup/demo-2026-11-26\n"
-    "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo"};
+    "  casbook backup demo /backup/demo\n"
+    "  casbook backup demo /backup/demo --follow\n"
+    "  casbook backup --verify /backup/demo"};
 
 constexpr CommandText kRestoreText{
     "restore", "Create a journal from a backup",
@@ -52,34 +57,34 @@ constexpr CommandText kRestoreText{
     "pay. The book begins a new incarnation, in which the positions of the lost\n"
     "commits are invalid.\n"
     "\n"
-    "--dir names the directory of the new journal, and must not contain a journal\n"
-    "yet. Before you start the daemon, remove the previous book with casbook destroy,\n"
-    "or give the restored book another name with --book. To restore a cluster,\n"
-    "restore the same backup on every host, and start each daemon with its [cluster]\n"
-    "section.\n"
+    "BACKUP can also be a journal directory or a copy of one. The command keeps all\n"
+    "of its records, unless you name a checkpoint file, or pass --until or\n"
+    "--before-divergence. The latter drops the records that casbook journal divergence\n"
+    "lists. Replaying records needs memory for the book, and twice that for a resize.\n"
     "\n"
-    "With --until or --before-divergence, BACKUP is a journal directory or a copy of\n"
-    "one. The command replays it, which needs enough memory for the book. The result\n"
-    "can serve as the backup for other hosts. --before-divergence drops the records\n"
-    "that casbook journal divergence lists. Without either option, the command reads\n"
-    "only the newest checkpoint of a journal, and drops the records after it.\n"
+    "--replace restores the stopped book that a configuration file describes. It sets\n"
+    "the old journal aside, removes the book from memory, and prints the next step.\n"
+    "--dir only creates a journal, which can also serve as the backup for other hosts.\n"
+    "To restore a cluster, restore the same backup on every host. An interrupted\n"
+    "restore can be repeated, and no daemon serves its result.\n"
     "\n"
     "Missing parent directories are created. If root runs the command, the journal\n"
     "belongs to the first of these that applies: --owner, the owner of the directory\n"
     "or of its parent (unless that is root), or the user casbook.\n"
     "\n"
     "Examples:\n"
-    "  casbook restore /backup/demo-2026-11-26 --dir /var/lib/casbook/demo\n"
-    "  casbook restore /backup/demo-2026-11-26 --dir /srv/audit --book audit\n"
-    "  casbook restore /var/lib/casbook/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z\n"
-    "  casbook serve --book demo --dir /var/lib/casbook/demo"};
-
-constexpr uint32_t kCopyTriesMax = 3;  // the daemon may remove the one that is copied
+    "  casbook restore /backup/demo --replace /etc/casbook/demo.toml\n"
+    "  casbook restore /backup/demo --dir /srv/audit --book audit\n"
+    "  casbook restore /backup/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z"};
 
 struct BackupArguments {
   std::string book, target;
   milliseconds timeout = std::chrono::minutes(10);
   bool without_archive = false;
+  bool follows = false;
+  milliseconds interval = std::chrono::seconds(1);
+  std::string journal;
+  std::string verified;
 };
 
 Json checkpoint_json(const journal::CheckpointInfo& checkpoint) {
@@ -100,148 +105,170 @@ ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common)
   return ExitCode::done;
 }
 
-// A host that has joined a cluster lacks the records from before that, and so does its backup.
-void warn_of_gaps(const std::string& backup, Position last) {
-  const auto archive = past::verify_archive(backup, last);
-  if (!archive)
-    print_error("warning: the archive of the backup cannot be read: " + archive.error().message());
-  else if (!archive->gaps.empty())
-    print_error(
-        "warning: the backup has the complete book, but its history has gaps. Old payments may be "
-        "missing from statements, and refunds of them may fail. In a cluster, another host may "
-        "have the missing records");
+void print_backup_warning(const std::string& text) { print_error("warning: " + text); }
+
+Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
+  const auto locked = daemon::lock_own_journal(arguments.journal);
+  if (!locked) return locked.error();
+  Result<backup::BackupReport> report = base::bad_argument("--journal: expected the journal of " + arguments.book + ", but " + arguments.journal + " belongs to another book");
+  const auto update = [&](const daemon::ArenaSource& source, const commit::Store& book, const journal::Replayed& loaded) {
+    if (source.request.name == arguments.book) report = writer.update({arguments.journal, book, loaded.last});
+    return Result<void>();
+  };
+  if (auto built = daemon::with_scratch_book(*locked->storage, common.directory, update); !built) return built.error();
+  return report;
+}
+
+Result<backup::BackupReport> back_up_book(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
+  const auto position = backup::checkpoint_if_served(arguments.book, common.directory, arguments.timeout);
+  if (!position && position.error().code == Code::book_missing)
+    return base::reword(position.error(), position.error().detail + ". To back up a book that is not in memory, pass --journal");
+  const auto book = position ? Book::observe(arguments.book, common.directory) : position.error();
+  if (!book) return book.error();
+  auto report = writer.update(*book, *position);
+  if (report && !*position && book->status().position > report->last)
+    print_backup_warning("no daemon is writing the journal, so the backup lacks the commits that are only in memory");
+  return report;
+}
+
+// It is accessed with relaxed order, because it publishes nothing.
+base::AtomicU64 must_stop_following;
+
+// Until this is called, a signal ends the command at once.
+void catch_end_of_following() {
+  for (const int number : {SIGTERM, SIGINT})
+    (void)std::signal(number, [](int) { must_stop_following.store_relaxed(1); });
+}
+
+// Returns true if the process was told to stop.
+bool rest_between_updates(milliseconds rest) {
+  constexpr milliseconds kStep{100};
+  for (; rest.count() > 0 && must_stop_following.load_relaxed() == 0; rest -= kStep)
+    std::this_thread::sleep_for(std::min(rest, kStep));
+  return must_stop_following.load_relaxed() != 0;
+}
+
+// Outlasts restarts, resizes and full disks, but not a target that no longer fits the book.
+ExitCode follow_journal(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
+  for (std::string trouble;;) {
+    const bool is_last = rest_between_updates(arguments.interval);
+    const auto book = Book::observe(arguments.book, common.directory);
+    const auto report = book ? writer.update(*book) : book.error();
+    if (!report && (is_last || report.error().code == Code::bad_argument)) return refuse(common, report.error());
+    if (is_last) return ExitCode::done;
+    const std::string former = std::exchange(trouble, report ? "" : report.error().message());
+    if (trouble != former) print_error(report ? "the backup is current again" : "warning: the backup will be retried: " + trouble);
+  }
+}
+
+ExitCode show_verified_backup(const std::string& directory, const Common& common) {
+  const auto verified = backup::verify_backup(directory, print_backup_warning);
+  if (!verified) return refuse(common, verified.error());
+  const auto& checkpoints = verified->checkpoints;
+  print_object({{"ok", true},
+                {"manifest", verified->has_manifest},
+                {"position", std::to_string(verified->last.value)},
+                {"written", format_time(verified->written_ms)},
+                {"checkpoints", checkpoints.size()},
+                {"oldest_checkpoint", checkpoints.empty() ? Json() : Json(format_time(static_cast<int64_t>(checkpoints.front().created_ms)))}},
+               common.json);
+  return ExitCode::done;
 }
 
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
-  auto book = Book::attach(arguments.book, common.directory);
-  if (!book) return refuse(common, book.error());
-  for (uint32_t tries = 1;; ++tries) {
-    const auto position = book->request_checkpoint(arguments.timeout);
-    if (!position) return refuse(common, position.error());
-    const auto copied = backup::copy_book(*book, *position, arguments.target, arguments.without_archive ? backup::Archive::omitted : backup::Archive::included);
-    if (!copied && copied.error().code == Code::book_missing && tries < kCopyTriesMax) continue;
-    if (!copied) return refuse(common, copied.error());
-    if (!arguments.without_archive && past::has_archive(book->status().journal.directory))
-      warn_of_gaps(arguments.target, *position);
-    print_object(checkpoint_json(*copied), common.json);
-    return ExitCode::done;
+  if (!arguments.verified.empty()) return show_verified_backup(arguments.verified, common);
+  if (arguments.target.empty()) return refuse(common, base::bad_argument("expected BOOK and TARGET, or --verify with a backup"));
+  if (arguments.interval.count() <= 0) return refuse(common, base::bad_argument("--interval: expected at least 1ms"));
+  backup::BackupWriter writer(arguments.target, arguments.without_archive ? backup::Archive::omitted : backup::Archive::included, print_backup_warning);
+  const auto report = arguments.journal.empty() ? back_up_book(writer, arguments, common) : back_up_journal(writer, arguments, common);
+  // Damage to old history must not keep new payments out of the backup.
+  if (!report && !(arguments.follows && writer.is_current())) return refuse(common, report.error());
+  if (arguments.follows) catch_end_of_following();
+  if (report) {
+    if (report->has_gaps && !arguments.without_archive)
+      print_backup_warning(
+          "the backup has the complete book, but its history has gaps. Old payments may be "
+          "missing from statements, and refunds of them may fail. In a cluster, another host may "
+          "have the missing records");
+    Json said = checkpoint_json(report->checkpoint);
+    said["position"] = std::to_string(report->last.value);
+    said["copied_bytes"] = report->copied_bytes;
+    print_object(said, common.json);
   }
+  if (!arguments.follows) return ExitCode::done;
+  (void)std::fflush(stdout);
+  return follow_journal(writer, arguments, common);
 }
 
 struct RestoreArguments {
   std::string backup, directory, book, shm;
+  std::string config;
   std::optional<std::string> until;
   bool is_before_divergence = false;
+  bool accepts_gaps = false;
   std::optional<journal::Owner> owner;
 };
 
-Result<std::unique_ptr<DirectoryStorage>> open_restore_target(const RestoreArguments& arguments) {
-  const std::string& path = arguments.directory;
-  if (auto made = journal::make_directory_for(path, arguments.owner); !made) return made.error();
-  if (const auto owner = journal::find_owner(path); !arguments.owner && owner && owner->user == 0)
-    if (auto given = journal::make_directory_for(path, journal::find_service_user_as_root()); !given)
-      return given.error();
-  return DirectoryStorage::open(path);
-}
-
-Result<journal::CheckpointInfo> restore_sound_part(const journal::Storage& from,
-                                                   journal::Storage& to,
-                                                   const journal::RestoreRequest& request,
-                                                   const std::string& shm) {
-  const auto divergent = daemon::find_divergent_record(from, shm);
+Result<void> limit_to_sound_part(const journal::Storage& from, daemon::RestoreOptions& options) {
+  const auto divergent = daemon::find_divergent_record(from, options.shm_directory);
   if (!divergent) return divergent.error();
-  if (*divergent) return daemon::restore_before(from, to, request, **divergent);
-  return base::bad_argument(
-      "--before-divergence: expected a journal with a divergent record, but " + from.describe() +
-      " has none");
+  if (!*divergent)
+    return base::bad_argument("--before-divergence: expected a journal with a divergent record, but " + from.describe() + " has none");
+  const auto sound = daemon::plan_sound_part(**divergent);
+  if (!sound) return sound.error();
+  options.limit.lsn = sound->to_lsn;
+  options.start_max = {sound->header.position};
+  return {};
 }
 
-Result<int64_t> read_until(const std::string& text, const journal::Storage& from) {
-  const auto time_ms = parse_time(text);
+// Precondition: `arguments` has a directory and a place for the book in memory.
+Result<Json> restore_into_directory(const RestoreArguments& arguments, const std::string& expected_book = {}) {
+  daemon::RestoreOptions options{arguments.directory, arguments.shm, arguments.book, arguments.owner};
+  const auto time_ms = arguments.until ? parse_time(*arguments.until) : INT64_MAX;
   if (!time_ms)
-    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " +
-                              base::quoted(text));
-  const auto earliest_ms = daemon::find_earliest_time(from);
-  if (!earliest_ms) return earliest_ms.error();
-  if (*time_ms >= *earliest_ms) return *time_ms;
-  return base::bad_argument("--until: expected " + format_time(*earliest_ms) +
-                            " or later, because " + from.describe() + " has no earlier state");
-}
-
-void warn_of_missing_note(const Error& error) {
-  print_error(
-      "warning: this restore could not be recorded in the parent directory of --dir, so another "
-      "restore of the book may repeat its positions and fencing tokens: " +
-      error.message());
-}
-
-// A backup has no segments. A copy of a journal directory has, and they may continue its
-// checkpoint.
-Result<bool> has_records_after(const journal::Storage& from, Position position) {
-  auto segments = journal::list_segments(from, 0, position.lsn() + 1);
-  if (!segments) return segments.error();
-  journal::EntryReader reader(from, std::move(*segments));
-  bool is_found = false;
-  while (!is_found) {
-    const auto entry = reader.next();
-    if (!entry) return entry.error();
-    if (!*entry) break;
-    journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {
-      is_found |= Position{words[2]}.lsn() > position.lsn();
-    });
-  }
-  return is_found;
-}
-
-void warn_of_dropped_records(const journal::Storage& from, Position restored) {
-  const auto has_later = has_records_after(from, restored);
-  if (has_later && !*has_later) return;
-  if (!has_later)
-    print_error("warning: the journal segments cannot be read: " + has_later.error().message());
-  print_error("warning: " + from.describe() + " is a journal directory that " +
-              (has_later ? "has" : "may have") +
-              " records after the restored checkpoint. The restored book lacks those payments and "
-              "changes, even if they were durable. To keep them, restore again into an empty "
-              "directory, and pass --until with the present time");
-}
-
-Result<Json> restore(const RestoreArguments& arguments, const Common& common) {
-  std::error_code ignored;
-  const auto path = std::filesystem::absolute(arguments.backup, ignored);
-  const bool is_file = journal::checkpoint_position(path.filename().string()) &&
-                       std::filesystem::is_regular_file(path, ignored);
-  const auto from =
-      DirectoryStorage::observe(is_file ? path.parent_path().string() : arguments.backup);
+    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " + base::quoted(*arguments.until));
+  options.limit.time_ms = *time_ms;
+  const auto from = backup::open_restore_source(arguments.backup, arguments.accepts_gaps, print_backup_warning);
   if (!from) return from.error();
-  const auto until_ms = arguments.until ? read_until(*arguments.until, **from) : int64_t{0};
-  if (!until_ms) return until_ms.error();
-  const auto to = open_restore_target(arguments);
-  if (!to) return to.error();
-  const journal::RestoreRequest request{.book = arguments.book,
-                                        .checkpoint = is_file ? path.filename().string() : "",
-                                        .on_note_failure = warn_of_missing_note};
-  const std::string& shm = arguments.shm.empty() ? common.directory : arguments.shm;
-  Json of_cut = Json::object();
-  const auto restore_checkpoint =
-      [&](const journal::RestoreRequest& whole) -> Result<journal::CheckpointInfo> {
-    if (arguments.is_before_divergence) return restore_sound_part(**from, **to, whole, shm);
-    if (!arguments.until) {
-      auto newest = journal::restore(**from, **to, whole);
-      if (newest) warn_of_dropped_records(**from, newest->position);
-      return newest;
-    }
-    const auto cut = daemon::restore_until(**from, **to, whole, *until_ms, shm);
-    if (!cut) return cut.error();
-    of_cut["last_record"] = cut->last_time_ms ? Json(format_time(cut->last_time_ms)) : Json();
-    of_cut["source_ends_earlier"] = !cut->is_cut;
-    return cut->checkpoint;
-  };
-  const auto warn = [](const std::string& text) { print_error("warning: " + text); };
-  const auto restored = backup::restore_book(**from, **to, request, restore_checkpoint, warn);
+  const std::string book = arguments.book.empty() ? daemon::book_name_in(**from) : arguments.book;
+  if (!expected_book.empty() && book != expected_book)
+    return base::bad_argument("--replace: expected a backup of " + expected_book + ", not of " + book + ". To rename the book, pass --book " + expected_book);
+  if (arguments.is_before_divergence)
+    if (auto limited = limit_to_sound_part(*(*from)->storage, options); !limited) return limited.error();
+  const auto restored = daemon::restore_book(**from, options);
   if (!restored) return restored.error();
-  Json said = checkpoint_json(*restored);
-  said.update(of_cut);
+  Json said = checkpoint_json(restored->checkpoint);
+  if (!arguments.until) return said;
+  said["last_record"] = restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
+  said["source_ends_earlier"] = !restored->is_cut;
   return said;
+}
+
+Result<Json> restore_in_place(RestoreArguments arguments) {
+  const auto config = daemon::read_config(arguments.config);
+  if (!config) return config.error();
+  if (config->cluster.is_joining)
+    return base::bad_argument("--replace: expected a configuration without cluster.join, because the restored hosts form a new cluster");
+  if (arguments.shm.empty()) arguments.shm = config->create.directory;
+  const auto owner = journal::find_owner(config->journal.directory + "/state");
+  if (!arguments.owner && geteuid() == 0) arguments.owner = owner;
+  Result<Json> said = Json();
+  const auto aside = swap_journal(*config, [&](const std::string& directory) {
+    arguments.directory = directory;
+    said = restore_into_directory(arguments, config->book);
+    return said ? Result<void>() : said.error();
+  });
+  if (!aside) return aside.error();
+  (*said)["old_journal"] = aside->empty() ? Json() : Json(*aside);
+  (*said)["next"] = std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then " : "") + "run `systemctl start casbook@" + config->book + "` or `casbook serve " + arguments.config + "`";
+  return said;
+}
+
+Result<Json> restore(RestoreArguments arguments, const Common& common) {
+  if (!arguments.config.empty()) return restore_in_place(std::move(arguments));
+  if (arguments.directory.empty()) return base::bad_argument("expected --dir with a directory, or --replace with a configuration file");
+  if (arguments.shm.empty()) arguments.shm = common.directory;
+  return restore_into_directory(arguments);
 }
 
 ExitCode restore_backup(const RestoreArguments& arguments, const Common& common) {
@@ -256,12 +283,13 @@ void add_restore(Menu& menu) {
   CLI::App& command = menu.plain_command(
       menu.root(), kRestoreText,
       [arguments](const Common& common) { return restore_backup(*arguments, common); });
-  command.add_option("BACKUP", arguments->backup, "Backup directory, or the checkpoint file in it")
+  command.add_option("BACKUP", arguments->backup, "Backup or journal directory, or a checkpoint file in it")
       ->required()
       ->type_name("");
   command.add_option("--dir", arguments->directory, "Directory in which to create the journal")
-      ->required()
       ->type_name("DIR");
+  command.add_option("--replace", arguments->config, "Replace the stopped book that this file configures")->type_name("CONFIG")->excludes("--dir");
+  command.add_flag("--accept-gaps", arguments->accepts_gaps, "Restore what is left of an incomplete or damaged source");
   command.add_option("--book", arguments->book, "Restore the book under this name")
       ->type_name("NAME");
   command
@@ -297,10 +325,12 @@ void add_backup_commands(Menu& menu) {
   CLI::App& backup = menu.command(menu.root(), kBackupText, [arguments](const Common& common) {
     return take_backup(*arguments, common);
   });
-  add_book(backup, arguments->book);
-  backup.add_option("TARGET", arguments->target, "Directory for the backup")
-      ->required()
-      ->type_name("");
+  CLI::Option* const book = backup.add_option("BOOK", arguments->book, "Name of the book")->type_name("");
+  backup.add_option("TARGET", arguments->target, "Directory for the backup")->type_name("");
+  CLI::Option* const follow = backup.add_flag("--follow", arguments->follows, "Keep copying new records until the command is stopped");
+  add_duration(backup, "--interval", arguments->interval, "How often to copy new records")->default_str("1s")->needs(follow);
+  backup.add_option("--journal", arguments->journal, "Read a stopped book from this journal directory")->type_name("DIR")->excludes(follow);
+  backup.add_option("--verify", arguments->verified, "Check every file of this backup, and copy nothing")->type_name("DIR")->excludes(book, follow);
   add_timeout(backup, *arguments);
   backup.add_flag("--without-archive", arguments->without_archive,
                   "Do not copy the archive of past records");

@@ -25,18 +25,6 @@ Result<ArenaSource> plan_replay(const journal::Storage& from,
                      .has_segments = !segments->empty()};
 }
 
-// Returns the source that ends with the last record before the divergent one.
-Result<ArenaSource> plan_sound_part(const DivergentRecord& divergent) {
-  ArenaSource source = divergent.source;
-  source.to_lsn = Position{divergent.refusal.position}.lsn() - 1;
-  if (source.to_lsn == 0 || source.to_lsn < Position{source.header.position}.lsn())
-    return base::error_of(
-        Code::damaged,
-        "this journal does not reach back to before the divergent record. Use the "
-        "journal of another host, or a backup");
-  return source;
-}
-
 // Passes each record after `lsn` to `take`, up to a resize: later records name other cells.
 Result<void> read_records_after(
     const journal::Storage& from, uint64_t journal_id, uint64_t lsn,
@@ -119,18 +107,15 @@ Result<void> read_lost_records(
   });
 }
 
-Result<journal::CheckpointInfo> restore_before(const journal::Storage& from, journal::Storage& to,
-                                               const journal::RestoreRequest& request,
-                                               const DivergentRecord& divergent) {
-  if (auto free = journal::expect_no_journal(to); !free) return free.error();
-  const auto source = plan_sound_part(divergent);
-  if (!source) return source.error();
-  const uint64_t lsn = source->to_lsn;
-  Result<uint64_t> index = source->header.index;
-  if (lsn > Position{source->header.position}.lsn())
-    index = journal::read_records(from, source->journal_id, lsn, lsn + 1, [](auto) {});
-  if (!index) return index.error();
-  return restore_cut(from, to, request, {.source = *source, .index = *index});
+Result<ArenaSource> plan_sound_part(const DivergentRecord& divergent) {
+  ArenaSource source = divergent.source;
+  source.to_lsn = Position{divergent.refusal.position}.lsn() - 1;
+  if (source.to_lsn == 0 || source.to_lsn < Position{source.header.position}.lsn())
+    return base::error_of(
+        Code::damaged,
+        "this journal does not reach back to before the divergent record. Use the "
+        "journal of another host, or a backup");
+  return source;
 }
 
 }  // namespace casbook::daemon

@@ -37,9 +37,7 @@ Result<void> read_lost_records(
     const journal::Storage& from, const DivergentRecord& divergent,
     const std::function<void(const LogRecord&, const FindAccount&)>& sink);
 
-// As journal::restore(), with the records before the divergent one.
-Result<journal::CheckpointInfo> restore_before(const journal::Storage& from, journal::Storage& to,
-                                               const journal::RestoreRequest& request,
-                                               const DivergentRecord& divergent);
+// Returns the source that ends with the last record before the divergent one.
+Result<ArenaSource> plan_sound_part(const DivergentRecord& divergent);
 
 }  // namespace casbook::daemon

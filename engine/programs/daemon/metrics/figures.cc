@@ -9,6 +9,7 @@
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "arena/refusal_counts.h"
+#include "backup/backup_time.h"
 #include "base/clock.h"
 #include "base/visible_text.h"
 #include "book/accounts/slot_table.h"
@@ -211,6 +212,8 @@ void add_journal(Figures& figures, const JournalStatus& status, const arena::Jou
                         arena::read_durations(lines.sync));
   figures.add_durations("durable_wait_seconds", "Time that a caller waited for the level durable",
                         arena::read_durations(lines.wait));
+  if (const auto backup_ms = backup::read_backup_time(status.directory))
+    figures.add("backup_age_seconds", "Time since a backup from this host last had all durable payments", seconds_since(*backup_ms));
   if (status.checkpoint_ms == 0) return;  // none yet, so nothing has an age
   figures.add("checkpoint_age_seconds", "Time since the last checkpoint was taken",
               seconds_since(status.checkpoint_ms));

@@ -4,6 +4,7 @@
 
 #include "api/book_impl.h"
 #include "arena/boot_stamp.h"
+#include "backup/book_restore.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/findings.h"
@@ -350,6 +351,7 @@ class Opening {
 }  // namespace
 
 Result<journal::JournalState> open_journal(journal::Storage& storage) {
+  if (auto whole = backup::expect_no_unfinished_restore(storage); !whole) return whole.error();
   if (auto finished = journal::finish_installation(storage); !finished) return finished.error();
   auto state = journal::read_state(storage);
   if (!state && state.error().code == Code::book_missing) return journal::JournalState{};

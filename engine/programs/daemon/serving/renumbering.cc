@@ -7,6 +7,7 @@
 #include "daemon/serving/next_file.h"
 #include "daemon/serving/point_in_time.h"
 #include "history/archive.h"
+#include "journal/backup.h"
 #include "log/durable.h"
 #include "renumber/cells.h"
 #include "renumber/files.h"
@@ -78,27 +79,18 @@ Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& s
 Result<Renumbered> renumber_terms(const journal::Storage& from, journal::Storage& to,
                                   const RenumberOptions& options) {
   if (auto empty = journal::expect_empty(to); !empty) return empty.error();
-  const auto starts = list_starts(from);
-  if (!starts) return starts.error();
-  const journal::CheckpointHeader& start = starts->front();
-  const auto wanted = plan_scratch_book(start.shape, options.shm_directory);
-  if (!wanted) return wanted.error();
-  auto source = find_source(from, start.journal_id, *wanted);
-  if (!source) return source.error();
-  if (source->checkpoint.empty()) source->header.shape = start.shape;
   Position last;
-  const auto renumber_book = [&](arena::Mapping& mapping) -> Result<void> {
-    const auto loaded = load_arena(from, *source, mapping);
-    if (!loaded) return loaded.error();
-    last = loaded->last;
-    const commit::Store store(mapping);
-    if (auto fit = expect_renumberable(store, *loaded); !fit) return fit;
-    if (auto complete = expect_journal_complete(*source, last); !complete) return complete;
+  const auto renumber_book = [&](const ArenaSource& source, const commit::Store& store,
+                                 const journal::Replayed& loaded) -> Result<void> {
+    last = loaded.last;
+    if (auto fit = expect_renumberable(store, loaded); !fit) return fit;
+    if (auto complete = expect_journal_complete(source, last); !complete) return complete;
     if (!options.accepts_gaps)
       if (auto whole = expect_whole_history(from.describe(), last); !whole) return whole;
-    return write_renumbered(from, *source, store, *loaded, to);
+    return write_renumbered(from, source, store, loaded, to);
   };
-  if (auto done = arena::create_unnamed(source->request, renumber_book); !done) return done.error();
+  if (auto done = with_scratch_book(from, options.shm_directory, renumber_book); !done)
+    return done.error();
   return Renumbered{last, {renumber::renumbered(last.value)}};
 }
 

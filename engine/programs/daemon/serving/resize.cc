@@ -3,6 +3,7 @@
 #include "api/book_impl.h"
 #include "api/live_resize.h"
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/error.h"
 #include "commit/executor.h"
 #include "daemon/runtime/background_job.h"
@@ -16,6 +17,7 @@
 #include "journal/appender.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
+#include "journal/resize_note.h"
 #include "journal/restore_terms.h"
 #include "journal/segment_records.h"
 #include "log/durable.h"
@@ -159,7 +161,14 @@ class Resize {
     auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
     if (!end) return end;
     if (auto archived = archive_history(storage.describe()); !archived) return archived.error();
-    if (auto filled = fill_formatted_file(old_, next, last); !filled) return filled.error();
+    const auto time = fill_formatted_file(old_, next, last);
+    if (!time) return time.error();
+    const journal::ResizeNote note{.after = last,
+                                   .written_ms = base::wall_clock_ms(),
+                                   .date_ms = time->date_ms,
+                                   .horizon = time->horizon,
+                                   .layout = next.header()};
+    if (auto noted = journal::prepare_replay_across(storage, note); !noted) return noted.error();
     const commit::Store store(next);
     if (auto written = write_next_journal(store, storage, *end); !written) return written.error();
     base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3

@@ -3,7 +3,6 @@
 #include <filesystem>
 
 #include "backup/book_backup.h"
-#include "journal/directory_storage.h"
 
 namespace casbook::gateway {
 
@@ -29,33 +28,17 @@ Result<std::string> choose_backup_path(const GatewayConfig& config, uint32_t gro
   return path.string();
 }
 
-// The storage writes whole blocks, so the JSON is filled up with blanks.
-Result<void> write_cut(const std::string& path, std::string text) {
-  const auto storage = journal::DirectoryStorage::open(path);
-  if (!storage) return storage.error();
-  text.resize(journal::round_up_to_block(text.size() + 1) - 1, ' ');
-  text += '\n';
-  const std::unique_ptr<std::byte, journal::Free> block(
-      static_cast<std::byte*>(std::aligned_alloc(journal::kBlockBytes, text.size())));
-  if (!block) return Code::no_memory;
-  text.copy(reinterpret_cast<char*>(block.get()), text.size());
-  const auto file = (*storage)->create("cut.json");
-  if (!file) return file.error();
-  if (auto written = (*file)->write(0, {block.get(), text.size()}); !written) return written;
-  if (auto synced = (*file)->sync(); !synced) return synced;
-  return (*storage)->sync_directory();
-}
-
 }  // namespace
 
 Result<sharding::BackupState> take_checkpoint(const GatewayConfig& config, uint32_t group,
                                               const sharding::TakeCheckpoint& request) {
   const auto path = choose_backup_path(config, group, request.name);
   if (!path) return path.error();
-  auto book = Book::attach(config.book, config.directory);
-  const auto position = book ? book->request_checkpoint(kAnswerTimeoutMax) : book.error();
+  const auto position =
+      backup::checkpoint_if_served(config.book, config.directory, kAnswerTimeoutMax);
   if (!position) return position.error();
-  return sharding::BackupState{position->value, *path};
+  if (!*position) return Code::not_served;
+  return sharding::BackupState{(*position)->value, *path};
 }
 
 Result<sharding::BackupState> copy_backup(const GatewayConfig& config, uint32_t group,
@@ -64,11 +47,12 @@ Result<sharding::BackupState> copy_backup(const GatewayConfig& config, uint32_t 
   if (!path) return path.error();
   const auto book = Book::observe(config.book, config.directory);
   if (!book) return book.error();
-  const auto copied =
-      backup::copy_book(*book, {request.position}, *path, backup::Archive::included);
+  // The only warning for a new directory is that the gateway may not write into the journal.
+  backup::BackupWriter writer(*path, backup::Archive::included, [](const std::string&) {});
+  writer.attach("cut.json", request.cut);
+  const auto copied = writer.update(*book, Position{request.position});
   if (!copied) return copied.error();
-  if (auto written = write_cut(*path, request.cut); !written) return written.error();
-  return sharding::BackupState{copied->position.value, *path};
+  return sharding::BackupState{copied->last.value, *path};
 }
 
 }  // namespace casbook::gateway

@@ -1,0 +1,99 @@
+#include "cli/journal_swap.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "daemon/runtime/lock_file.h"
+#include "journal/backup.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// The book in memory is about to be destroyed, so it must not be the only copy of anything.
+Result<void> expect_stopped_book_of(const daemon::Config& config, const std::string& directory) {
+  if (const auto served = arena::is_served(config.create.directory, config.book); served && *served)
+    return base::error_of(
+        Code::already_served,
+        "stop the daemon first, for example with `systemctl stop casbook@" + config.book + "`");
+  const auto book = Book::observe(config.book, config.create.directory);
+  if (!book) return {};
+  const JournalStatus status = book->status().journal;
+  std::error_code ignored;
+  if (status.journaled &&
+      std::filesystem::weakly_canonical(status.directory + "/state", ignored).parent_path() ==
+          directory)
+    return {};
+  return base::bad_argument("--replace: expected the book " + config.book +
+                            " in memory to belong to " + directory +
+                            ". If you do not need it, remove it with `casbook destroy`");
+}
+
+Result<void> expect_movable(const std::string& directory) {
+  struct statx status {};
+  if (statx(AT_FDCWD, directory.c_str(), 0, 0, &status) != 0 ||
+      (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
+    return {};
+  return base::bad_argument("--replace: expected a journal directory that can be renamed, but " +
+                            directory +
+                            " is a mount point. Move its files away, and run the command again");
+}
+
+Result<void> remove_from_memory(const daemon::Config& config) {
+  auto destroyed = Book::destroy(config.book, config.create.directory);
+  return destroyed || destroyed.error().code != Code::book_missing ? destroyed : Result<void>();
+}
+
+// The old journal never has the name `staged`, which the next attempt would clear.
+Result<void> exchange_directories(const std::string& staged, const std::string& live,
+                                  const std::string& aside) {
+  const auto move = [](const std::string& from, const std::string& to) {
+    return std::rename(from.c_str(), to.c_str()) == 0;
+  };
+  if (!move(staged, aside)) return journal::disk_error(errno, "rename", staged);
+  if (renameat2(AT_FDCWD, aside.c_str(), AT_FDCWD, live.c_str(), RENAME_EXCHANGE) != 0 &&
+      !(move(aside, staged) && move(live, aside) && move(staged, live)))
+    return journal::disk_error(errno, "rename", live);
+  return journal::DirectoryStorage::at(std::filesystem::path(live).parent_path()).sync_directory();
+}
+
+}  // namespace
+
+Result<std::string> swap_journal(const daemon::Config& config,
+                                 const std::function<Result<void>(const std::string&)>& restore) {
+  std::error_code failure;
+  const std::string live =
+      std::filesystem::weakly_canonical(
+          std::filesystem::absolute(config.journal.directory + "/state"), failure)
+          .parent_path();
+  if (failure) return journal::disk_error(failure.value(), "find", config.journal.directory);
+  if (auto stopped = expect_stopped_book_of(config, live); !stopped) return stopped.error();
+  const auto old = journal::DirectoryStorage::at(live);
+  if (old.lacks(".") || (old.lacks("state") && old.has("restoring")) ||
+      (journal::expect_no_journal(old) && old.lacks("archive") && old.lacks("ids"))) {
+    auto done = restore(live);
+    if (done) done = remove_from_memory(config);
+    return done ? Result<std::string>("") : done.error();
+  }
+  if (auto movable = expect_movable(live); !movable) return movable.error();
+  const auto lock = daemon::LockFile::hold(live);
+  if (!lock) return lock.error();
+  const std::string staged = live + ".casbook-restoring";
+  const std::string aside = live + ".before-" + std::to_string(base::wall_clock_ms());
+  std::filesystem::remove_all(staged, failure);
+  auto done = restore(staged);
+  if (done) done = remove_from_memory(config);
+  if (!done) std::filesystem::remove_all(staged, failure);
+  if (done) done = exchange_directories(staged, live, aside);
+  if (!done) return done.error();
+  return aside;
+}
+
+}  // namespace casbook::cli

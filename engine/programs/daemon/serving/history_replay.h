@@ -1,0 +1,31 @@
+// Builds a book as it was at an earlier moment, from a checkpoint and the history after it.
+//
+// The replay repeats what the daemon did. It writes an ID run at each spill, and copies the book
+// into a new layout at each resize. It holds at most two books in memory, in files without a name.
+#pragma once
+
+#include "backup/restore_source.h"
+
+namespace casbook::daemon {
+
+// A replay keeps the records before the first one that is beyond either limit.
+struct ReplayLimit {
+  int64_t time_ms = INT64_MAX;
+  uint64_t lsn = UINT64_MAX;
+};
+
+struct ReplayedBook {
+  backup::Start checkpoint;
+  uint64_t spilled = 0;
+  Result<void> runs{};       // An error says why the source's ID runs are incomplete.
+  int64_t last_time_ms = 0;  // It is 0 if no dated record was replayed.
+  bool is_cut = false;       // The source has records beyond the limit.
+};
+
+// Writes the book's checkpoint into `to` with journal::kReceivedPrefix, and its ID runs under their
+// own names. Errors: bad_argument if the history does not reach the limit; damaged; no_memory.
+Result<ReplayedBook> replay_history(const backup::RestoreSource& from, const backup::Start& start,
+                                    ReplayLimit limit, journal::Storage& to,
+                                    const std::string& shm_directory);
+
+}  // namespace casbook::daemon

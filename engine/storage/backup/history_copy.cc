@@ -1,0 +1,179 @@
+#include "backup/history_copy.h"
+
+#include <cerrno>
+#include <cstring>
+
+#include "backup/file_copy.h"
+#include "base/error.h"
+#include "history/index/run_merge.h"
+#include "journal/entry_mending.h"
+#include "journal/prefixed_storage.h"
+#include "log/incarnations.h"
+#include "log/terms.h"
+
+namespace casbook::backup {
+
+namespace {
+
+constexpr size_t kFilesInMerge = 8;
+// The result of a merge fits into one file.
+constexpr uint64_t kMergeBytesMax = past::kArchiveRecordBytesMax / kFilesInMerge;
+// Rewriting fewer records costs no less.
+constexpr uint64_t kMergeBytesMin = 32 << 10;
+
+ListedFile describe_for_merge(ListedFile file, const past::ArchiveHeader& header) {
+  file.merge_bytes = header.record_bytes < kMergeBytesMax ? header.record_bytes : 0;
+  file.layout_digest = journal::digest_cell_layout(header.layout);
+  return file;
+}
+
+}  // namespace
+
+Result<void> HistoryCopy::open_archive() {
+  if (archive_) return {};
+  auto archive = journal::DirectoryStorage::open(past::archive_path(directory_));
+  if (!archive) return archive.error();
+  archive_ = std::move(*archive);
+  return {};
+}
+
+Result<void> HistoryCopy::fill(HistoryReader& from, past::Range wanted) {
+  for (const past::Range& gap : find_missing_records(files_, wanted))
+    if (auto filled = fill_gap(from, gap); !filled) return filled;
+  return archive_ ? archive_->sync_directory() : Result<void>();
+}
+
+Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
+  // The stretches and the reader's retries bound this loop.
+  while (!gap.is_empty()) {
+    const auto found = from.find(gap.first);
+    if (!found) return found.error();
+    const past::Stretch* const stretch = *found;
+    if (!stretch || stretch->range.first > gap.last) break;
+    if (auto opened = open_archive(); !opened) return opened;
+    const past::Range range = past::intersect(gap, stretch->range);
+    if (auto copied = copy(from, *stretch, range); !copied) {
+      const Error& error = copied.error();
+      if (from.should_retry(error)) continue;
+      if (!stretch->fault && !journal::is_damage(error.code) && error.error_number != EIO)
+        return copied;
+      if (damage_) damage_ = copied;
+    }
+    gap.first = range.last + 1;
+  }
+  return {};
+}
+
+Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Stretch& stretch,
+                               past::Range range) {
+  if (stretch.fault) return *stretch.fault;
+  if (stretch.file && stretch.range == range) {
+    if (book_ && log::Ancestry(*book_).excludes(stretch.file->incarnation, stretch.file->last))
+      return base::error_of(Code::damaged, stretch.name + " is not part of this book's history");
+    const auto copied = copy_archive_file(*stretch.storage, *stretch.file, *archive_);
+    if (!copied) return copied.error();
+    files_[kArchiveFolder + stretch.name] = describe_for_merge(*copied, *stretch.file);
+    return {};
+  }
+  auto written = write(stretch.layout, [&](const past::WordSink& sink) -> Result<void> {
+    Position last;
+    auto read = from.read(stretch, range, [&](std::span<const uint64_t> record) {
+      last = past::position_in(record);
+      return sink(record);
+    });
+    // A follower's disk can still have entries that its log has replaced.
+    if (read && book_ && !stretch.file && last.value != 0 &&
+        log::standing_of(*book_, last) == log::Standing::undone)
+      return base::error_of(Code::undone, "the journal has records that the cluster has replaced");
+    return read;
+  });
+  if (!written) return written.error();
+  files_.merge(*written);
+  return {};
+}
+
+Result<FileList> HistoryCopy::write(const arena::FixedHeader& layout, const ReadRecords& read) {
+  journal::PrefixedStorage unfinished(*archive_, kUnfinishedPrefix);
+  const auto leftovers = unfinished.list();
+  if (!leftovers) return leftovers.error();
+  for (const std::string& name : *leftovers)
+    if (auto removed = unfinished.remove(name); !removed) return removed.error();
+  past::ArchiveWriter writer(unfinished, layout, [this](Position last) {
+    return book_ ? log::Ancestry(*book_).incarnation_of(last) : 0;
+  });
+  Result<void> added;
+  auto done = read([&](std::span<const uint64_t> record) {
+    if (added) added = writer.add(record);
+    return static_cast<bool>(added);
+  });
+  if (done) done = added ? writer.finish() : added;
+  return done ? name_written_files(unfinished) : done.error();
+}
+
+Result<FileList> HistoryCopy::name_written_files(const journal::Storage& unfinished) {
+  const auto headers = past::list_archive(unfinished);
+  if (!headers) return headers.error();
+  FileList written;
+  for (const past::ArchiveHeader& header : *headers) {
+    const std::string name = header.name();
+    const std::string path = kArchiveFolder + name;
+    // A merge reproduces an input that is full, and a listed file must never be replaced.
+    if (files_.contains(path)) {
+      written[path] = {.bytes = files_[path].bytes, .checksum = files_[path].checksum};
+      continue;
+    }
+    const auto measured = measure_file(unfinished, name);
+    if (!measured) return measured.error();
+    if (auto named = archive_->rename(kUnfinishedPrefix + name, name); !named) return named.error();
+    written[path] = describe_for_merge(*measured, header);
+  }
+  return written;
+}
+
+Result<void> HistoryCopy::merge(std::span<const std::string> names) {
+  if (auto opened = open_archive(); !opened) return opened;
+  std::vector<past::ArchiveHeader> inputs;
+  for (const std::string& name : names) {
+    const auto header = past::read_archive_header(*archive_, name);
+    if (!header) return header.error();
+    inputs.push_back(*header);
+  }
+  auto written = write(inputs.front().layout, [&](const past::WordSink& sink) -> Result<void> {
+    for (const past::ArchiveHeader& input : inputs)
+      if (auto read = past::read_archive_file(*archive_, input, input.records(), sink); !read)
+        return read;
+    return {};
+  });
+  if (!written) return written.error();
+  if (auto synced = archive_->sync_directory(); !synced) return synced;
+  for (const std::string& name : names) files_.erase(kArchiveFolder + name);
+  files_.merge(*written);
+  return {};
+}
+
+Result<void> HistoryCopy::merge_small_files() {
+  for (size_t count = SIZE_MAX; files_.size() < count;) {
+    count = files_.size();
+    std::vector<std::string> names;
+    std::vector<past::MergeCandidate> candidates;
+    uint64_t next_lsn = 0;
+    uint64_t layout_digest = 0;
+    for (const auto& [path, file] : files_) {
+      const auto records = records_in(path);
+      if (!records || file.merge_bytes == 0) continue;
+      names.push_back(path.substr(std::strlen(kArchiveFolder)));
+      candidates.push_back(
+          {.size = std::max(file.merge_bytes, kMergeBytesMin),
+           .is_apart = records->first != next_lsn || file.layout_digest != layout_digest});
+      next_lsn = records->last + 1;
+      layout_digest = file.layout_digest;
+    }
+    const past::MergeChoice choice = past::choose_merge(candidates, kFilesInMerge);
+    if (choice.count == 0) break;
+    if (auto merged = merge(std::span(names).subspan(choice.first, choice.count)); !merged)
+      return merged;
+  }
+  return {};
+}
+
+}  // namespace casbook::backup

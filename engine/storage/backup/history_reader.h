@@ -1,0 +1,41 @@
+// Reads the records of a journal or a backup by their LSNs. A daemon may merge, move and remove the
+// journal's files meanwhile. Of a backup it reads only the files in the manifest.
+#pragma once
+
+#include "backup/manifest.h"
+#include "history/stored.h"
+
+namespace casbook::backup {
+
+class HistoryReader {
+ public:
+  // `listed` and `cache` may be null, and must outlive the reader.
+  HistoryReader(std::string directory, Position last, const FileList* listed,
+                past::ListingCache* cache = nullptr)
+      : directory_(std::move(directory)), last_(last), listed_(listed), cache_(cache) {}
+
+  // Returns the stretch that has `lsn`, or else the next one, or null.
+  Result<const past::Stretch*> find(uint64_t lsn);
+  // Precondition: the stretch is the last result of find().
+  Result<void> read(const past::Stretch& stretch, past::Range range,
+                    const past::WordSink& sink) const;
+  // Returns true if `error` only says that a file has gone. The caller then calls find() again.
+  bool should_retry(const Error& error);
+
+ private:
+  const std::string directory_;
+  const Position last_;
+  const FileList* const listed_;
+  past::ListingCache* const cache_;
+  std::unique_ptr<past::Stored> stored_;
+  std::map<uint64_t, const past::Stretch*> listed_by_last_lsn_;
+  uint32_t retries_ = 0;
+};
+
+// Returns a digest that is equal for two layouts if their records fit each other, even if a restore
+// has renamed the book between them.
+uint64_t digest_unnamed_layout(arena::FixedHeader layout);
+// Returns "the records from LSN 3 to 5".
+std::string describe_records(past::Range range);
+
+}  // namespace casbook::backup

@@ -1,0 +1,77 @@
+// The manifest of a backup names all of its files, and is replaced atomically after they are
+// synced. A file that it does not name is not part of the backup. journal/FORMAT.md has the bytes.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "book/spill/run_format.h"
+#include "history/selection.h"
+#include "journal/checkpoint.h"
+
+namespace casbook::backup {
+
+using Warn = std::function<void(const std::string&)>;
+
+constexpr const char* kManifestName = "manifest";
+// A backup's checkpoints have this number in `reserved_time`, so a backup that lacks its manifest
+// cannot pass for one of an earlier release.
+constexpr uint64_t kManifestMagic = 0x464d4b4f4f4243;  // "CBOOKMF"
+constexpr const char* kArchiveFolder = "archive/";
+constexpr const char* kRunsFolder = "ids/";
+
+struct ListedFile {
+  uint64_t bytes = 0;
+  uint64_t checksum = 0;
+  // An ID run belongs to the checkpoints from the first of these positions to the second.
+  Position first_checkpoint{};
+  Position last_checkpoint{};
+  // An archive file that may be merged has the size of its records here, and a digest of its
+  // layout.
+  uint64_t merge_bytes = 0;
+  uint64_t layout_digest = 0;
+
+  bool belongs_to(Position checkpoint) const {
+    return first_checkpoint <= checkpoint && checkpoint <= last_checkpoint;
+  }
+  bool operator==(const ListedFile&) const = default;
+};
+// The keys are paths within the backup.
+using FileList = std::map<std::string, ListedFile>;
+
+enum class ArchiveState : uint32_t { none, paused, active };
+ArchiveState read_archive_state(const std::string& journal_directory);
+
+struct ManifestHead {
+  uint64_t magic = kManifestMagic;
+  uint32_t format = 1;
+  ArchiveState archive = ArchiveState::none;
+  uint64_t file_count = 0;
+  uint64_t incarnation = 0;
+  Position last{};
+  int64_t written_ms = 0;
+  uint64_t dropped_lsn = 0;
+  uint64_t is_partial = 0;  // It is 1 if the book had history that could not be read.
+  journal::BookShape shape{};
+};
+static_assert(offsetof(ManifestHead, shape) == 64 && sizeof(ManifestHead) == 576);
+static_assert(std::has_unique_object_representations_v<ManifestHead>);
+
+struct Manifest {
+  ManifestHead head;
+  FileList files;
+};
+
+// Errors: book_missing, damaged, format_newer, those of the disk.
+Result<Manifest> read_manifest(const journal::Storage& backup);
+Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest);
+
+// Each returns nothing for the path of another kind of file.
+std::optional<past::Range> records_in(const std::string& path);
+std::optional<book::SpillRange> run_in(const std::string& path);
+// These three return their results in ascending order.
+std::vector<Position> checkpoints_in(const FileList& files);
+std::vector<book::SpillRange> runs_of(const FileList& files, Position checkpoint);
+std::vector<past::Range> find_missing_records(const FileList& files, past::Range wanted);
+
+}  // namespace casbook::backup

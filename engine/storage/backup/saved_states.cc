@@ -1,0 +1,107 @@
+#include "backup/saved_states.h"
+
+#include <algorithm>
+
+#include "backup/file_copy.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "spill/run_directory.h"
+#include "spill/run_writer.h"
+
+namespace casbook::backup {
+
+namespace {
+
+// A restored daemon has to merge this many runs in addition to those that the book had.
+constexpr size_t kExtraRunsMax = 48;
+
+// Writes the entries of `run` that are within `range` as a run of their own.
+Result<ListedFile> copy_part_of_run(const book::RunReader& run, book::SpillRange range,
+                                    journal::Storage& to) {
+  const book::RunHeader& header = run.header();
+  spill::IdRunWriter writer(to, "part", {range, header.hash_seed, header.incarnation});
+  Result<void> added;
+  const auto scanned = run.scan([&](const book::SpillEntry& entry) {
+    if (added && range.has(entry.position()))
+      added = writer.add(entry, entry.hash(header.hash_seed));
+  });
+  if (!scanned) return scanned.error();
+  if (!added) return added.error();
+  const auto finished = writer.finish(header.numbers, header.forgotten_ms);
+  return finished ? measure_file(to, range.name()) : finished.error();
+}
+
+// Returns the runs of the newest checkpoint, unless they are too many or mostly expired.
+std::vector<book::SpillRange> choose_reused_runs(const FileList& files,
+                                                 const spill::OpenChain& chain) {
+  const std::vector<Position> checkpoints = checkpoints_in(files);
+  if (checkpoints.empty()) return {};
+  std::vector<book::SpillRange> reused = runs_of(files, checkpoints.back());
+  uint64_t reused_bytes = 0;
+  uint64_t current_bytes = 0;
+  for (const book::SpillRange& range : reused)
+    reused_bytes += files.at(kRunsFolder + range.name()).bytes;
+  for (const book::RunReader& run : chain.runs) current_bytes += run.header().file_bytes();
+  if (reused.size() > chain.runs.size() + kExtraRunsMax || reused_bytes > 2 * current_bytes)
+    reused.clear();
+  return reused;
+}
+
+}  // namespace
+
+Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
+                       uint64_t spilled, FileList& files) {
+  CASBOOK_ASSERT(!files.contains(journal::checkpoint_name(checkpoint)));
+  const auto chain = spill::open_chain(book::id_runs_path(from));
+  if (!chain) return chain.error();
+  const uint64_t needed = std::min(spilled, checkpoint.value);
+  if (needed == 0) return {};
+  const auto storage = journal::DirectoryStorage::open(book::id_runs_path(to));
+  if (!storage) return storage.error();
+  std::vector<book::SpillRange> ranges = choose_reused_runs(files, *chain);
+  for (const book::RunReader& run : chain->runs) {
+    const book::SpillRange range{ranges.empty() ? 0 : ranges.back().until, run.range().until};
+    if (range.after >= needed || !run.range().has(range.after + 1)) continue;
+    ranges.push_back(range);
+    if (files.contains(kRunsFolder + range.name())) continue;
+    auto copied =
+        range == run.range() ? copy_run(run, **storage) : copy_part_of_run(run, range, **storage);
+    if (!copied) return copied.error();
+    copied->first_checkpoint = checkpoint;
+    files[kRunsFolder + range.name()] = *copied;
+  }
+  if (const auto gaps = spill::find_gaps(ranges, needed); !gaps.empty()) {
+    if (!chain->first_error) return chain->first_error;
+    return base::error_of(Code::damaged, book::id_runs_path(from) +
+                                             " has no run for the positions after " +
+                                             std::to_string(gaps.front().after));
+  }
+  for (const book::SpillRange& range : ranges) {
+    ListedFile& file = files.at(kRunsFolder + range.name());
+    file.first_checkpoint = std::min(file.first_checkpoint, checkpoint);
+    file.last_checkpoint = checkpoint;
+  }
+  return (*storage)->sync_directory();
+}
+
+void thin_checkpoints(FileList& files) {
+  std::vector<Position> kept = checkpoints_in(files);
+  const auto has = [&](past::Range range) { return find_missing_records(files, range).empty(); };
+  // A restore then replays no more records than it leaves out, or else those between two backups.
+  for (size_t i = 1; i + 2 < kept.size();) {
+    const uint64_t lsn = kept[i].lsn();
+    const bool ends_gap = !has({kept[i - 1].lsn() + 1, lsn}) && has({lsn + 1, lsn + 1});
+    if (ends_gap || kept[i + 1].lsn() - kept[i - 1].lsn() > kept.back().lsn() - kept[i + 1].lsn()) {
+      ++i;
+      continue;
+    }
+    files.erase(journal::checkpoint_name(kept[i]));
+    kept.erase(kept.begin() + static_cast<ptrdiff_t>(i));
+  }
+  std::erase_if(files, [&](const auto& entry) {
+    return run_in(entry.first) &&
+           std::ranges::none_of(kept, std::bind_front(&ListedFile::belongs_to, entry.second));
+  });
+}
+
+}  // namespace casbook::backup

@@ -1,0 +1,22 @@
+// The checkpoints of a backup, each with the ID runs that its book needs.
+//
+// A newer run cannot stand in for an older one, because merges drop expired IDs. Each checkpoint
+// therefore keeps the runs of its own time, and shares them with its neighbours where it can.
+#pragma once
+
+#include "backup/manifest.h"
+
+namespace casbook::backup {
+
+// Gives the backup in `to` the runs for a new checkpoint of the journal in `from`, whose book has
+// spilled up to `spilled`. Precondition: all checkpoints in `files` are older.
+// Errors: damaged, also if the runs have a gap; those of the disks.
+Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
+                       uint64_t spilled, FileList& files);
+
+// Takes checkpoints off the list, so that their distance grows with their age, and then the runs
+// that no checkpoint needs. The oldest and the newest two stay, and so does one that is the only
+// way to the records after a gap.
+void thin_checkpoints(FileList& files);
+
+}  // namespace casbook::backup

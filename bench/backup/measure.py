@@ -84,7 +84,7 @@ def main() -> None:
     parser.add_argument("casbook", type=lambda text: pathlib.Path(text).resolve())
     parser.add_argument("--payments", type=int, default=3_000_000)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--dir", help="a directory on the disk to measure, by default that of the command")
+    parser.add_argument("--dir", help="a directory on the disk to measure, by default the command's")
     options = parser.parse_args()
     if options.payments < 100 or options.rounds < 1:
         parser.error("expected at least 100 payments and one round")

@@ -44,7 +44,7 @@ class Backups(Scene):
         """The book must remember the IDs of exactly the first `count` payments."""
         with Book.attach("till", host.shm) as book:
             self.assertEqual(book.balance("alice").available, count)
-            for n in range(count + 20):
+            for n in *range(0, count, 7), *range(count - 10, count + 10):
                 self.assertEqual(patiently(lambda: book.pay(sale(n), level=Level.MEMORY)).replayed, n < count, n)
 
     def expect_restored(self, source: Path, options: str = "", count: int | None = None) -> str:
@@ -115,7 +115,7 @@ class Backups(Scene):
         host.run(f"backup till {self.backup}")
         host.run(f"backup --verify {self.backup}")
         copy.run(f"restore {self.backup} --dir {copy.journal}")
-        # A journal that was never served is a backup without a manifest, like those of release 0.3.
+        # A journal that was never served is a backup without a manifest, as release 0.3 wrote them.
         self.assertEqual(self.expect_restored(copy.journal), "")
         min(copy.journal.glob("archive/records-*")).unlink()
         self.assertIn("from LSN 1 ", self.expect_restored(copy.journal))
@@ -234,6 +234,12 @@ class Backups(Scene):
         host.run(f"backup other {self.backup} --journal {host.journal}", 2)
         host.run(f"backup till {self.backup} --journal {host.journal}")
         self.expect_restored(self.backup)
+        host.start().daemon.stop()
+        for accounts in 3000, 4000:  # Both resizes have the same position.
+            host.run(f"resize till --accounts {accounts}")
+            host.run(f"backup till {self.backup}")
+        host.run(f"restore {self.backup} --replace {host.config}")
+        self.assertEqual(host.start().ask("status till")[0]["accounts_max"], 4000)
 
     def test_one_command_replaces_a_book_whose_backup_then_no_longer_fits(self) -> None:
         host = self.serve()

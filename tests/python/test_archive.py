@@ -186,6 +186,12 @@ class Archive(Scene):
         cursor = re.search(r"overrun.*(SINCE \d+)", str(wire("CASBOOK.HISTORY alice")))[1]
         self.assertEqual(fields(wire(f"CASBOOK.HISTORY alice {cursor}")[0])["id"], name_id(2 * TABLE))
 
+        flip_bit_at(next(self.archive.glob("ids/*.ids")), 5000)
+        self.host.run(f"journal verify {self.host.journal}", 3)
+        self.host.configure_table("scrub", every="200ms")
+        self.host.reboot().daemon.await_words("spare_run_removed")
+        self.host.run("checkpoint till")
+        until(lambda: list(self.archive.glob("ids/*.ids")))
         self.host.run("resize till --holds 2000")
         self.host.daemon.end(signal.SIGTERM)
         shutil.rmtree(self.host.runs)

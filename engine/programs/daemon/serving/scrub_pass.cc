@@ -9,7 +9,7 @@
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
 #include "journal/header_damage.h"
-#include "spill/run_directory.h"
+#include "spill/spare_runs.h"
 
 namespace casbook::daemon {
 
@@ -200,7 +200,20 @@ void ScrubPass::check_journal() {
   if (covered_lsn + 1 < plan_.end_lsn || !(*needed)->after) ask_for_checkpoint();
 }
 
+// The upkeep of the archive copies a removed spare run again from the ID runs.
+void ScrubPass::check_spare_runs() {
+  auto files = journal::DirectoryStorage::at(spill::spare_runs_path(storage_.describe()));
+  const journal::PacedStorage paced = pace_reads_of(files);
+  const auto runs = spill::list_runs(files.describe());
+  if (!runs) return;
+  for (const book::SpillRange& run : *runs)
+    if (find_lasting_error([&] { return scan_stored_run(paced, run, [](const auto&) {}); }) &&
+        files.remove(run.name()))
+      log_event(Severity::warn, "spare_run_removed", {{"name", run.name()}});
+}
+
 void ScrubPass::check_id_runs() {
+  check_spare_runs();
   const std::string directory = book::id_runs_path(storage_.describe());
   auto chain = spill::open_chain(directory);
   if (!chain) return;

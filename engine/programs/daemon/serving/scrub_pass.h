@@ -82,6 +82,7 @@ class ScrubPass {
   void archive_around_damage();
   std::set<HistoryFile> list_archive_files() const;
   void check_archive_file(const HistoryFile& file, ArchiveProgress& progress);
+  void check_spare_runs();
   void check_index_run(const HistoryFile& file);
   void report_archive(const ArchiveProgress& progress);
   void report(Trouble trouble);

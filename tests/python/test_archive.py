@@ -110,24 +110,31 @@ class Archive(Scene):
         flip_bit_at(damaged, 100)
         self.refund(0)
 
-    def test_the_inputs_of_a_merge_stay_while_its_result_is_damaged(self):
+    def test_a_damaged_merge_keeps_its_inputs_and_is_mended_from_a_backup(self):
         self.archive_sales(1)
         first = self.list_files()[0]
         content = first.read_bytes()
-        for _ in range(7):
-            self.archive_sales(3)
+        for _ in range(3):
+            self.archive_sales(200)
+        self.host.run(f"backup till {self.folder}/backup")
+        for _ in range(4):
+            self.archive_sales(200)
         until(lambda: len(self.list_files()) == 1, self.list_files)
         self.leave_only_the_archive()
         merged = self.list_files()[0]
-        flip_bit_at(merged, 4200)
+        flip_bit_at(merged, 5000)
         first.write_bytes(content)
         for _ in range(8):
             self.archive_sales(3)
         until(lambda: len(self.list_files()) < 8, self.list_files)
         self.refund(0)
-        flip_bit_at(merged, 4200)
+        self.assertIn(merged.name, self.host.run("history till alice", 3).stderr)
+        for file in self.folder.glob("backup/archive/records-*"):
+            shutil.copy(file, self.archive)
         self.host.run("checkpoint till")
         until(lambda: not first.exists())
+        self.host.run(f"journal verify {self.host.journal}")
+        self.assertTrue(self.list_history() == [*self.name_sales(), "back-0"])
 
     def test_old_files_move_to_the_cold_directory_which_may_be_away(self):
         cold, away = self.folder / "cold", self.folder / "away"

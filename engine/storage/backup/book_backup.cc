@@ -207,7 +207,7 @@ Result<void> BackupWriter::add_small_files(const Original& original, Manifest& n
 
 Result<void> BackupWriter::add_records(const Original& original, Manifest& next) {
   const uint64_t arena = original.book.mapping().header().incarnation;
-  if (std::exchange(cached_arena_, arena) != arena) cache_ = {};
+  if (std::exchange(cached_arena_, arena) != arena || !is_current_) cache_ = {};
   HistoryReader reader(original.directory, original.last, nullptr, &cache_);
   HistoryCopy copy(path_, next.files, &original.book);
   if (const auto merged = copy.merge_small_files(); !merged)

@@ -34,11 +34,15 @@ class ArchiveTidier {
   explicit ArchiveTidier(const TidyPlan& plan) : plan_(plan) {}
 
   // Returns whether another round may find more to do.
-  bool run_round(const Stored& stored) {
+  bool run_round(const Listing& listing) {
+    listing_ = &listing;
+    const Stored& stored = listing.stored();
     const size_t known_damage = damaged_.size();
     has_written_ = false;
     verified_.clear();
     const std::vector<const Stretch*> files = remove_superfluous(stored);
+    for (const Stretch& file : stored.stretches())
+      if (is_damaged(file)) mend(file);
     for (const Stretch* const file : files)
       if (file->range.first <= plan_.dropped_lsn) rewrite({&file, 1}, *file->storage);
     if (!has_written_) merge_neighbours(files);
@@ -60,7 +64,15 @@ class ArchiveTidier {
     if (plan_.must_stop() || damaged_.contains(path_of_file(file))) return false;
     if (check_archive_file(*file.storage, *file.file)) return verified_.insert(&file).second;
     damaged_.insert(path_of_file(file));
+    // A repair may have replaced the file. This read then fails too, which renews its header.
+    Selection first({file.range.first, file.range.first});
+    (void)!listing_->read(
+        first, [](const auto&) {}, [](auto) { return false; });
     return false;
+  }
+  bool is_damaged(const Stretch& file) const {
+    if (file.name.empty()) return false;
+    return file.fault ? file.fault->code == Code::damaged : damaged_.contains(path_of_file(file));
   }
   static journal::DirectoryStorage directory_of(const Stretch& file) {
     return journal::DirectoryStorage::at(file.storage->describe());
@@ -93,6 +105,23 @@ class ArchiveTidier {
       if (cover == durable) note(directory_of(*file).remove(file->name));
     }
     return remaining;
+  }
+
+  // Writes a damaged file again, if other files have what it has lost.
+  void mend(const Stretch& file) {
+    const auto overlaps = [&](const Stretch& other) {
+      return &other != &file && other.file && !intersect(other.range, file.range).is_empty();
+    };
+    if (find_kept(file).is_empty() ||
+        std::ranges::none_of(listing_->stored().stretches(), overlaps) ||
+        !is_first_attempt(file.range, *file.storage) || !write(file.range, *file.storage, file))
+      return;
+    damaged_.erase(path_of_file(file));
+    has_written_ = true;
+  }
+
+  bool is_first_attempt(Range range, const journal::Storage& target) {
+    return attempts_.emplace(target.describe(), range.first, range.last).second;
   }
 
   void merge_neighbours(ArchiveFiles files) {
@@ -136,33 +165,43 @@ class ArchiveTidier {
     for (const Stretch* const input : inputs) bytes += input->file->file_bytes;
     if (!note(expect_room_to_merge(target.describe(), bytes)) ||
         !std::ranges::all_of(inputs, [this](const Stretch* input) { return is_sound(*input); }) ||
-        !attempts_.emplace(target.describe(), range.first, range.last).second)
+        !is_first_attempt(range, target))
       return false;
-    const bool is_written = note(write(inputs, range, target.describe()));
+    const bool is_written = note(write(range, target, *inputs.back()));
     has_written_ |= is_written;
     return is_written;
   }
 
-  Result<void> write(ArchiveFiles inputs, Range range, const std::string& directory) const {
+  // Precondition: the file `last` ends with the range.
+  Result<void> write(Range range, const journal::Storage& target, const Stretch& last) const {
+    CASBOOK_ASSERT(!range.is_empty() && range.last == last.range.last);
+    const Position end = parse_archive_name(last.name)->last;
     constexpr uint64_t kRecordsBetweenLooks = 4096;
-    auto storage = journal::DirectoryStorage::at(directory);
-    const ArchiveHeader& last = *inputs.back()->file;
-    const auto incarnation_of = [&](Position at) { return at == last.last ? last.incarnation : 0; };
-    ArchiveWriter writer(storage, last.layout, incarnation_of, kTidiedName);
+    auto storage = journal::DirectoryStorage::at(target.describe());
+    const auto incarnation_of = [&](Position at) {
+      return last.file && at == end ? last.file->incarnation : 0;
+    };
+    std::optional<ArchiveWriter> writer;
+    const auto begin = [&](const arena::FixedHeader& layout) {
+      if (!writer) writer.emplace(storage, layout, incarnation_of, kTidiedName);
+    };
     Selection wanted(range);
     Result<void> added;
+    Position written;
     const auto add = [&](std::span<const uint64_t> record) {
       const bool is_stopped = wanted.next() % kRecordsBetweenLooks == 0 && plan_.must_stop();
-      added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
+      added = is_stopped ? Result<void>(Code::wait_cancelled) : writer->add(record);
+      written = position_in(record);
       return static_cast<bool>(added);
     };
-    for (const Stretch* const input : inputs) {
-      if (auto read = read_archive_file(*input->storage, *input->file, wanted, add); !read)
-        return read;
-      if (!added) return added;
+    while (added && !wanted.is_done()) {
+      const uint64_t lsn = wanted.next();
+      if (auto read = listing_->read(wanted, begin, add); !read) return read;
+      if (added && wanted.has_next_in({lsn, lsn})) return Code::past_missing;
     }
-    CASBOOK_ASSERT(wanted.is_done());
-    return writer.finish();
+    if (!added) return added;
+    // A follower's segments may have supplied the records of a deposed leader.
+    return written == end ? writer->finish() : Code::undone;
   }
 
   const TidyPlan& plan_;
@@ -170,6 +209,7 @@ class ArchiveTidier {
   std::set<std::string> damaged_;  // paths
   std::set<std::tuple<std::string, uint64_t, uint64_t>> attempts_;
   // These belong to one round.
+  const Listing* listing_ = nullptr;
   std::set<const Stretch*> verified_;
   bool has_written_ = false;
 };
@@ -191,7 +231,7 @@ Result<void> tidy_archive(Catalog& catalog, const TidyPlan& plan) {
   for (bool goes_on = true; goes_on;) {
     const auto listing = catalog.list_afresh();
     if (!listing) return listing.error();
-    goes_on = tidier.run_round((*listing)->stored());
+    goes_on = tidier.run_round(**listing);
     if (plan.must_stop()) return Code::wait_cancelled;
   }
   return tidier.first_error();

@@ -15,8 +15,9 @@ struct TidyPlan {
   std::function<bool()> must_stop = [] { return false; };
 };
 
-// Leaves damaged files as they are. After a failure it does what else it can, and then returns the
-// first error. Errors: wait_cancelled, those of Catalog::list() and of the disks.
+// Mends a damaged file from the files that overlap it, or else leaves it. After a failure it does
+// what else it can, and then returns the first error. Errors: wait_cancelled, those of
+// Catalog::list() and of the disks.
 Result<void> tidy_archive(Catalog& catalog, const TidyPlan& plan);
 
 // Returns how many of the last of these neighbours to merge, given their sizes. Each file that

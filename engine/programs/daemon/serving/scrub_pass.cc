@@ -109,7 +109,7 @@ void ScrubPass::ask_for_checkpoint() const {
 
 void ScrubPass::check_small_files() {
   std::optional<Error> damage;
-  for (const char* name : {"state", "configuration", "peers", "runs"}) {
+  for (const char* name : {"state", "configuration", "peers", "runs", "archive/cold"}) {
     const auto is_mended = journal::mend_block_file(storage_, name);
     if (is_mended && *is_mended) log_event(Severity::warn, "file_repaired", {{"name", name}});
     if (!is_mended && is_unreadable(is_mended.error())) damage = is_mended.error();

@@ -248,7 +248,7 @@ class Recover(Failover):
 
 
 class Rejoin(Operation):
-    """The hosts that were lost join with empty disks. They get a copy of the book, and not its history."""
+    """The hosts that were lost join with empty disks. They get a copy of the book, and fetch the archive."""
 
     name = "rejoin"
 
@@ -269,7 +269,10 @@ class Rejoin(Operation):
             return [node["role"] for node in cluster.leader.status()["cluster"]["nodes"]] == ["voter"] * 3
 
         until(all_vote, lambda: cluster.leader.daemon.said())
-        trial.model.forget_history()
+        for host in joining:
+            until(lambda: "history_incomplete" not in host.run(f"health {host.book}", None).stdout, host.daemon.said)
+        if not cluster.has_archive:
+            trial.model.forget_history()
 
 
 class Join(Operation):

@@ -111,6 +111,9 @@ class WholeHistory(Scene):
         Group(host.reboot() for host in living).run("cluster remove till 1")
         self.assertEqual([host.daemon.count("history_incomplete") for host in living], [0, 0])
 
+        (living[0].journal / "archive/dropped-3").touch()
+        until((living[1].reboot().journal / "archive/dropped-3").exists, living[1].daemon.said)
+
     def test_files_that_are_damaged_in_different_places_make_a_whole_history(self) -> None:
         group = self.serve(8000)
         for host in group:

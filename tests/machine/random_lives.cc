@@ -23,9 +23,10 @@ void expect_sound_lives(uint64_t hosts, uint64_t seeds, const std::vector<std::s
 TEST(RandomLife, OfOneHostAgreesWithTheModel) {
   expect_sound_lives(
       1, 24,
-      {"commits undone", "resize done", "restore done", "restore to a time done", "table grown",
-       "damage in the filter", "damage in segment-N", "sync ids: write merge.new",
-       "sync ids: write rebuild.new", "sync index: write run.new", "sync journalN: write state"});
+      {"commits undone", "resize done", "restore done", "restore to a time done",
+       "backup continued", "table grown", "damage in the filter", "damage in segment-N",
+       "sync ids: write merge.new", "sync ids: write rebuild.new", "sync index: write run.new",
+       "sync journalN: write state"});
 }
 
 TEST(RandomLife, OfAClusterAgreesWithTheModel) {

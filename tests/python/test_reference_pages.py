@@ -162,13 +162,13 @@ class Metrics(Scene):
         self.rows = index_rows(MONITORING, "Metric")
 
     def scrape_a_single_host(self):
-        """Returns its metrics, with those that need a checkpoint, a waiter, a gateway or a window that fills."""
+        """Returns its metrics, with those that need a backup, a waiter, a gateway or a window that fills."""
         host = Host(self)
         host.require_password()
         open_accounts(host.start())
         host.start_gateway("--listen", host.gateway_endpoint, *issue_certificate(host, 1, 90))
         host.run(payment("first"))
-        host.run("checkpoint till")
+        host.run(f"backup till {self.folder}/backup")
         host.run("lease acquire till job --ttl 1h")
         host.spawn("lease acquire till job --ttl 1s --wait 10m")
         until(lambda: "casbook_lease_holder_waiters" in host.get("/metrics"))

@@ -13,7 +13,7 @@ namespace casbook::cli {
 
 // Calls `restore` with a directory to fill, removes the book from memory, and exchanges the
 // journals. Returns the new path of the old journal, or "" if there was none.
-// Errors: already_served, bad_argument, those of `restore` and of the disk.
+// Errors: already_served, bad_argument, any error of `restore` or of the disk.
 Result<std::string> swap_journal(const daemon::Config& config,
                                  const std::function<Result<void>(const std::string&)>& restore);
 

@@ -43,7 +43,7 @@ class BackupWriter {
   // Brings the backup up to `original.last`. In a cluster, a later call stops earlier if this
   // host's disk lags. The first call locks the target for the life of the writer. Errors:
   // bad_argument if the target is in use, or holds anything but a backup of this book; damaged;
-  // those of the disks. After an error the backup is as it was, unless the error says that only
+  // any disk error. After an error the backup is as it was, unless the error says that only
   // history is missing.
   Result<BackupReport> update(const Original& original);
   // Does the same for a book in memory, by default up to its durable position. Errors also:
@@ -80,7 +80,7 @@ class BackupWriter {
 };
 
 // Asks the daemon for a checkpoint, and waits for a resize that is under way. Returns nothing if no
-// daemon serves the book. Errors: those of Book::attach() and Book::request_checkpoint().
+// daemon serves the book. Errors: any error of Book::attach() or Book::request_checkpoint().
 Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
                                                      const std::string& shm_directory,
                                                      std::chrono::milliseconds timeout);

@@ -22,7 +22,7 @@ Result<void> clear_earlier_restore(journal::DirectoryStorage& journal);
 void end_restore(journal::Storage& journal);
 
 // Copies the ID runs for `start`, up to the position `spilled`. It reports a damaged run only
-// after it has copied the others. Errors: damaged, those of the disks.
+// after it has copied the others. Errors: damaged, any disk error.
 Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_t spilled,
                           const std::string& to);
 // Copies the history up to a checkpoint, and returns the records that are missing or dropped.

@@ -13,7 +13,7 @@ class HistoryCopy {
       : directory_(std::move(directory)), files_(files), book_(book) {}
 
   // Adds the wanted records that `from` has and the archive lacks. It copies whole files unchanged,
-  // and passes over damaged ones. Errors: foreign_journal, those of the disks.
+  // and passes over damaged ones. Errors: foreign_journal, any disk error.
   Result<void> fill(HistoryReader& from, past::Range wanted);
   // Returns the first damage that fill() has passed over.
   const Result<void>& damage() const { return damage_; }

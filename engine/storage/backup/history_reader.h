@@ -1,5 +1,5 @@
 // Reads the records of a journal or a backup by their LSNs. A daemon may merge, move and remove the
-// journal's files meanwhile. Of a backup it reads only the files in the manifest.
+// journal's files meanwhile. In a backup it reads only the files in the manifest.
 #pragma once
 
 #include "backup/manifest.h"

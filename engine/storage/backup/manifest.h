@@ -62,7 +62,7 @@ struct Manifest {
   FileList files;
 };
 
-// Errors: book_missing, damaged, format_newer, those of the disk.
+// Errors: book_missing, damaged, format_newer, any disk error.
 Result<Manifest> read_manifest(const journal::Storage& backup);
 Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest);
 

@@ -40,7 +40,7 @@ struct RestoreSource {
 };
 
 // Reads only names and headers. If `path` is a checkpoint, the source ends there.
-// Errors: book_missing if it is not a finished backup or a journal; damaged; those of the disk.
+// Errors: book_missing if it is not a finished backup or a journal; damaged; any disk error.
 Result<std::unique_ptr<RestoreSource>> open_restore_source(const std::string& path,
                                                            bool accepts_gaps, const Warn& warn);
 

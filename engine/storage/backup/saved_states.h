@@ -1,6 +1,6 @@
 // The checkpoints of a backup, each with the ID runs that its book needs.
 //
-// A newer run cannot stand in for an older one, because merges drop expired IDs. Each checkpoint
+// A newer run cannot replace an older one, because merges drop expired IDs. Each checkpoint
 // therefore keeps the runs of its own time, and shares them with its neighbours where it can.
 #pragma once
 
@@ -10,7 +10,7 @@ namespace casbook::backup {
 
 // Gives the backup in `to` the runs for a new checkpoint of the journal in `from`, whose book has
 // spilled up to `spilled`. Precondition: all checkpoints in `files` are older.
-// Errors: damaged, also if the runs have a gap; those of the disks.
+// Errors: damaged, also if the runs have a gap; any disk error.
 Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
                        uint64_t spilled, FileList& files);
 

@@ -13,7 +13,7 @@ struct VerifiedBackup {
 };
 
 // Reads every file, and compares it with the manifest. Without a manifest it checks each file by
-// itself. Errors: damaged, after a warning for each bad file; those of open_restore_source().
+// itself. Errors: damaged, after a warning for each bad file; any error of open_restore_source().
 Result<VerifiedBackup> verify_backup(const std::string& directory, const Warn& warn);
 
 }  // namespace casbook::backup

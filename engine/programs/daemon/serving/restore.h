@@ -25,7 +25,7 @@ struct RestoredBook {
 std::string book_name_in(const backup::RestoreSource& source);
 
 // After an error or a crash no daemon serves the directory, and the call can be repeated.
-// Errors: bad_argument, book_exists, damaged, no_memory, those of the disks.
+// Errors: bad_argument, book_exists, damaged, no_memory, any disk error.
 Result<RestoredBook> restore_book(const backup::RestoreSource& from, const RestoreOptions& options);
 
 }  // namespace casbook::daemon

@@ -119,7 +119,7 @@ class Archive(Scene):
         self.host.run(f"backup till {self.folder}/backup")
         for _ in range(4):
             self.archive_sales(200)
-        until(lambda: len(self.list_files()) == 1, self.list_files)
+        until(lambda: not first.exists(), self.list_files)
         self.leave_only_the_archive()
         merged = self.list_files()[0]
         flip_bit_at(merged, 5000)

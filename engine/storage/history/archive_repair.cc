@@ -79,6 +79,7 @@ RecordReceiver::RecordReceiver(journal::Storage& archive, const char* prefix,
   remove_unpublished();
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): each Result is tested before it is read
 RecordReceiver::~RecordReceiver() {
   writer_.reset();
   remove_unpublished();

@@ -34,6 +34,7 @@ class RecordReceiver {
   RecordReceiver(journal::Storage& archive, const char* prefix, const Lineage& lineage,
                  Range wanted);
   // Removes the files that are not published.
+  // NOLINTNEXTLINE(bugprone-exception-escape): each Result is tested before it is read
   ~RecordReceiver();
   RecordReceiver(const RecordReceiver&) = delete;
   RecordReceiver& operator=(const RecordReceiver&) = delete;

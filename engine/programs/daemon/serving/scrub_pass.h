@@ -41,6 +41,7 @@ struct HistoryFile {
   std::string directory;
 
   past::Range records() const;  // empty for a run of the index
+  // NOLINTNEXTLINE(modernize-use-nullptr): it misreads the generated comparison
   auto operator<=>(const HistoryFile&) const = default;
 };
 

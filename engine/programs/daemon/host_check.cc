@@ -34,6 +34,12 @@ bool has_daemon(const std::string& directory) {
   return file.is_open() && fcntl(file.fd(), F_OFD_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
 }
 
+Result<void> check_cold_disk(const JournalConfig& config) {
+  const std::string& cold = config.cold_directory;
+  if (cold.empty() || access((cold + "/.").c_str(), W_OK) == 0) return check_cold_directory(config);
+  return base::bad_argument("journal.cold_directory: expected a writable directory, got " + cold);
+}
+
 Result<void> check_journal(const Config& config) {
   const std::string& directory = config.journal.directory;
   if (const std::string missing = journal::find_missing_parent(directory); !missing.empty())
@@ -144,6 +150,7 @@ std::vector<Error> check_host(const Config& config) {
   note(check_file_limits(config.journal));
   note(check_address_space(config));
   note(check_journal(config));
+  note(check_cold_disk(config.journal));
   if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));
   note(PageAccess::load(config.metrics));
   if (has_daemon(config.journal.directory)) return problems;

@@ -2,6 +2,7 @@
 
 #include "base/incarnation_text.h"
 #include "daemon/runtime/troubles.h"
+#include "daemon/serving/journal_place.h"
 #include "history/archive_tidying.h"
 #include "history/timeline.h"
 #include "log/incarnations.h"
@@ -37,6 +38,8 @@ void ArchiveUpkeep::begin_if_due() {
 // Other hosts and restored copies of the book may be given the same parent directory.
 Result<void> ArchiveUpkeep::prepare_cold_directory(const std::string& directory) const {
   if (config_.cold_directory.empty()) return {};
+  // It may have appeared since the daemon started.
+  if (auto checked = check_cold_directory(config_); !checked) return checked;
   const api::Core& core = *catalog_->core();
   const std::string name = api::read_journal_status(core, {}).id + "-" +
                            base::format_incarnation(log::current_incarnation(core.store));

@@ -105,6 +105,19 @@ Result<void> expect_disk(const std::string& directory) {
                 ", which loses its contents when the host restarts. Use a directory on a disk"};
 }
 
+Result<void> check_cold_directory(const JournalConfig& config) {
+  namespace fs = std::filesystem;
+  const std::string& cold = config.cold_directory;
+  if (cold.empty()) return {};
+  if (const std::string memory = memory_under(cold); !memory.empty() && !config.in_memory)
+    return base::bad_argument("journal.cold_directory: expected a directory on a disk, but " +
+                              cold + " is on " + memory);
+  std::error_code error;
+  const fs::path within = fs::relative(cold, fs::absolute(config.directory, error), error);
+  if (within.empty() || *within.begin() == "..") return {};
+  return base::bad_argument("journal.cold_directory: expected a path outside " + config.directory);
+}
+
 Result<void> check_file_limits(const JournalConfig& config) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kDescriptorsMin)
@@ -124,6 +137,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
     const JournalConfig& config) {
   if (!config.in_memory)
     if (auto checked = expect_disk(config.directory); !checked) return checked.error();
+  if (auto checked = check_cold_directory(config); !checked) return checked.error();
   if (auto checked = check_file_limits(config); !checked) return checked.error();
   auto storage = journal::DirectoryStorage::open(
       config.directory, {.direct = config.direct, .limits = daemon_limits()});

@@ -16,11 +16,15 @@ namespace casbook::daemon {
 // a container's root, is taken for one on a disk.
 Result<void> expect_disk(const std::string& directory);
 
+// Refuses a cold directory that is in memory or inside the journal's directory. A missing one
+// passes, because a disk that is not mounted must not stop payments. Errors: bad_argument.
+Result<void> check_cold_directory(const JournalConfig& config);
+
 // Checks `ulimit -n` and `ulimit -f` of this process. io_error: with both figures and the way out.
 Result<void> check_file_limits(const JournalConfig& config);
 
 // Opens the directory for a daemon: the limits that it meets there become troubles. Errors: those
-// of these two checks and of DirectoryStorage::open().
+// of these checks and of DirectoryStorage::open().
 Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
     const JournalConfig& config);
 

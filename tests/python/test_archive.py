@@ -152,12 +152,37 @@ class Archive(Scene):
         self.refund(5)
         for question in "statement till alice", f"journal verify {self.host.journal}":
             self.assertIn("the cold directory", self.host.run(question, 3).stderr)
+        self.host.run(f"backup till {self.folder}/partial", 3)
         copy = SmallHost(self)
+        self.assertIn("--accept-gaps", copy.run(f"restore {self.folder}/partial --dir {copy.journal}", 3).stderr)
         copy.run(f"restore {self.folder}/backup --dir {copy.journal}")
         self.assertEqual(len(copy.start().ask("history till alice")), 5)
         self.host.config.write_text(self.host.config.read_text().replace(str(cold), str(away)))
         self.host.reboot()
         until(lambda: self.refund(0, None).returncode == 0)
+
+    def test_an_unfit_cold_directory_is_refused(self):
+        journal = self.make_folder("/var/tmp")
+        config = self.folder / "other.toml"
+        for cold, words in (self.folder, "on a disk"), (journal, "outside"), ("cold", "absolute"), ("/no/such", "writable"):
+            config.write_text(f'book = "other"\narena.directory = "{self.host.shm}"\n[journal]\n'
+                              f'directory = "{journal}"\narchive = true\ncold_directory = "{cold}"\n')
+            for option in ["--check"] + [""] * (words != "writable"):
+                done = self.host.run(f"serve {option} {config}", None)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertRegex(done.stdout + done.stderr, f"journal.cold_directory: expected .*{words}")
+
+    def test_a_backup_from_before_a_drop_brings_the_history_back(self):
+        self.archive_sales(3)
+        backup = f"backup till {self.folder}/backup"
+        self.host.run(backup)
+        self.host.run(f"journal drop-history till --before {mark_time()} --yes")
+        self.archive_sales(3)
+        self.host.run(backup)
+        self.host.daemon.stop()
+        self.host.run(f"restore {self.folder}/backup --replace {self.host.config}")
+        self.host.start()
+        self.assertEqual(self.list_history(), self.name_sales())
 
     def test_a_drop_is_refused_or_only_described_unless_it_is_safe_and_confirmed(self):
         self.archive_sales(3)

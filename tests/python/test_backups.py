@@ -232,8 +232,9 @@ class Backups(Scene):
         host.clear_shm()
         self.assertIn("--journal", host.run(f"backup till {self.backup}", 3).stderr)
         host.run(f"backup other {self.backup} --journal {host.journal}", 2)
-        host.run(f"backup till {self.backup} --journal {host.journal}")
-        self.expect_restored(self.backup)
+        for target in self.backup, self.folder / "first":
+            host.run(f"backup till {target} --journal {host.journal}")
+            self.expect_restored(target)
         host.start().daemon.stop()
         for accounts in 3000, 4000:  # Both resizes have the same position.
             host.run(f"resize till --accounts {accounts}")

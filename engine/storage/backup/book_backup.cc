@@ -61,14 +61,26 @@ Result<void> expect_backup_or_empty(const journal::Storage& target) {
       " contains " + names->front());
 }
 
+Result<journal::BookShape> read_stored_shape(const journal::Storage& journal) {
+  if (const auto names = journal::list_checkpoints(journal); names && !names->empty())
+    if (const auto header = journal::read_checkpoint_header(journal, names->front()))
+      return header->shape;
+  const auto segments = journal::list_segments(journal, 0);
+  if (!segments) return segments.error();
+  if (segments->empty()) return base::error_of(Code::book_missing, journal.describe());
+  return segments->front().header.shape;
+}
+
 Result<void> describe_original(const Original& original, Archive archive, ManifestHead& head) {
   const auto retention = past::read_retention(original.directory);
   if (!retention) return retention.error();
-  // A resize can take the name of the book's file away for a moment.
-  if (const auto shape = journal::shape_of(original.book.mapping());
-      shape || head.incarnation == 0) {
-    if (!shape) return shape.error();
+  // The book's file has no name if it was built for this backup, or for a moment in a resize.
+  if (const auto shape = journal::shape_of(original.book.mapping())) {
     head.shape = *shape;
+  } else if (head.incarnation == 0) {
+    const auto stored = read_stored_shape(journal::DirectoryStorage::at(original.directory));
+    if (!stored) return stored.error();
+    head.shape = *stored;
   }
   head.dropped_lsn = retention->dropped_lsn;
   head.incarnation = log::Ancestry(original.book).incarnation_of(original.last);

@@ -173,6 +173,11 @@ Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
   const std::string directory = to.describe();
   const uint64_t last_lsn = Position{checkpoint.position}.lsn();
   const uint64_t dropped_lsn = std::min(from.dropped_lsn, last_lsn);
+  if (from.manifest && from.manifest->head.is_partial != 0) {
+    const auto accepted = from.tolerate(base::error_of(
+        Code::damaged, from.directory() + " lacks history that the backup could not read"));
+    if (!accepted) return accepted.error();
+  }
   const auto first = from.history->find(commit::kFirstLsn);
   if (!first) return first.error();
   FileList files;

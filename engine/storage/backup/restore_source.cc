@@ -32,7 +32,9 @@ Result<void> read_source_manifest(RestoreSource& source) {
   }
   source.last = manifest->head.last;
   source.archive = manifest->head.archive;
-  source.dropped_lsn = manifest->head.dropped_lsn;
+  // What the backup had copied before a drop is restored too.
+  const auto dropped = find_missing_records(manifest->files, {1, manifest->head.dropped_lsn});
+  source.dropped_lsn = dropped.empty() ? 0 : dropped.back().last;
   source.manifest = std::move(*manifest);
   return {};
 }

@@ -107,27 +107,40 @@ ExitCode take_checkpoint(const BackupArguments& arguments, const Common& common)
 
 void print_backup_warning(const std::string& text) { print_error("warning: " + text); }
 
-Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
+Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer,
+                                             const BackupArguments& arguments,
+                                             const Common& common) {
   const auto locked = daemon::lock_own_journal(arguments.journal);
   if (!locked) return locked.error();
-  Result<backup::BackupReport> report = base::bad_argument("--journal: expected the journal of " + arguments.book + ", but " + arguments.journal + " belongs to another book");
-  const auto update = [&](const daemon::ArenaSource& source, const commit::Store& book, const journal::Replayed& loaded) {
-    if (source.request.name == arguments.book) report = writer.update({arguments.journal, book, loaded.last});
+  Result<backup::BackupReport> report =
+      base::bad_argument("--journal: expected the journal of " + arguments.book + ", but " +
+                         arguments.journal + " belongs to another book");
+  const auto update = [&](const daemon::ArenaSource& source, const commit::Store& book,
+                          const journal::Replayed& loaded) {
+    if (source.request.name == arguments.book)
+      report = writer.update({arguments.journal, book, loaded.last});
     return Result<void>();
   };
-  if (auto built = daemon::with_scratch_book(*locked->storage, common.directory, update); !built) return built.error();
+  if (auto built = daemon::with_scratch_book(*locked->storage, common.directory, update); !built)
+    return built.error();
   return report;
 }
 
-Result<backup::BackupReport> back_up_book(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
-  const auto position = backup::checkpoint_if_served(arguments.book, common.directory, arguments.timeout);
+Result<backup::BackupReport> back_up_book(backup::BackupWriter& writer,
+                                          const BackupArguments& arguments, const Common& common) {
+  const auto position =
+      backup::checkpoint_if_served(arguments.book, common.directory, arguments.timeout);
   if (!position && position.error().code == Code::book_missing)
-    return base::reword(position.error(), position.error().detail + ". To back up a book that is not in memory, pass --journal");
+    return base::reword(
+        position.error(),
+        position.error().detail + ". To back up a book that is not in memory, pass --journal");
   const auto book = position ? Book::observe(arguments.book, common.directory) : position.error();
   if (!book) return book.error();
   auto report = writer.update(*book, *position);
   if (report && !*position && book->status().position > report->last)
-    print_backup_warning("no daemon is writing the journal, so the backup lacks the commits that are only in memory");
+    print_backup_warning(
+        "no daemon is writing the journal, so the backup lacks the commits that are only in "
+        "memory");
   return report;
 }
 
@@ -149,15 +162,19 @@ bool rest_between_updates(milliseconds rest) {
 }
 
 // Outlasts restarts, resizes and full disks, but not a target that no longer fits the book.
-ExitCode follow_journal(backup::BackupWriter& writer, const BackupArguments& arguments, const Common& common) {
+ExitCode follow_journal(backup::BackupWriter& writer, const BackupArguments& arguments,
+                        const Common& common) {
   for (std::string trouble;;) {
     const bool is_last = rest_between_updates(arguments.interval);
     const auto book = Book::observe(arguments.book, common.directory);
     const auto report = book ? writer.update(*book) : book.error();
-    if (!report && (is_last || report.error().code == Code::bad_argument)) return refuse(common, report.error());
+    if (!report && (is_last || report.error().code == Code::bad_argument))
+      return refuse(common, report.error());
     if (is_last) return ExitCode::done;
     const std::string former = std::exchange(trouble, report ? "" : report.error().message());
-    if (trouble != former) print_error(report ? "the backup is current again" : "warning: the backup will be retried: " + trouble);
+    if (trouble != former)
+      print_error(report ? "the backup is current again"
+                         : "warning: the backup will be retried: " + trouble);
   }
 }
 
@@ -170,17 +187,26 @@ ExitCode show_verified_backup(const std::string& directory, const Common& common
                 {"position", std::to_string(verified->last.value)},
                 {"written", format_time(verified->written_ms)},
                 {"checkpoints", checkpoints.size()},
-                {"oldest_checkpoint", checkpoints.empty() ? Json() : Json(format_time(static_cast<int64_t>(checkpoints.front().created_ms)))}},
+                {"oldest_checkpoint", checkpoints.empty() ? Json()
+                                                          : Json(format_time(static_cast<int64_t>(
+                                                                checkpoints.front().created_ms)))}},
                common.json);
   return ExitCode::done;
 }
 
 ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
   if (!arguments.verified.empty()) return show_verified_backup(arguments.verified, common);
-  if (arguments.target.empty()) return refuse(common, base::bad_argument("expected BOOK and TARGET, or --verify with a backup"));
-  if (arguments.interval.count() <= 0) return refuse(common, base::bad_argument("--interval: expected at least 1ms"));
-  backup::BackupWriter writer(arguments.target, arguments.without_archive ? backup::Archive::omitted : backup::Archive::included, print_backup_warning);
-  const auto report = arguments.journal.empty() ? back_up_book(writer, arguments, common) : back_up_journal(writer, arguments, common);
+  if (arguments.target.empty())
+    return refuse(common,
+                  base::bad_argument("expected BOOK and TARGET, or --verify with a backup"));
+  if (arguments.interval.count() <= 0)
+    return refuse(common, base::bad_argument("--interval: expected at least 1ms"));
+  backup::BackupWriter writer(
+      arguments.target,
+      arguments.without_archive ? backup::Archive::omitted : backup::Archive::included,
+      print_backup_warning);
+  const auto report = arguments.journal.empty() ? back_up_book(writer, arguments, common)
+                                                : back_up_journal(writer, arguments, common);
   // Damage to old history must not keep new payments out of the backup.
   if (!report && !(arguments.follows && writer.is_current())) return refuse(common, report.error());
   if (arguments.follows) catch_end_of_following();
@@ -213,7 +239,9 @@ Result<void> limit_to_sound_part(const journal::Storage& from, daemon::RestoreOp
   const auto divergent = daemon::find_divergent_record(from, options.shm_directory);
   if (!divergent) return divergent.error();
   if (!*divergent)
-    return base::bad_argument("--before-divergence: expected a journal with a divergent record, but " + from.describe() + " has none");
+    return base::bad_argument(
+        "--before-divergence: expected a journal with a divergent record, but " + from.describe() +
+        " has none");
   const auto sound = daemon::plan_sound_part(**divergent);
   if (!sound) return sound.error();
   options.limit.lsn = sound->to_lsn;
@@ -222,19 +250,25 @@ Result<void> limit_to_sound_part(const journal::Storage& from, daemon::RestoreOp
 }
 
 // Precondition: `arguments` has a directory and a place for the book in memory.
-Result<Json> restore_into_directory(const RestoreArguments& arguments, const std::string& expected_book = {}) {
-  daemon::RestoreOptions options{arguments.directory, arguments.shm, arguments.book, arguments.owner};
+Result<Json> restore_into_directory(const RestoreArguments& arguments,
+                                    const std::string& expected_book = {}) {
+  daemon::RestoreOptions options{arguments.directory, arguments.shm, arguments.book,
+                                 arguments.owner};
   const auto time_ms = arguments.until ? parse_time(*arguments.until) : INT64_MAX;
   if (!time_ms)
-    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " + base::quoted(*arguments.until));
+    return base::bad_argument("--until: expected a time like 2026-11-26T09:30:00Z, got " +
+                              base::quoted(*arguments.until));
   options.limit.time_ms = *time_ms;
-  const auto from = backup::open_restore_source(arguments.backup, arguments.accepts_gaps, print_backup_warning);
+  const auto from =
+      backup::open_restore_source(arguments.backup, arguments.accepts_gaps, print_backup_warning);
   if (!from) return from.error();
   const std::string book = arguments.book.empty() ? daemon::book_name_in(**from) : arguments.book;
   if (!expected_book.empty() && book != expected_book)
-    return base::bad_argument("--replace: expected a backup of " + expected_book + ", not of " + book + ". To rename the book, pass --book " + expected_book);
+    return base::bad_argument("--replace: expected a backup of " + expected_book + ", not of " +
+                              book + ". To rename the book, pass --book " + expected_book);
   if (arguments.is_before_divergence)
-    if (auto limited = limit_to_sound_part(*(*from)->storage, options); !limited) return limited.error();
+    if (auto limited = limit_to_sound_part(*(*from)->storage, options); !limited)
+      return limited.error();
   const auto restored = daemon::restore_book(**from, options);
   if (!restored) return restored.error();
   Json said = checkpoint_json(restored->checkpoint);
@@ -248,7 +282,9 @@ Result<Json> restore_in_place(RestoreArguments arguments) {
   const auto config = daemon::read_config(arguments.config);
   if (!config) return config.error();
   if (config->cluster.is_joining)
-    return base::bad_argument("--replace: expected a configuration without cluster.join, because the restored hosts form a new cluster");
+    return base::bad_argument(
+        "--replace: expected a configuration without cluster.join, because the restored hosts form "
+        "a new cluster");
   if (arguments.shm.empty()) arguments.shm = config->create.directory;
   const auto owner = journal::find_owner(config->journal.directory + "/state");
   if (!arguments.owner && geteuid() == 0) arguments.owner = owner;
@@ -260,13 +296,19 @@ Result<Json> restore_in_place(RestoreArguments arguments) {
   });
   if (!aside) return aside.error();
   (*said)["old_journal"] = aside->empty() ? Json() : Json(*aside);
-  (*said)["next"] = std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then " : "") + "run `systemctl start casbook@" + config->book + "` or `casbook serve " + arguments.config + "`";
+  (*said)["next"] =
+      std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then "
+                                           : "") +
+      "run `systemctl start casbook@" + config->book + "` or `casbook serve " + arguments.config +
+      "`";
   return said;
 }
 
 Result<Json> restore(RestoreArguments arguments, const Common& common) {
   if (!arguments.config.empty()) return restore_in_place(std::move(arguments));
-  if (arguments.directory.empty()) return base::bad_argument("expected --dir with a directory, or --replace with a configuration file");
+  if (arguments.directory.empty())
+    return base::bad_argument(
+        "expected --dir with a directory, or --replace with a configuration file");
   if (arguments.shm.empty()) arguments.shm = common.directory;
   return restore_into_directory(arguments);
 }
@@ -283,13 +325,20 @@ void add_restore(Menu& menu) {
   CLI::App& command = menu.plain_command(
       menu.root(), kRestoreText,
       [arguments](const Common& common) { return restore_backup(*arguments, common); });
-  command.add_option("BACKUP", arguments->backup, "Backup or journal directory, or a checkpoint file in it")
+  command
+      .add_option("BACKUP", arguments->backup,
+                  "Backup or journal directory, or a checkpoint file in it")
       ->required()
       ->type_name("");
   command.add_option("--dir", arguments->directory, "Directory in which to create the journal")
       ->type_name("DIR");
-  command.add_option("--replace", arguments->config, "Replace the stopped book that this file configures")->type_name("CONFIG")->excludes("--dir");
-  command.add_flag("--accept-gaps", arguments->accepts_gaps, "Restore what is left of an incomplete or damaged source");
+  command
+      .add_option("--replace", arguments->config,
+                  "Replace the stopped book that this file configures")
+      ->type_name("CONFIG")
+      ->excludes("--dir");
+  command.add_flag("--accept-gaps", arguments->accepts_gaps,
+                   "Restore what is left of an incomplete or damaged source");
   command.add_option("--book", arguments->book, "Restore the book under this name")
       ->type_name("NAME");
   command
@@ -325,12 +374,24 @@ void add_backup_commands(Menu& menu) {
   CLI::App& backup = menu.command(menu.root(), kBackupText, [arguments](const Common& common) {
     return take_backup(*arguments, common);
   });
-  CLI::Option* const book = backup.add_option("BOOK", arguments->book, "Name of the book")->type_name("");
+  CLI::Option* const book =
+      backup.add_option("BOOK", arguments->book, "Name of the book")->type_name("");
   backup.add_option("TARGET", arguments->target, "Directory for the backup")->type_name("");
-  CLI::Option* const follow = backup.add_flag("--follow", arguments->follows, "Keep copying new records until the command is stopped");
-  add_duration(backup, "--interval", arguments->interval, "How often to copy new records")->default_str("1s")->needs(follow);
-  backup.add_option("--journal", arguments->journal, "Read a stopped book from this journal directory")->type_name("DIR")->excludes(follow);
-  backup.add_option("--verify", arguments->verified, "Check every file of this backup, and copy nothing")->type_name("DIR")->excludes(book, follow);
+  CLI::Option* const follow = backup.add_flag(
+      "--follow", arguments->follows, "Keep copying new records until the command is stopped");
+  add_duration(backup, "--interval", arguments->interval, "How often to copy new records")
+      ->default_str("1s")
+      ->needs(follow);
+  backup
+      .add_option("--journal", arguments->journal,
+                  "Read a stopped book from this journal directory")
+      ->type_name("DIR")
+      ->excludes(follow);
+  backup
+      .add_option("--verify", arguments->verified,
+                  "Check every file of this backup, and copy nothing")
+      ->type_name("DIR")
+      ->excludes(book, follow);
   add_timeout(backup, *arguments);
   backup.add_flag("--without-archive", arguments->without_archive,
                   "Do not copy the archive of past records");

@@ -123,6 +123,8 @@ TEST(WholeHistory, IsArchivedPastAnEntryThatTheOtherHostsHaveCompacted) {
   for (const bool is_resized : {false, true}) {
     const Outcome outcome = simulate(1, [&](const std::string& directory) {
       Site site(directory, make_unscrubbed_site(3));
+      // The first use of some requests needs all hosts, which restart in a resize.
+      site.send_requests(20);
       if (is_resized) Operator(site).resize(400);
       Host& damaged = site.hosts().back();
       while (journal::DirectoryStorage::at(damaged.journal()).lacks(journal::segment_name(5)))

@@ -110,6 +110,16 @@ class Archive(Scene):
         flip_bit_at(damaged, 100)
         self.refund(0)
 
+    def test_a_damaged_checkpoint_does_not_give_records_the_layout_from_before_a_resize(self):
+        self.archive_sales(2)
+        self.host.run("resize till --ledgers 50")
+        with self.attach() as book:
+            book.pay(sale(2))
+        self.host.reboot().daemon.end()
+        for checkpoint in self.host.journal.glob("checkpoint-*"):
+            flip_bit_at(checkpoint, 100)
+        self.assertEqual(self.list_history(), [name_id(n) for n in range(3)])
+
     def test_a_damaged_merge_keeps_its_inputs_and_is_mended_from_a_backup(self):
         self.archive_sales(1)
         first = self.list_files()[0]

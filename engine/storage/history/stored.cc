@@ -6,6 +6,7 @@
 #include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/state_file.h"
 #include "log/incarnations.h"
 #include "log/terms.h"
 
@@ -36,6 +37,11 @@ Result<std::vector<std::string>> list_steady_names(const journal::Storage& stora
     if (!std::ranges::binary_search(*names, name) && parse_archive_name(name))
       return base::error_of(Code::book_missing, storage.describe() + " keeps changing");
   return names;
+}
+
+bool is_of_single_host(const journal::Storage& storage) {
+  const auto state = journal::read_state(storage);
+  return state && state->cluster == 0;
 }
 
 Error describe_foreign(const Stretch& file, const std::string& what) {
@@ -183,17 +189,25 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
   sort_files();
   std::vector<Landmark> landmarks;
   bool may_have_orders = false;
+  Result<void> header_fault;
   for (const std::string& name : *checkpoints) {
     const auto header = journal::read_checkpoint_header(*journal_, name);
+    if (has_vanished(header)) return header.error();
+    if (!header) header_fault = header.error();
     may_have_orders |= !header || header->shape.is_resized();
     if (header) landmarks.push_back({{header->position}, header->shape.header});
   }
+  // A single host begins new segments at a resize, and logs no order.
+  may_have_orders = may_have_orders && !is_of_single_host(*journal_);
   cache.headers.clear();
   if (auto one = expect_one_history(landmarks); !one) return one;
   cache.headers = headers_;
   const uint64_t archived_lsn = file_reaches_.empty() ? 0 : file_reaches_.back();
   if (!segments)
     stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = segments.error()});
+  else if (may_have_orders && landmarks.empty())
+    // The archive alone may end with the layout from before such a resize.
+    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = header_fault.error()});
   else if (may_have_orders && !segments_.empty())
     add_resized_journal(last, std::move(landmarks), cache);
   else if (!segments_.empty())

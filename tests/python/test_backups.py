@@ -106,7 +106,7 @@ class Backups(Scene):
         flip_bit_at(damaged := min(host.journal.glob("archive/records-*")), 4200)
         self.assertIn(str(damaged), host.run(f"backup till {self.backup}", 3).stderr)
         host.run(f"backup --verify {self.backup}", 3)
-        self.assertIn("has gaps", self.expect_restored(self.backup))
+        self.assertIn("has gaps", self.expect_restored(self.backup, "--accept-gaps"))
         copy = SmallHost(self)
         copy.run(f"restore {host.journal} --dir {copy.journal}", 3)
         for line in f"serve {copy.config}", f"restore {copy.journal} --dir {self.folder}/new":

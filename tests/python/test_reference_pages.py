@@ -12,7 +12,7 @@ MONITORING = "engine/docs/monitoring.md"
 DAEMON = "engine/programs/daemon/"
 GATEWAY = "engine/programs/gateway/"
 
-UNITS = {"": 1, "ms": 1, "s": 1000, "h": 3_600_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+UNITS = {"": 1, "ms": 1, "s": 1000, "h": 3_600_000, "d": 86_400_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 TYPE_OF_READER = {"text": "string", "parsed": "string", "number": "integer", "flag": "boolean", "servers": "list",
                   "texts": "list",
                   "duration": "duration", "bytes": "size", "set_path": "string", "set_time": "duration",
@@ -45,8 +45,8 @@ def evaluate_member(struct, member):
         return text.strip('"') or None
     if text in ("true", "false"):
         return text == "true"
-    if hours := re.fullmatch(r"std::chrono::hours\((\d+)\)", text):
-        return int(hours[1]) * UNITS["h"]
+    if time := re.fullmatch(r"std::chrono::(hours|days)\((\d+)\)", text):
+        return int(time[2]) * UNITS[time[1][0]]
     number, _, shift = text.replace("'", "").replace("ull", "").partition("<<")
     return int(number) << int(shift or 0)
 

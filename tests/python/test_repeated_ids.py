@@ -124,6 +124,16 @@ class RepeatedIds(Scene):
         self.assertEqual(host.ask(f"apply till {path}")[0]["replayed"], 3)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "24.00")
 
+    def test_apply_through_a_gateway_finds_rows_that_a_shorter_window_forgot(self):
+        host = self.serve()
+        path = self.write_file(("a", 1))
+        host.run(f"apply till {path}")
+        pay_until_forgotten(host, "a")
+        host.run("resize till --payments 50000 --window forever")
+        url = "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address
+        self.assertIn('payment "a" was paid at', host.run(f"apply {url} {path}", 2).stderr)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
+
     def test_apply_recognises_a_paid_row_whose_account_has_been_opened_in_another_form(self):
         host = self.serve()
         path = self.folder / "rows.csv"

@@ -49,7 +49,7 @@ bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {
   // An ID that has left the window may be evicted at any moment. A refusal may belong to a late
   // duplicate, and the user would then send the row again under a new ID.
   const auto answer = impl_->timeline.core().ids.find(id);
-  if (book::is_unreadable(answer)) return has_forgotten();
+  if (book::is_unreadable(answer)) return true;
   return !answer || answer->position <= impl_->horizon ||
          (answer->code != 0 && answer->code != book::kCrossing);
 }

@@ -18,7 +18,8 @@ class ForgottenPayments {
   explicit ForgottenPayments(std::shared_ptr<api::Core> core);
   ~ForgottenPayments();
 
-  // Returns whether any ID has left the window.
+  // Returns whether any ID has left the present window. A search is needed even if none has,
+  // because the window may once have been shorter.
   bool has_forgotten() const;
   // Fails if the journal cannot be read.
   Result<void> open();

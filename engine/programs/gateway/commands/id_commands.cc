@@ -133,9 +133,10 @@ Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core
   const auto ids = parse_id_list(list);
   if (!ids) return ids.error();
   lookup::ForgottenPayments forgotten(core);
-  if (!forgotten.has_forgotten()) return PaidBeforeReport{};
-  if (const auto opened = forgotten.open(); !opened)
+  if (const auto opened = forgotten.open(); !opened) {
+    if (!forgotten.has_forgotten()) return PaidBeforeReport{};
     return has_journal ? Result<PaidBeforeReport>(opened.error()) : PaidBeforeReport{"none"};
+  }
   std::set<std::string> wanted;
   for (const PaymentId& id : *ids) {
     if (!forgotten.may_be_forgotten(id)) continue;

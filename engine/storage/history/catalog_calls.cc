@@ -171,6 +171,8 @@ Result<Words> answer_read(const Source& source, std::span<const uint64_t> argume
     wanted.add(range);
   }
   Words reply;
+  // A reply that grows by copying would take half the time of a long scan.
+  reply.reserve(kReadReplyWords + sizeof(log::EncodedRecord) / sizeof(uint64_t));
   const auto begin = [&](const arena::FixedHeader& layout) { put_words(reply, layout); };
   const auto read = source.read(wanted, begin, [&](std::span<const uint64_t> record) {
     reply.insert(reply.end(), record.begin(), record.end());

@@ -39,6 +39,14 @@ Result<Segment> read_segment(const Storage& storage, uint64_t number) {
   return segment;
 }
 
+// Estimates the bytes from `end` to a later record, from the records that the segment has so far.
+// It aims a little short, because a probe beyond the record gains nothing.
+uint64_t estimate_bytes_to(uint64_t lsn, const JournalEnd& end, const SegmentHeader& segment) {
+  const uint64_t passed = std::max<uint64_t>(end.next_lsn - segment.next_lsn, 1);
+  const uint64_t ahead = std::min(lsn - end.next_lsn, segment.bytes);
+  return ahead * (end.offset - kBlockBytes) / passed / 16 * 15;
+}
+
 }  // namespace
 
 Result<std::vector<Segment>> list_segments(const Storage& storage, uint64_t journal_id,
@@ -296,20 +304,32 @@ Result<bool> EntryReader::try_skip_entry_from(uint64_t offset, uint64_t limit, u
 Result<void> EntryReader::skip_to(uint64_t lsn) {
   if (file_ && lsn <= end_.next_lsn) return {};
   if (auto opened = open_segment_of(lsn); !opened || !file_) return opened;
+  const SegmentHeader& segment = segments_[at_ - 1].header;
+  // Estimates mislead if the load has changed, so the later rounds gallop and bisect.
+  uint32_t estimates_left = 8;
   uint64_t stride = kLargeEntryBytes;
   // No entry that begins at `limit` or later can be skipped. Each round skips one at least.
-  for (uint64_t limit = segments_[at_ - 1].header.bytes; end_.offset < limit;) {
+  for (uint64_t limit = segment.bytes; end_.offset < limit;) {
     const uint64_t offset = end_.offset;
     const auto stepped = try_skip_entry_from(offset, offset + kBlockBytes, lsn);
     if (!stepped) return stepped.error();
-    if (!*stepped) break;
-    if (end_.offset - offset >= kLargeEntryBytes || end_.offset >= limit) continue;
-    const uint64_t half = (limit - end_.offset) / 2 / kBlockBytes * kBlockBytes;
-    const uint64_t probe = end_.offset + std::min(half, stride);
+    if (!*stepped || end_.offset >= limit) break;
+    const uint64_t entry_bytes = end_.offset - offset;
+    uint64_t distance = 0;
+    if (estimates_left > 0) {
+      --estimates_left;
+      const uint64_t estimate = estimate_bytes_to(lsn, end_, segment);
+      if (estimate > 4 * entry_bytes) distance = estimate - 2 * entry_bytes;
+    } else if (entry_bytes < kLargeEntryBytes) {
+      distance = stride;
+      stride = std::min(4 * stride, kSegmentBytesMax);
+    }
+    if (distance == 0) continue;
+    const uint64_t half = (limit - end_.offset) / 2;
+    const uint64_t probe = end_.offset + std::min(half, distance) / kBlockBytes * kBlockBytes;
     const auto jumped = try_skip_entry_from(probe, limit, lsn);
     if (!jumped) return jumped.error();
     if (!*jumped) limit = probe;
-    stride = std::min(4 * stride, kSegmentBytesMax);
   }
   return {};
 }

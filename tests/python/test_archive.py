@@ -72,8 +72,9 @@ class Archive(Scene):
         self.host.reboot()
         questions = [f"statement till alice --from {middle} --csv", f"balance till alice --at {middle}",
                      "history till alice --limit 300", "payment search till --id s2", "payment show till s6"]
-        answers = [run(*container, f"mount -t tmpfs none {self.host.journal} && casbook {question}",
-                       env=self.host.env).stdout for question in questions]
+        *answers, audit = [run(*container, f"mount -t tmpfs none {self.host.journal} && casbook {question}",
+                               env=self.host.env).stdout for question in [*questions, "audit till --json"]]
+        self.assertIn('"ok":true', audit)
         self.assertEqual(answers[0].count("Z,payment,"), 9000)
         self.assertIn("available  90.00", answers[1])
         self.host.daemon.end(signal.SIGTERM)
@@ -170,6 +171,31 @@ class Archive(Scene):
         self.host.config.write_text(self.host.config.read_text().replace(str(cold), str(away)))
         self.host.reboot()
         until(lambda: self.refund(0, None).returncode == 0)
+
+    def test_a_lookup_that_meets_damage_wakes_the_scrub(self):
+        self.archive_sales(5)
+        self.leave_only_the_archive()
+        self.host.configure_table("scrub", every="0s")
+        self.host.reboot()
+        flip_bit_at(self.list_files()[0], 4200)
+        self.host.run("statement till alice", 3)
+        self.host.await_trouble("archive_damaged")
+
+    def test_the_scrub_reads_cold_files_and_mends_the_note_of_a_resize(self):
+        cold = self.make_folder("/var/tmp")
+        self.archive_sales(5)
+        oldest = self.list_files()[0]
+        self.host.run("resize till --accounts 3000")
+        self.host.configure_table("journal", cold_directory=str(cold), cold_after="1ms")
+        self.host.configure_table("scrub", every="200ms")
+        self.host.reboot()
+        until(lambda: not oldest.exists())
+        note = min(self.host.journal.glob("resize-*"))
+        content = note.read_bytes()
+        flip_bit_at(note, 100)
+        flip_bit_at(min(cold.glob("*/records-*")), 4200)
+        self.host.await_trouble("archive_damaged")
+        until(lambda: note.read_bytes() == content)
 
     def test_an_unfit_cold_directory_is_refused(self):
         journal = self.make_folder("/var/tmp")

@@ -129,6 +129,15 @@ class WholeHistory(Scene):
         for host in group:
             until(lambda: count_lines(host) == 8000, host.daemon.said)
 
+    def test_a_lookup_that_meets_damage_has_the_file_repaired(self) -> None:
+        host = self.serve()[0]
+        host.reboot()
+        until(lambda: count_lines(host) == 5)
+        for file in host.journal.glob("archive/records-*"):
+            flip_bit_at(file, BLOCK + 100)
+        until(lambda: count_lines(host) == 5, host.daemon.said)
+        host.daemon.await_words("event=archive_repaired")
+
     def test_a_replacement_with_wrong_arguments_changes_nothing(self) -> None:
         group = self.serve()
         new = self.make_newcomer(group, archive=False).start()

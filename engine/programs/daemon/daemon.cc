@@ -49,7 +49,7 @@ Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, 
   grown.core.reset();
   ground->has_sound_copy = legacy.has_sound_copy && ground->is_quarantined;
   ClusterNode node(config, storage, std::move(*ground), std::move(*network), keys);
-  auto left = node.serve(stop, legacy.table_growth);
+  auto left = node.serve(stop, legacy.table_growth, legacy.history);
   legacy.has_sound_copy = node.has_installed_sound_copy();
   return left;
 }
@@ -91,7 +91,7 @@ Result<void> serve(const Config& at_start) {
   if (!reporter) return reporter.error();
   warn_of_risky_defaults(config);
   std::optional<LiveKeys> keys;
-  Legacy legacy{TableGrowth(config)};
+  Legacy legacy{TableGrowth(config), history};
   // Progress: each life but the last one lost its file, installed a copy, resized, grew, or
   // repaired its journal.
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {

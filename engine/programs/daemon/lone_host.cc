@@ -49,6 +49,7 @@ class LoneHost {
       if (!has_retired) return give_up(has_retired.error());
       if (*has_retired) return Left::to_reopen;
       const journal::AppenderCounts counts = opened_.appender->counts();
+      if (const auto lsn = legacy_.history.take_damaged_lsn()) arena_.suspect_history(*lsn);
       arena_.look_after(counts.bytes, !opened_.is_adopted);
       arena_.keep_segments(counts.segments);
     }

@@ -4,6 +4,7 @@
 #include "api/core.h"
 #include "daemon/runtime/config.h"
 #include "daemon/runtime/stop_signal.h"
+#include "daemon/serving/history_service.h"
 #include "daemon/serving/table_growth.h"
 #include "journal/directory_storage.h"
 
@@ -27,6 +28,7 @@ struct ResizedFile {
 // What outlasts the lives of a daemon.
 struct Legacy {
   TableGrowth table_growth;
+  HistoryService& history;
   Grown grown{};
   ResizedFile resized{};
   bool has_sound_copy = false;  // as in Ground

@@ -64,10 +64,8 @@ class ArchiveTidier {
     if (plan_.must_stop() || damaged_.contains(path_of_file(file))) return false;
     if (check_archive_file(*file.storage, *file.file)) return verified_.insert(&file).second;
     damaged_.insert(path_of_file(file));
-    // A repair may have replaced the file. This read then fails too, which renews its header.
-    Selection first({file.range.first, file.range.first});
-    (void)!listing_->read(
-        first, [](const auto&) {}, [](auto) { return false; });
+    // This also renews the file's header, in case a repair has replaced the file.
+    listing_->note_damage(file.range.first);
     return false;
   }
   bool is_damaged(const Stretch& file) const {

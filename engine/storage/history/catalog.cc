@@ -61,12 +61,19 @@ Result<void> Listing::read(Selection& wanted, const LayoutSink& begin, const Wor
   auto read = preferred ? read_from(*preferred) : Result<void>();
   if (has_passed_any) return {};
   failed_lsn_.store_relaxed(lsn);
+  if (preferred && !preferred->name.empty() && !read && read.error().code == Code::damaged)
+    note_damage(lsn);
   // The journal or an overlapping file may have what is damaged there.
   for (const Stretch& other : stored_->stretches()) {
     if (&other != preferred) (void)!read_from(other);
     if (has_passed_any) return {};
   }
   return read;
+}
+
+void Listing::note_damage(uint64_t lsn) const {
+  damaged_lsn_.store_relaxed(lsn);
+  failed_lsn_.store_relaxed(lsn);
 }
 
 const RunFile* Listing::find_run(Range records) const {
@@ -119,6 +126,7 @@ Result<void> Catalog::list_again(int64_t now_ns) {
   const uint64_t failed_lsn = listing_ ? listing_->failed_lsn() : 0;
   std::erase_if(cache_.headers,
                 [&](const auto& known) { return known.second.records().has(failed_lsn); });
+  if (listing_ && listing_->damaged_lsn() != 0) damaged_lsn_ = listing_->damaged_lsn();
   listing_.reset();
   const uint64_t end_lsn = find_history_end(core_->store).lsn();
   const auto stored = open_stored();
@@ -163,6 +171,11 @@ Result<std::shared_ptr<const Listing>> Catalog::list_afresh() {
 void Catalog::close_if_idle() {
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (lock && base::monotonic_ns() > used_ns_ + kIdleCatalogNs) listing_.reset();
+}
+
+std::optional<uint64_t> Catalog::take_damaged_lsn() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  return lock ? std::exchange(damaged_lsn_, {}) : std::nullopt;
 }
 
 }  // namespace casbook::past

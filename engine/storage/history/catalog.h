@@ -24,6 +24,10 @@ class Listing final : public Source {
   const IndexFiles& index() const { return index_; }
   // Returns the last record that could not be read, or 0.
   uint64_t failed_lsn() const { return failed_lsn_.load_relaxed(); }
+  // Notes that the archive's file with this record is damaged.
+  void note_damage(uint64_t lsn) const;
+  // Returns the last such record, or 0.
+  uint64_t damaged_lsn() const { return damaged_lsn_.load_relaxed(); }
 
   const Contents& contents() const override { return contents_; }
   Result<void> read(Selection& wanted, const LayoutSink& begin,
@@ -37,8 +41,9 @@ class Listing final : public Source {
   const std::shared_ptr<const Stored> stored_;
   const IndexFiles index_;
   Contents contents_;
-  // Relaxed: it orders nothing, and only causes another listing.
+  // Relaxed: they order nothing, and only cause another listing or a check of the file.
   mutable base::AtomicU64 failed_lsn_{};
+  mutable base::AtomicU64 damaged_lsn_{};
 };
 
 class Catalog {
@@ -53,6 +58,8 @@ class Catalog {
   // Closes the runs of the index after a minute without a listing, because a removed run keeps its
   // space while it is open. Never waits for a listing.
   void close_if_idle();
+  // Returns a record of an archive file in which a reader has met damage, once. Never waits.
+  std::optional<uint64_t> take_damaged_lsn();
 
  private:
   using Stamps = std::array<journal::FileStamp, 4>;
@@ -70,6 +77,7 @@ class Catalog {
   std::shared_ptr<const Listing> listing_;
   int64_t used_ns_ = 0;
   int64_t valid_until_ns_ = 0;
+  std::optional<uint64_t> damaged_lsn_;
   ListingCache cache_;
   ProvenRuns proven_runs_;
 };

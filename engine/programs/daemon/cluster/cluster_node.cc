@@ -180,7 +180,8 @@ Json ClusterNode::describe() const {
 
 // --- while it serves ---
 
-Result<Left> ClusterNode::serve(const StopSignal& stop, TableGrowth& table_growth) {
+Result<Left> ClusterNode::serve(const StopSignal& stop, TableGrowth& table_growth,
+                                HistoryService& history) {
   if (auto started = start(); !started) return started.error();
   notify_ready();
   notify_status("no leader is known yet");
@@ -191,6 +192,8 @@ Result<Left> ClusterNode::serve(const StopSignal& stop, TableGrowth& table_growt
     if (told == Told::reload) (void)reload_keys();
     if (const auto failed = failure()) return give_up(*failed);
     if (has_heard_successor()) return give_up(mark_superseded(storage_));
+    if (const auto lsn = history.take_damaged_lsn())
+      if (const auto served = arena_->served()) served->suspect_history(*lsn);
     look_after();
     grow_tables_if_due(table_growth);
     if (needs_sound_copy_.load_relaxed() != 0) return replace_diverged_journal(stop);

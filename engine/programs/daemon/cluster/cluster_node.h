@@ -41,6 +41,7 @@
 #include "daemon/runtime/control_socket.h"
 #include "daemon/runtime/fair_mutex.h"
 #include "daemon/runtime/stop_signal.h"
+#include "daemon/serving/history_service.h"
 #include "daemon/serving/table_growth.h"
 #include "transport/udp_network.h"
 
@@ -54,7 +55,7 @@ class ClusterNode {
 
   // Serves until told to stop, or failed; to_reopen: it has installed a copy, lost the book's file,
   // or sealed its term for a resize. All of this node is closed then.
-  Result<Left> serve(const StopSignal& stop, TableGrowth& table_growth);
+  Result<Left> serve(const StopSignal& stop, TableGrowth& table_growth, HistoryService& history);
   // Returns whether serve() has ended by replacing the journal of a diverged book.
   bool has_installed_sound_copy() const { return has_installed_sound_copy_; }
 

@@ -18,6 +18,7 @@ class ArchiveUpkeep {
 
   // Begins after each checkpoint, and once a minute. May be called at any rate, and never blocks.
   void begin_if_due();
+  std::optional<uint64_t> take_damaged_lsn() { return catalog_->take_damaged_lsn(); }
 
  private:
   Result<void> prepare_cold_directory(const std::string& directory) const;

@@ -80,6 +80,11 @@ void HistoryService::release_stale_files() {
   if (catalog_) catalog_->close_if_idle();
 }
 
+std::optional<uint64_t> HistoryService::take_damaged_lsn() {
+  const std::unique_lock lock(catalog_mutex_, std::try_to_lock);
+  return lock && catalog_ ? catalog_->take_damaged_lsn() : std::nullopt;
+}
+
 void HistoryService::refresh() {
   release_stale_files();
   const auto listening = has_name() ? Result<void>() : listen();

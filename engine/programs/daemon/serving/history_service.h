@@ -23,6 +23,8 @@ class HistoryService {
   // Raises the trouble `history_unavailable` if it cannot. Also lets go of a book or of files that
   // have been replaced. One thread at a time.
   void refresh();
+  // Does what Catalog::take_damaged_lsn() does. Any thread may call it.
+  std::optional<uint64_t> take_damaged_lsn();
 
  private:
   bool has_name() const;

@@ -39,7 +39,6 @@ Scrub::~Scrub() {
 void Scrub::suspect_history(uint64_t lsn) {
   constexpr size_t kSuspectsMax = 64;
   if (suspect_lsns_.size() < kSuspectsMax) suspect_lsns_.insert(lsn);
-  hurry();
 }
 
 void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
@@ -47,7 +46,10 @@ void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
   const int64_t now_ns = base::monotonic_ns();
   // Relaxed: a stale value only delays the pass.
   const uint64_t checkpoint_ms = core_->mapping->journal().checkpoint_ms.load_relaxed();
-  const bool is_hurried = is_hurry_wanted_ && now_ns >= next_hurry_ns_;
+  // A file that is known to be damaged is checked again in any case.
+  for (const auto& file : archive_.damaged)
+    std::erase_if(suspect_lsns_, [&](uint64_t lsn) { return file.first.records().has(lsn); });
+  const bool is_hurried = (is_hurry_wanted_ || !suspect_lsns_.empty()) && now_ns >= next_hurry_ns_;
   const bool is_whole = !is_hurried && now_ns >= next_pass_ns_;
   const bool is_recheck =
       has_damage_ && (now_ns >= next_recheck_ns_ || checkpoint_ms != checkpoint_ms_);

@@ -9,6 +9,7 @@
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
 #include "journal/header_damage.h"
+#include "journal/resize_note.h"
 #include "spill/spare_runs.h"
 
 namespace casbook::daemon {
@@ -108,8 +109,11 @@ void ScrubPass::ask_for_checkpoint() const {
 }
 
 void ScrubPass::check_small_files() {
+  std::vector<std::string> names{"state", "configuration", "peers", "runs", "archive/cold"};
+  if (const auto notes = journal::list_resize_notes(storage_))
+    for (const journal::ResizeNote& note : *notes) names.push_back(note.name());
   std::optional<Error> damage;
-  for (const char* name : {"state", "configuration", "peers", "runs", "archive/cold"}) {
+  for (const std::string& name : names) {
     const auto is_mended = journal::mend_block_file(storage_, name);
     if (is_mended && *is_mended) log_event(Severity::warn, "file_repaired", {{"name", name}});
     if (!is_mended && is_unreadable(is_mended.error())) damage = is_mended.error();

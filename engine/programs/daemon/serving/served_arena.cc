@@ -73,6 +73,8 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     if (indexing_) indexing_->begin_if_due();
     // The other hosts can replace a damaged entry only until their next checkpoints.
     if (scrub_ && checkpoints_->take_damage() && store().is_replicated()) scrub_->hurry();
+    if (const auto lsn = scrub_ ? archive_upkeep_->take_damaged_lsn() : std::nullopt)
+      scrub_->suspect_history(*lsn);
     if (scrub_) scrub_->begin_if_due([this] { return checkpoints_->readable_end_lsn(); });
   }
   clock_watch_.look(*core(), may_commit && store().is_leading());

@@ -5,30 +5,23 @@
 #include "backup/file_copy.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/random_word.h"
+#include "spill/id_merge.h"
 #include "spill/run_directory.h"
-#include "spill/run_writer.h"
 
 namespace casbook::backup {
 
 namespace {
 
-// A restored daemon has to merge this many runs in addition to those that the book had.
+// A restored daemon has to merge this many runs in addition to the book's own.
 constexpr size_t kExtraRunsMax = 48;
 
 // Writes the entries of `run` that are within `range` as a run of their own.
 Result<ListedFile> copy_part_of_run(const book::RunReader& run, book::SpillRange range,
                                     journal::Storage& to) {
-  const book::RunHeader& header = run.header();
-  spill::IdRunWriter writer(to, "part", {range, header.hash_seed, header.incarnation});
-  Result<void> added;
-  const auto scanned = run.scan([&](const book::SpillEntry& entry) {
-    if (added && range.has(entry.position()))
-      added = writer.add(entry, entry.hash(header.hash_seed));
-  });
-  if (!scanned) return scanned.error();
-  if (!added) return added.error();
-  const auto finished = writer.finish(header.numbers, header.forgotten_ms);
-  return finished ? measure_file(to, range.name()) : finished.error();
+  const spill::MergeTarget target{to, "part", base::random_word(), range};
+  const auto written = spill::merge_id_runs({&run, 1}, target, {}, [] { return false; });
+  return written ? measure_file(to, range.name()) : written.error();
 }
 
 // Returns the runs of the newest checkpoint, unless they are too many or mostly expired.

@@ -172,8 +172,8 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
   return writer.finish();
 }
 
-Result<void> copy_history(const std::string& from, const std::string& to, Position last,
-                          const RewriteRecord& rewrite) {
+Result<void> rewrite_history(const std::string& from, const std::string& to, Position last,
+                             const RewriteRecord& rewrite) {
   const auto stored = Stored::open(from, last);
   if (!stored) return stored.error();
   const Stretch* const first = (*stored)->find(commit::kFirstLsn);

@@ -25,10 +25,11 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
 
 // Changes a record whose cells have that layout. The record keeps its LSN.
 using RewriteRecord = std::function<void(const arena::FixedHeader& layout, log::Record& record)>;
-// Gives `to` an archive of all records that `from` has up to `last`. It is active only if the
-// archive of `from` is. Does nothing if `from` has neither an archive nor records.
-Result<void> copy_history(const std::string& from, const std::string& to, Position last,
-                          const RewriteRecord& rewrite = {});
+// Gives `to` an archive with the rewritten form of all records that `from` has up to `last`. It is
+// active only if the archive of `from` is. Does nothing if `from` has neither an archive nor
+// records.
+Result<void> rewrite_history(const std::string& from, const std::string& to, Position last,
+                             const RewriteRecord& rewrite);
 
 struct ArchiveReport {
   uint64_t files = 0, bytes = 0, record_bytes = 0, records = 0;

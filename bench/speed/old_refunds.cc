@@ -52,7 +52,7 @@ class BookWithCheckpoints {
     }
   }
 
-  // Adds the time of this process to that of the daemon.
+  // Returns the processor time that this process and the daemon have used.
   int64_t sum_cpu_ns() const {
     clockid_t daemon_clock{};
     if (clock_getcpuclockid(served_.daemon(), &daemon_clock) != 0)

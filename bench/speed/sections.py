@@ -117,7 +117,7 @@ SECTIONS = {
     "old-refunds": Section(
         "Refunds in an old book",
         "Both books have the same payments, and the old one took a checkpoint after each. The library refunds "
-        "payments from all over the archive. The time is that of the caller and the daemon together.",
+        "payments from all over the archive. The time includes both the caller and the daemon.",
         ["young book", "old book"],
         {"Checkpoints": show("checkpoints"), "Processor time of a refund, µs": show("cpu_us")}),
     "old-ids": Section(

@@ -13,7 +13,7 @@ struct AccountHistory {
 };
 
 // Returns at least `count_max` payments from the position `from` on, if there are that many.
-// Errors: overrun if the ring of a book without a journal turns too fast; those of Timeline.
+// Errors: overrun if the ring of a book without a journal turns too fast; any error of Timeline.
 Result<AccountHistory> read_account_history(const Book& book, Account account, Position from,
                                             uint32_t count_max);
 

@@ -5,9 +5,8 @@
 // 3. All files belong to one incarnation of the book and its ancestors.
 //
 // Crash windows:
-//   B1 The first manifest is missing. A restore refuses the directory, and the next backup clears
-//   it. B2 Some files are not in the manifest. A restore ignores them, and the next backup removes
-//   them.
+//   B1 The first manifest is missing. A restore refuses the directory, and a backup clears it.
+//   B2 Some files are not in the manifest. A restore ignores them, and a backup removes them.
 #pragma once
 
 #include <casbook/book.h>

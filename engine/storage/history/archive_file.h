@@ -63,7 +63,7 @@ static_assert(std::has_unique_object_representations_v<SectionTable>);
 // The writer ends a file when its records have this size before packing.
 constexpr uint64_t kArchiveRecordBytesMax = 256 << 20;
 
-// Errors, naming the file: damaged, format_newer, those of the disk.
+// Errors, naming the file: damaged, format_newer, any disk error.
 Result<ArchiveHeader> read_archive_header(const journal::Storage& storage, const std::string& name);
 // Returns the checked headers, oldest first.
 Result<std::vector<ArchiveHeader>> list_archive(const journal::Storage& storage);

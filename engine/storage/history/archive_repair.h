@@ -14,11 +14,11 @@ namespace casbook::past {
 using MessageSink = std::function<Result<void>(std::span<const std::byte>)>;
 
 // Sends the records of `wanted` for as long as they are committed, readable and of one layout, and
-// takes them off its front. Errors: past_missing; those of reading and of the sink.
+// takes them off its front. Errors: past_missing; any error of reading or the sink.
 Result<void> send_records(const std::string& journal_directory, Position committed, Range& wanted,
                           const MessageSink& sink);
 
-// Tells a book's records from those of other books. It does not keep the book's memory mapped.
+// Tells a book's records from another book's. It does not keep the book's memory mapped.
 struct Lineage {
   explicit Lineage(const commit::Store& book)
       : hash_seed(book.mapping().geometry().hash_seed), ancestry(book) {}
@@ -45,7 +45,7 @@ class RecordReceiver {
   bool has_failed() const { return !written_; }
 
   void begin_answer() { expects_layout_ = true; }
-  // Errors: damaged if the message does not continue the records; those of the disk.
+  // Errors: damaged if the message does not continue the records; any disk error.
   Result<void> take(std::span<const std::byte> message);
   // Completes the last file.
   Result<void> finish();

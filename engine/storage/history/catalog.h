@@ -51,9 +51,9 @@ class Catalog {
   explicit Catalog(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
 
   const std::shared_ptr<api::Core>& core() const { return core_; }
-  // Errors: io_error if this process cannot see the journal; those of Stored::open().
+  // Errors: io_error if this process cannot see the journal; any error of Stored::open().
   Result<std::shared_ptr<const Listing>> list();
-  // Does not rely on the directories' stamps. It is for a caller that goes on to remove files.
+  // Does not rely on the directories' stamps. It is for a caller that is about to remove files.
   Result<std::shared_ptr<const Listing>> list_afresh();
   // Closes the runs of the index after a minute without a listing, because a removed run keeps its
   // space while it is open. Never waits for a listing.

@@ -14,7 +14,7 @@ namespace {
 
 enum class CatalogCall : uint64_t { contents = 1, read, find, chunks };
 
-// A reader that stops early pays for a short reply, and one that goes on for few replies.
+// Replies start small and grow, so that both a short read and a long scan are cheap.
 constexpr uint64_t kRecordsInFirstRead = 128;
 constexpr uint64_t kRecordsInReadMax = 32'768;
 constexpr uint64_t kReadReplyWords = 1 << 19;
@@ -215,7 +215,7 @@ Result<Words> answer_catalog_call(Catalog& catalog, std::span<const uint64_t> ca
   CatalogCall kind{};
   uint64_t incarnation = 0;
   if (!take_words(call, kind) || !take_words(call, incarnation)) return malformed_call();
-  // Records come with their layout, so a reader may go on across a resize.
+  // Records come with their layout, so a reader may continue across a resize.
   if (incarnation != log::current_incarnation(catalog.core()->store)) return Code::book_moved;
   const auto listing = catalog.list();
   if (!listing) return listing.error();

@@ -28,7 +28,7 @@ struct Holdings {
   bool operator==(const Holdings&) const = default;
 };
 
-// Only files with a damaged header count as damaged here. Errors: those of Stored::open().
+// Only files with a damaged header count as damaged here. Errors: any error of Stored::open().
 Result<Holdings> read_holdings(const std::string& journal_directory, Position committed);
 // Stores `absent` for later calls of read_holdings().
 Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent);

@@ -10,7 +10,7 @@ namespace casbook::past {
 
 // The request and the `call` that followed it are input. Blocks until the answer is complete, or
 // soon after `must_stop` is true. Errors: bad_argument, format_newer, book_moved, payment_missing,
-// past_missing, wait_timeout, those of Catalog::list() and of reading.
+// past_missing, wait_timeout, any error of Catalog::list() or reading.
 Result<api::HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
                                          const api::HistoryRequest& request,
                                          std::span<const uint64_t> call,

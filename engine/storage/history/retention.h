@@ -13,7 +13,7 @@ struct Retention {
   uint64_t dropped_lsn = 0;  // The records up to here are given up on purpose.
 };
 
-// A journal without an archive has dropped nothing. Errors: those of the disk.
+// A journal without an archive has dropped nothing. Errors: any disk error.
 Result<Retention> read_retention(const std::string& journal_directory);
 // Returns the LSN that the marks among the names of an archive's files state.
 uint64_t find_dropped_lsn(std::span<const std::string> names);
@@ -21,10 +21,10 @@ uint64_t find_dropped_lsn(std::span<const std::string> names);
 // forward, so several processes may call this at once. Precondition: the journal has an archive.
 Result<void> mark_dropped(const std::string& journal_directory, uint64_t lsn);
 
-// Returns the directory with this journal's old archive files, or "" if there is none.
-// Errors: damaged, those of the disk.
+// Returns the directory with this journal's old archive files, or "" if it has no such directory.
+// Errors: damaged, any disk error.
 Result<std::string> read_cold_path(const std::string& journal_directory);
-// Records that directory, or that there is none. Only the daemon calls it.
+// Records that directory, which may be "". Only the daemon calls it.
 Result<void> write_cold_path(const std::string& journal_directory, const std::string& path);
 
 }  // namespace casbook::past

@@ -42,7 +42,7 @@ class Source {
 
   virtual const Contents& contents() const = 0;
 
-  // Is told the layout of the records that follow.
+  // Receives the layout of the records that follow.
   using LayoutSink = std::function<void(const arena::FixedHeader&)>;
   // Passes on some of the next wanted records, and none only if it lacks the first. After an error
   // or without progress, a newer source may do better. Precondition: a record is wanted.

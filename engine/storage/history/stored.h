@@ -87,7 +87,7 @@ class Stored {
   bool is_provisional_ = false;
   std::vector<journal::Segment> segments_;
   std::map<std::string, ArchiveHeader> headers_;  // by path
-  std::vector<Stretch> stretches_;                // first those of files()
+  std::vector<Stretch> stretches_;                // begins with files()
   std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
 };
 

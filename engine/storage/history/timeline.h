@@ -31,7 +31,7 @@ class Timeline {
 
   // Whether open() waits a moment for the newest records to become durable.
   enum class Tail { awaited, omitted };
-  // Finds the end, and lists what is there. Errors: those of Catalog::list().
+  // Finds the end, and lists what is there. Errors: any error of Catalog::list().
   Result<void> open(Tail tail = Tail::awaited);
   std::string directory() const { return find_journal_directory(*core_); }
   const api::Core& core() const { return *core_; }
@@ -47,7 +47,7 @@ class Timeline {
   const Contents& contents() const { return source_->contents(); }
 
   // Passes on each record of `range` until `sink` returns false. Its changes name the cells that
-  // the book has today. Errors: past_missing, damaged, those of the disk.
+  // the book has today. Errors: past_missing, damaged, any disk error.
   using RecordSink = std::function<bool(const log::Record&)>;
   Result<void> read(Range range, const RecordSink& sink) { return read(Selection(range), sink); }
   Result<void> read(Selection wanted, const RecordSink& sink);

@@ -173,7 +173,8 @@ Result<void> expect_no_journal(const Storage& storage) {
 Result<void> expect_no_installation(const Storage& storage) {
   const auto mark = storage.open("install", Storage::Access::read);
   if (!mark) return mark.error().code == Code::book_missing ? Result<void>() : mark.error();
-  return error_in(storage, Code::book_missing, "the journal's files are being replaced. Its daemon has to finish that first");
+  return error_in(storage, Code::book_missing,
+                  "the journal's files are being replaced. Its daemon has to finish that first");
 }
 
 Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,

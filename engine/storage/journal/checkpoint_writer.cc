@@ -227,7 +227,7 @@ Result<void> remove_if_there(Storage& storage, const std::string& name) {
 Result<void> remove_older(Storage& storage) {
   const auto names = list_all_checkpoints(storage);
   if (!names) return names.error();
-  // A saved checkpoint goes only together with the checkpoint of its resize.
+  // A saved checkpoint is removed only together with the checkpoint of its resize.
   if (names->size() <= kCheckpointsKept || !checkpoint_position((*names)[kCheckpointsKept])) return {};
   for (size_t i = kCheckpointsKept; i < names->size(); ++i)
     if (auto removed = remove_if_there(storage, (*names)[i]); !removed) return removed;

@@ -12,8 +12,8 @@ std::string spare_runs_path(const std::string& journal_directory);
 
 // Makes sure that the spare runs have every spilled entry that could not be rebuilt without the
 // records up to `dropped_lsn`. The checkpoints have the entries that are not spilled yet.
-// Errors: backpressure if such an entry is not durable yet; damaged; wait_cancelled; those of the
-// disk.
+// Errors: backpressure if such an entry is not durable yet; damaged; wait_cancelled; any disk
+// error.
 Result<void> keep_spare_runs(const commit::Store& store, const std::string& journal_directory,
                              uint64_t dropped_lsn, const std::function<bool()>& must_stop);
 

@@ -67,7 +67,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
         "records by itself");
   const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
   auto cut = past->find_cut(arguments.before_ms);
-  // The time may lie in what was dropped before, as it does when the command is repeated.
+  // The time may be within history that was dropped earlier, as when the command is repeated.
   if (!cut && cut.error().code == Code::past_missing &&
       std::ranges::all_of(past->list_gaps(), &past::Gap::is_dropped))
     cut = dropped_lsn;

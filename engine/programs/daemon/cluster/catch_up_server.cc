@@ -136,7 +136,8 @@ void CatchUpServer::serve_repair(CatchUpChannel& channel, const RepairRequest& r
   if (request.kind != RepairRequest::Kind::entry && request.shape != options_.shape)
     return count([](Counts& counts) { ++counts.refused; });
   Throttle throttle(options_.bytes_per_second);
-  const RepairSource source{*supply_.storage, supply_.last_index ? supply_.last_index() : 0, supply_.history ? supply_.history() : OwnHistory{}};
+  const RepairSource source{*supply_.storage, supply_.last_index ? supply_.last_index() : 0,
+                            supply_.history ? supply_.history() : OwnHistory{}};
   // A failure is the other host's to report.
   (void)!give_repair(channel, source, request,
                      [&](uint64_t bytes) { throttle.pass(bytes, must_stop); });

@@ -14,7 +14,7 @@ struct HistorySource {
   std::optional<past::Holdings> holdings{};  // none if the host is down or runs release 0.3
 };
 
-// Errors: those of RepairPeer::fetch.
+// Errors: any error of RepairPeer::fetch.
 Result<past::Holdings> ask_for_holdings(const RepairPeer& peer);
 
 struct HistoryFetch {

@@ -29,7 +29,7 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
 struct OwnHistory {
   Position committed{};  // and synced on this disk
   past::RangeSet damaged{};
-  std::function<void(uint64_t lsn)> suspect{};  // is told of a record that could not be read
+  std::function<void(uint64_t lsn)> suspect{};  // receives a record that could not be read
 };
 
 struct RepairSource {

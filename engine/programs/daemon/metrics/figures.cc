@@ -213,7 +213,8 @@ void add_journal(Figures& figures, const JournalStatus& status, const arena::Jou
   figures.add_durations("durable_wait_seconds", "Time that a caller waited for the level durable",
                         arena::read_durations(lines.wait));
   if (const auto backup_ms = backup::read_backup_time(status.directory))
-    figures.add("backup_age_seconds", "Time since a backup from this host last had all durable payments", seconds_since(*backup_ms));
+    figures.add("backup_age_seconds", "Time since a backup from this host last had all durable payments",
+                seconds_since(*backup_ms));
   if (status.checkpoint_ms == 0) return;  // none yet, so nothing has an age
   figures.add("checkpoint_age_seconds", "Time since the last checkpoint was taken",
               seconds_since(status.checkpoint_ms));

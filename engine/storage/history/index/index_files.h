@@ -11,7 +11,7 @@ class Timeline;
 
 std::string index_path(const std::string& journal_directory);
 
-// Returns a hash of these records. Errors: those of Timeline::read().
+// Returns a hash of these records. Errors: any error of Timeline::read().
 Result<uint64_t> fingerprint_records(Timeline& timeline, Range range);
 
 struct IndexFiles {

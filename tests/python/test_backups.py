@@ -1,12 +1,13 @@
 """Backups are incremental and prove themselves, and a restore reaches any moment of them."""
 import fcntl
+import itertools
 import shutil
 import struct
 import time
 from datetime import datetime, timezone
 from pathlib import Path
 
-from scene import Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
+from scene import BUILD, Group, Host, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 from casbook import Book, Level
@@ -264,6 +265,25 @@ class Backups(Scene):
         self.assertIn("another book", self.serve().run(f"backup till {self.backup}", 2).stderr)
         host.run(f"restore {self.backup} --dir {self.backup}", 3)
         host.run(f"backup --verify {self.backup}")
+
+    def test_a_replacement_that_is_killed_at_any_rename_leaves_the_old_book(self) -> None:
+        host = self.serve()
+        self.pay(host, 30)
+        host.run(f"backup till {self.backup}")
+
+        def is_killed_at(call: str, number: int) -> bool:
+            self.pay(host, 1)
+            host.daemon.stop()
+            done = run(need("strace"), "-o", "/dev/null", "-e", f"inject={call}:signal=KILL:when={number}",
+                       BUILD / "casbook", "restore", self.backup, "--replace", host.config, env=host.env, code=None)
+            self.assertIn(done.returncode, (0, -9), done.stderr)
+            with Book.attach("till", host.start().shm) as book:
+                self.assertEqual(book.balance("alice").available, self.paid if done.returncode else 30)
+            return bool(done.returncode)
+
+        self.assertTrue(is_killed_at("renameat2", 1))
+        self.assertGreater(next(n for n in itertools.count(1) if not is_killed_at("/^rename(at)?$", n)), 4)
+        self.expect_payments(host, 30)
 
     def test_a_restore_to_an_old_time_skips_the_terms_of_the_whole_backup(self) -> None:
         host = self.serve()

@@ -100,6 +100,7 @@ list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon
 add_served_bench(bench_speed ${speed_sources} ${hosts_sources}
   replicated/served_cluster.cc durable/disk.cc peers/robust_mutex.cc peers/mapped_money.cc)
 target_include_directories(bench_speed PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(bench_speed PRIVATE casbook_storage)  # It writes archive files.
 add_bench(bench_caller
   speed/caller.cc speed/gateway_client.cc speed/batch_payer.cc speed/payment_maker.cc)
 add_dependencies(bench_caller casbook_cli casbook_gateway)

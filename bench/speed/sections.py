@@ -116,7 +116,8 @@ SECTIONS = {
          "`statement`, ms": show("statement_ms"), "Index bytes for each payment": show("index_bytes")}),
     "old-refunds": Section(
         "Refunds in an old book",
-        "Both books have the same payments, and the old one took a checkpoint after each. The library refunds "
+        "Both books have the same payments, and the old one got an archive file for each. Checkpoints wrote the "
+        "last 336 files, the benchmark wrote the others, and the daemon merged them. The library refunds "
         "payments from all over the archive. The time includes both the caller and the daemon.",
         ["young book", "old book"],
         {"Checkpoints": show("checkpoints"), "Processor time of a refund, µs": show("cpu_us")}),

@@ -1,5 +1,6 @@
 """The daemon's catalog answers for the archive, whose files are merged, moved, dropped and damaged."""
 import datetime
+import json
 import re
 import shutil
 import signal
@@ -72,9 +73,15 @@ class Archive(Scene):
         self.host.reboot()
         questions = [f"statement till alice --from {middle} --csv", f"balance till alice --at {middle}",
                      "history till alice --limit 300", "payment search till --id s2", "payment show till s6"]
-        *answers, audit = [run(*container, f"mount -t tmpfs none {self.host.journal} && casbook {question}",
-                               env=self.host.env).stdout for question in [*questions, "audit till --json"]]
-        self.assertIn('"ok":true', audit)
+
+        def ask_in_container(question, code=0):
+            return run(*container, f"mount -t tmpfs none {self.host.journal} && casbook {question}",
+                       env=self.host.env, code=code).stdout
+
+        # A merge of ID runs can interrupt the audit.
+        audit = json.loads(until(lambda: ask_in_container("audit till --ids --json | grep in_book", None)))
+        self.assertEqual((audit["ok"], audit["ids"]), (True, {"in_book": 18000, "in_history": 18000}))
+        answers = [ask_in_container(question) for question in questions]
         self.assertEqual(answers[0].count("Z,payment,"), 9000)
         self.assertIn("available  90.00", answers[1])
         self.host.daemon.end(signal.SIGTERM)

@@ -8,8 +8,11 @@
 #include "base/quote.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_table.h"
+#include "book/spill/filter_file.h"
 #include "book/spill/spill_state.h"
 #include "history/timeline.h"
+#include "journal/directory_storage.h"
+#include "log/durable.h"
 #include "spill/record_entries.h"
 #include "spill/run_directory.h"
 
@@ -35,6 +38,21 @@ struct Execution {
   uint64_t digest() const { return base::hash_bytes(&hash, sizeof hash, position()); }
 };
 using Executions = std::vector<Execution>;
+
+Result<OpenChain> open_chain_through_daemon(const commit::Store& store) {
+  const std::string& path = store.mapping().path();
+  const auto filter = book::FilterFile::open(
+      path, {log::journal_of(store).id, store.mapping().geometry().hash_seed}, false);
+  if (!filter) return filter.error();
+  OpenChain chain;
+  for (const book::RunSummary& summary : (*filter)->read_catalog().runs) {
+    auto run = book::RunReader::open_through_daemon(path, summary.range);
+    if (!run) return run.error();
+    run->disconnect();
+    chain.runs.push_back(std::move(*run));
+  }
+  return chain;
+}
 
 class IdAuditor {
  public:
@@ -78,7 +96,8 @@ class IdAuditor {
     const uint64_t needed = spilled();
     if (needed == 0) return {};
     const std::string directory = book::id_runs_path(timeline_.directory());
-    auto chain = open_chain(directory);
+    const bool sees_journal = journal::DirectoryStorage::at(timeline_.directory()).has("state");
+    auto chain = sees_journal ? open_chain(directory) : open_chain_through_daemon(core_.store);
     if (!chain) return chain.error();
     if (!chain->first_error) return chain->first_error;
     if (const auto gaps = find_gaps(chain->ranges(), needed); !gaps.empty())
@@ -218,7 +237,11 @@ class IdAuditor {
 Result<IdAudit> audit_ids(const Book& book) {
   past::Timeline timeline(BookAccess::core_of(book));
   if (auto opened = timeline.open(); !opened) return opened.error();
-  return IdAuditor(timeline).run();
+  auto audit = IdAuditor(timeline).run();
+  if (audit || audit.error().code != Code::backpressure) return audit;
+  return base::error_of(Code::io_error,
+                        "the daemon did not send an ID run, which it may have just merged. Repeat "
+                        "the audit, preferably where the journal's directory is readable");
 }
 
 }  // namespace casbook::spill

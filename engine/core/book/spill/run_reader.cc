@@ -35,6 +35,18 @@ struct PageBounds {
   }
 };
 
+Result<arena::OsFile> connect_for_pages(const std::string& book_path) {
+  return arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
+}
+
+Result<void> ask_for_pages(const arena::OsFile& socket, const PageRequest& request,
+                           std::span<std::byte> into) {
+  const int64_t until_ns = base::monotonic_ns() + kPageTimeoutNs;
+  const bool has_come = arena::send_all(socket, std::as_bytes(std::span(&request, 1)), until_ns) &&
+                        arena::receive_all(socket, into, until_ns);
+  return has_come ? Result<void>() : Code::backpressure;
+}
+
 }  // namespace
 
 Result<RunReader> RunReader::open(const std::string& directory, SpillRange range) {
@@ -42,17 +54,22 @@ Result<RunReader> RunReader::open(const std::string& directory, SpillRange range
   arena::OsFile file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
   if (!file.is_open() && errno == ENOENT) return base::error_of(Code::book_missing, path);
   if (!file.is_open()) return arena::os_error(errno, "open", path);
-  RunReader reader(std::move(file), std::move(path), false);
+  RunReader reader(std::move(file), std::move(path));
   if (auto read = reader.read_header(range); !read) return read.error();
   return reader;
 }
 
 Result<RunReader> RunReader::open_through_daemon(const std::string& book_path, SpillRange range) {
-  auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
+  auto socket = connect_for_pages(book_path);
   if (!socket) return socket.error();
-  RunReader reader(std::move(*socket), range.name(), true);
+  RunReader reader(std::move(*socket), range.name(), book_path);
   if (auto read = reader.read_header(range); !read) return read.error();
   return reader;
+}
+
+void RunReader::disconnect() {
+  CASBOOK_ASSERT(!book_path_.empty());
+  file_ = arena::OsFile();
 }
 
 Error RunReader::damage(const std::string& what) const {
@@ -71,12 +88,11 @@ Result<void> RunReader::read_header(SpillRange range) {
 
 Result<void> RunReader::fetch(uint64_t first, std::span<RunPage> pages) const {
   const std::span<std::byte> into = std::as_writable_bytes(pages);
-  if (is_socket_) {
+  if (!book_path_.empty()) {
     const PageRequest request{.range = range(), .first = first, .count = pages.size()};
-    const int64_t until_ns = base::monotonic_ns() + kPageTimeoutNs;
-    const bool has_come = arena::send_all(file_, std::as_bytes(std::span(&request, 1)), until_ns) &&
-                          arena::receive_all(file_, into, until_ns);
-    return has_come ? Result<void>() : Code::backpressure;
+    if (file_.is_open()) return ask_for_pages(file_, request, into);
+    const auto socket = connect_for_pages(book_path_);
+    return socket ? ask_for_pages(*socket, request, into) : socket.error();
   }
   for (size_t done = 0; done < into.size();) {
     const auto offset = static_cast<off_t>(first * sizeof(RunPage) + done);

@@ -16,6 +16,9 @@ class RunReader {
   // For a process that cannot read the directory. Each request waits for at most a second.
   // Errors also: not_served, backpressure, foreign_file.
   static Result<RunReader> open_through_daemon(const std::string& book_path, SpillRange range);
+  // Makes each later request use a connection of its own, because the daemon accepts only a few and
+  // ends idle ones. Requests then fail once the run is merged. Precondition: it uses the daemon.
+  void disconnect();
 
   // Its range is that of the file's name.
   const RunHeader& header() const { return header_; }
@@ -31,8 +34,8 @@ class RunReader {
   Result<void> scan(const Visit& visit, const std::function<bool()>& must_stop = {}) const;
 
  private:
-  RunReader(arena::OsFile file, std::string path, bool is_socket)
-      : file_(std::move(file)), path_(std::move(path)), is_socket_(is_socket) {}
+  RunReader(arena::OsFile file, std::string path, std::string book_path = {})
+      : file_(std::move(file)), path_(std::move(path)), book_path_(std::move(book_path)) {}
 
   Result<void> read_header(SpillRange range);
   Result<void> fetch(uint64_t first, std::span<RunPage> pages) const;
@@ -40,7 +43,7 @@ class RunReader {
 
   arena::OsFile file_;
   std::string path_;
-  bool is_socket_;
+  std::string book_path_;  // It is empty unless the pages come from the daemon.
   RunHeader header_;
 };
 

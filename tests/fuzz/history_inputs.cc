@@ -44,7 +44,7 @@ class HistoryInputs : public testing::Test {
     const Account bank = must(book.find_account(account_id("bank")));
     const Account shop = must(book.find_account(account_id("shop")));
     for (uint64_t n = 1; n <= kSales; ++n)
-      must(session.pay(Payment(payment_id(n)).debit(bank, 1).credit(shop, 1), Level::memory));
+      must(session.pay(Payment(payment_id(n)).debit(bank, 1).credit(shop, 1)));
     type_in(bench_, "backup b " + backup_, 0);
     ASSERT_EQ(daemon.stop().exit_code, 0);
   }

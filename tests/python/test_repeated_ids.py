@@ -188,6 +188,32 @@ class RepeatedIds(Scene):
         self.assertIn("could not be searched", host.run(check, 3).stderr)
         host.run(check + " --paid-before pay")
 
+    def test_apply_knows_that_a_shorter_window_has_forgotten_rows(self):
+        host = self.serve()
+        path = self.write_file(("a", 1))
+        host.run(f"apply till {path}")
+        pay_until_forgotten(host, "a")
+        host.run("resize till --payments 50000 --window forever")
+        for _ in range(3):
+            host.daemon.end(signal.SIGTERM)
+            host.clear_shm()
+            host.start()
+        min((host.journal / "archive").glob("records-*")).unlink()
+        for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
+            self.assertRegex(host.run(f"apply {book} {path}", 1).stderr, "past_missing.*has a gap")
+        host.daemon.stop()
+        host.journal.rename(host.journal.with_name("moved"))
+        self.assertIn("could not be searched", host.run(f"apply till {path}", 3).stderr)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
+
+    def test_the_first_payment_of_an_id_is_refunded_after_the_window_was_lengthened(self):
+        host = self.serve()
+        first, _ = self.pay_twice(host)
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --payments 50000 --window forever")
+        host.start().run(f"refund till sale --position {first} --id r")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
+
     def test_apply_warns_if_a_book_without_an_archive_has_forgotten_payments(self):
         host = ForgetfulHost(self)
         host.config.write_text(host.config.read_text().replace("archive = true", "archive = false"))

@@ -14,7 +14,8 @@ struct ForgottenPayments::Impl {
   explicit Impl(std::shared_ptr<api::Core> core) : timeline(std::move(core)) {}
 
   past::Timeline timeline;
-  uint64_t horizon = timeline.core().ids.age().peek_horizon();
+  uint64_t horizon = timeline.core().ids.age().peek_forgotten_horizon();
+  uint64_t window_horizon = horizon;  // of the present window alone
   std::optional<past::Index> index;
   std::vector<past::IndexKey> keys;
 };
@@ -28,7 +29,8 @@ bool ForgottenPayments::has_forgotten() const { return impl_->horizon != 0; }
 
 Result<void> ForgottenPayments::open() {
   auto opened = impl_->timeline.open(past::Timeline::Tail::omitted);
-  impl_->horizon = impl_->timeline.core().ids.age().peek_horizon();
+  impl_->horizon = impl_->timeline.core().ids.age().peek_forgotten_horizon();
+  impl_->window_horizon = impl_->timeline.core().ids.age().peek_horizon();
   if (opened) impl_->index.emplace(impl_->timeline);
   return opened;
 }
@@ -50,7 +52,7 @@ bool ForgottenPayments::may_be_forgotten(const PaymentId& id) const {
   // duplicate, and the user would then send the row again under a new ID.
   const auto answer = impl_->timeline.core().ids.find(id);
   if (book::is_unreadable(answer)) return true;
-  return !answer || answer->position <= impl_->horizon ||
+  return !answer || answer->position <= impl_->window_horizon ||
          (answer->code != 0 && answer->code != book::kCrossing);
 }
 

@@ -18,8 +18,8 @@ class ForgottenPayments {
   explicit ForgottenPayments(std::shared_ptr<api::Core> core);
   ~ForgottenPayments();
 
-  // Returns whether any ID has left the present window. A search is needed even if none has,
-  // because the window may once have been shorter.
+  // Returns whether any ID is known to have left the window. A search is needed even if none is,
+  // because releases up to 0.3 did not record that a window was lengthened.
   bool has_forgotten() const;
   // Fails if the journal cannot be read.
   Result<void> open();

@@ -60,7 +60,7 @@ Result<FoundPayment> PaymentFinder::find(const PaymentId& id) {
   auto last = find_last_use(id);
   if (!last || !api::may_be_late_duplicate(last->payment)) return last;
   if (auto opened = open_past(); !opened) {
-    const bool has_forgotten = BookAccess::core_of(book_)->ids.age().peek_horizon() != 0;
+    const bool has_forgotten = BookAccess::core_of(book_)->ids.age().peek_forgotten_horizon() != 0;
     return has_forgotten ? opened.error() : last;
   }
   const auto paid =

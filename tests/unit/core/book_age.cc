@@ -350,6 +350,31 @@ TEST_F(BookAgeResumed, WithinOneBootCountsTheTimeSinceTheLastTickWithAnyWallCloc
   EXPECT_EQ(counted_by_restart(0), 0) << "the tick is of another boot";
 }
 
+TEST_F(BookAgeResumed, ALongerWindowRemembersWhetherIdsHadLeftTheShorterOne) {
+  const IdTable below(small_);
+  const book::Age age(below.store, below.tables);
+  const auto pretend_former_window = [&](int64_t window_ms) {
+    commit::Cell& head = below.store.cell(below.tables.hold(0));
+    EXPECT_EQ(head.word(book::kTickWindow).lo.load_relaxed(), uint64_t{24 * kHour});
+    head.word(book::kTickWindow).lo.store_relaxed(static_cast<uint64_t>(window_ms));
+  };
+  const Position old = must(small_.session.pay(payment(small_.fresh_id()))).position;
+  pass_time(small_.book, small_.session, 2 * kHour);
+  pretend_former_window(3 * kHour);
+  resume(false);
+  EXPECT_EQ(age.peek_forgotten_horizon(), 0u);
+
+  step_time(2 * kHour);
+  pretend_former_window(kHour);
+  EXPECT_GE(age.peek_forgotten_horizon(), old.value) << "before the first tick";
+  resume(false);
+  const Position young = must(small_.session.pay(payment(small_.fresh_id()))).position;
+  pass_time(small_.book, small_.session, 2 * kHour);
+  EXPECT_GE(age.peek_forgotten_horizon(), old.value);
+  EXPECT_LT(age.peek_forgotten_horizon(), young.value);
+  EXPECT_EQ(age.peek_horizon(), 0u);
+}
+
 // The session of the last tick may have slept before its commit, while this id was paid.
 TEST_F(BookAgeResumed, TheBootClockDoesNotAgeTheNewestMark) {
   const PaymentId id = small_.fresh_id();

@@ -44,6 +44,8 @@ enum HoldWord : uint32_t {
   kSpillBegun = 6,  // this one and the next two: see spill_state.h
   kSpilled = 7,
   kFirstSpill = 8,
+  kTickWindow = 9,  // this one and the next: see age.h
+  kLengthened = 10,
 };
 // These extend HoldState. The keys of the first three have two words. sharding/crossing/
 // describes orders and decisions.

@@ -46,6 +46,16 @@ uint32_t newest_mark(const CellImage& book) {
                                versions);
 }
 
+// The newest mark that is older than the window.
+uint64_t horizon_of(const CellImage& book, int64_t age_ms, int64_t window_ms) {
+  uint64_t horizon = 0;
+  if (window_ms == kWindowForever.count()) return horizon;
+  for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
+    if (age_ms - static_cast<int64_t>(book.value[i]) > window_ms)
+      horizon = std::max(horizon, book.word_version[i]);
+  return horizon;
+}
+
 // Tells the starts of hosts apart: a file on a disk may go on after a restart, or on another host,
 // whose clock says nothing of when the tick was seen.
 constexpr uint32_t kBootBits = 14;
@@ -91,7 +101,7 @@ void Age::note_seen(uint64_t tick, int64_t at_ns) const {
 
 void Age::look(const CellImage& book, int64_t age_ms, int64_t date_ms) {
   date_ms_ = book.word_version[kDate] == 0 ? date_ms : age_ms + offset_of(book.value[kDate]);
-  horizon_ = std::max(horizon_, horizon_of(book, age_ms));
+  horizon_ = std::max(horizon_, horizon_of(book, age_ms, window_ms_));
   expiry_horizon_ = limit_expiry(horizon_);
   former_ = {};
   if (horizon_ != 0 || book.value[kFormerHorizon] == 0) return;
@@ -101,14 +111,12 @@ void Age::look(const CellImage& book, int64_t age_ms, int64_t date_ms) {
       former_.first_tick = std::min(former_.first_tick, book.word_version[i]);
 }
 
-// The newest mark that is older than the window.
-uint64_t Age::horizon_of(const CellImage& book, int64_t age_ms) const {
-  uint64_t horizon = 0;
-  if (window_ms_ == kWindowForever.count()) return horizon;
-  for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
-    if (age_ms - static_cast<int64_t>(book.value[i]) > window_ms_)
-      horizon = std::max(horizon, book.word_version[i]);
-  return horizon;
+// Returns the horizon that another window would have now, or 0 unless that window is shorter.
+uint64_t Age::horizon_of_shorter(uint64_t window_ms) const {
+  if (window_ms == 0 || std::cmp_greater_equal(window_ms, window_ms_)) return 0;
+  CellImage book;
+  const int64_t age_ms = peek(book);
+  return horizon_of(book, age_ms, static_cast<int64_t>(window_ms));
 }
 
 // The horizon was read before. If no spill has begun by now, the first one will go beyond it.
@@ -160,10 +168,10 @@ std::optional<int64_t> Age::age_by_origin(const CellImage& book) const {
   return base::boot_clock_ns() / base::kNsPerMs - static_cast<int64_t>(rest.value[kTickOrigin]);
 }
 
-void Age::add_origin(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const {
+void Age::add_rest(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const {
   if (tables_.hold_cells() == 0) return;
   const Unit unit = tables_.hold(0);
-  const auto rest = commit::read_cell<kDurableAge + 1>(store_, writer.executor(), unit);
+  const auto rest = commit::read_cell<kLengthened + 1>(store_, writer.executor(), unit);
   const auto write = [&](HoldWord word, uint64_t value) {
     set.set(unit, word, rest.version, value, rest.value[word]);
   };
@@ -171,6 +179,10 @@ void Age::add_origin(commit::WriteSet& set, log::LogWriter& writer, int64_t age_
   // Rounded up, so that age is rounded down.
   write(kTickOrigin, static_cast<uint64_t>(base::boot_clock_ns() / base::kNsPerMs + 1 - age_ms));
   if (log::is_journaled(store_)) write(kDurableAge, static_cast<uint64_t>(durable_ms()));
+  if (std::cmp_equal(rest.value[kTickWindow], window_ms_)) return;
+  write(kTickWindow, static_cast<uint64_t>(window_ms_));
+  if (horizon_of_shorter(rest.value[kTickWindow]) != 0)
+    write(kLengthened, rest.value[kLengthened] + 1);
 }
 
 void Age::put(commit::WriteSet& set, const CellImage& book, uint32_t word, uint64_t value) const {
@@ -221,7 +233,7 @@ void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age
   const uint32_t mark =
       cause == Cause::resume_by_origin ? newest_mark(book) : place_of_mark(book, age_ms);
   put(set, book, mark, static_cast<uint64_t>(age_ms));
-  add_origin(set, writer, age_ms);
+  add_rest(set, writer, age_ms);
   const commit::CommitResult result = writer.commit(set);
   // A conflict: another session ticked, or opened an account; the next look tries again.
   if (result.outcome != commit::Outcome::committed) return;
@@ -292,7 +304,16 @@ int64_t Age::clock_ahead_ms(int64_t date_ms) const {
 uint64_t Age::peek_horizon() const {
   CellImage book;
   const int64_t age_ms = peek(book);
-  return horizon_of(book, age_ms);
+  return horizon_of(book, age_ms, window_ms_);
+}
+
+uint64_t Age::peek_forgotten_horizon() const {
+  if (tables_.hold_cells() == 0) return peek_horizon();
+  // kLengthened is read last, because the tick that sets it may replace the only old mark.
+  const uint64_t before_tick =
+      horizon_of_shorter(commit::peek_word(store_, tables_.hold(0), kTickWindow).value);
+  const uint64_t lengthened = commit::peek_word(store_, tables_.hold(0), kLengthened).version;
+  return std::max({peek_horizon(), before_tick, lengthened});
 }
 
 }  // namespace casbook::book

@@ -15,6 +15,9 @@
 //   kTickBoot    identifies the boot of the host that ticked
 //   kTickOrigin  its CLOCK_BOOTTIME less age, in ms; valid if the word has the version of kAge
 //   kDurableAge  the age of the newest tick that was durable when the last tick was made
+//   kTickWindow  the window at the last tick, in ms
+//   kLengthened  its version is the newest tick that found a longer window than the tick before it,
+//                if IDs had left the shorter one
 //
 // G1 Between ticks age goes on by CLOCK_BOOTTIME from when this host first saw the tick, which is
 //    after its commit. So age never runs ahead of the time that has passed, whichever host ticked
@@ -96,12 +99,14 @@ class Age {
   int64_t clock_ahead_ms(int64_t date_ms) const;
   uint64_t peek_horizon() const;
   uint64_t peek_expiry_horizon() const { return limit_expiry(peek_horizon()); }
+  // No ID after this position has left the window, or any shorter window that the book once had.
+  uint64_t peek_forgotten_horizon() const;
 
  private:
   enum class Cause { tick, resume, resume_by_origin };
 
   int64_t peek(commit::CellImage& book) const;
-  uint64_t horizon_of(const commit::CellImage& book, int64_t age_ms) const;
+  uint64_t horizon_of_shorter(uint64_t window_ms) const;
   uint64_t limit_expiry(uint64_t horizon) const;
   int64_t passed_ms(uint64_t tick) const;
   void note_seen(uint64_t tick, int64_t at_ns) const;
@@ -113,7 +118,7 @@ class Age {
                   int64_t age_ms) const;
   void commit_tick(log::LogWriter& writer, const commit::CellImage& book, int64_t age_ms,
                    HostClock clock, Cause cause);
-  void add_origin(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const;
+  void add_rest(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const;
   std::optional<int64_t> age_by_origin(const commit::CellImage& book) const;
 
   const commit::Store& store_;

@@ -56,8 +56,9 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   // Neither does one that was paid, but only a payment that has left the window can have such a
   // copy.
   const bool is_refused = answer && answer->code != 0 && answer->code != kCrossing;
-  const bool is_late_duplicate = answer && answer->position > given.position.value &&
-                                 (is_refused || given.position.value <= ids.age().peek_horizon());
+  const bool is_late_duplicate =
+      answer && answer->position > given.position.value &&
+      (is_refused || given.position.value <= ids.age().peek_forgotten_horizon());
   if (!answer || is_late_duplicate) return expect_in_history(store, given);
   if (answer->position == given.position.value && answer->code == 0 &&
       (answer->content == content.hash() || answer->content == placed))

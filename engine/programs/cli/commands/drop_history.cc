@@ -74,7 +74,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (!cut) return lookup::explain_past(*past, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
                    .last_lsn = std::max(*cut, dropped_lsn),
-                   .weakens_apply = timeline.core().ids.age().peek_horizon() != 0};
+                   .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};
   if (auto ended = expect_no_open_hold(past->book(), loss.last_lsn); !ended) return ended.error();
   for (const past::Range& run : timeline.runs())
     loss.records += past::intersect(run, {dropped_lsn + 1, loss.last_lsn}).count();
@@ -130,7 +130,8 @@ ExitCode run_drop(const DropArguments& arguments, const Common& common) {
       "print statements or balances for that time or restore the book to it");
   if (loss->weakens_apply)
     print_error(
-        "this book forgets IDs after its window, so casbook apply cannot recognise a file that was "
+        "this book has forgotten IDs after a window, so casbook apply cannot recognise a file that "
+        "was "
         "paid before that date either");
   if (!arguments.is_sure)
     print_error("nothing was changed. To delete the records, repeat this command with --yes");

@@ -1,6 +1,7 @@
 """After the window an ID can be paid again. The history still tells its payments apart."""
 import itertools
 import signal
+import time
 
 from payment_files import Transfer, batch, message
 from scene import Group, Host, Scene, main, open_accounts, until
@@ -205,6 +206,18 @@ class RepeatedIds(Scene):
         host.journal.rename(host.journal.with_name("moved"))
         self.assertIn("could not be searched", host.run(f"apply till {path}", 3).stderr)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
+
+    def test_a_shorter_window_counts_although_no_daemon_has_served_it(self):
+        host = ForgetfulHost(self)
+        host.config.write_text(host.config.read_text().replace("archive = true", "archive = false").replace('"1s"', '"1h"'))
+        open_accounts(host.start())
+        path = self.write_file(("a", 1))
+        host.run(f"apply till {path}")
+        host.daemon.end(signal.SIGTERM)
+        host.run("resize till --window 1s --drop-history")
+        time.sleep(1.1)
+        host.run("resize till --window forever --drop-history")
+        self.assertIn("no archive", host.start().run(f"apply till {self.write_file(('b', 1))} --check").stderr)
 
     def test_the_first_payment_of_an_id_is_refunded_after_the_window_was_lengthened(self):
         host = self.serve()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
 #include "book/accounts/hold_table.h"
@@ -256,6 +257,17 @@ bool CarryOver::enter_id(const StoredId& id) {
 Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
                              const std::optional<CarryTime>& time) {
   return CarryOver(from, to).run(time);
+}
+
+void carry_shorter_window(const commit::Store& from, const commit::Store& to) {
+  const Tables tables(to);
+  const uint64_t tick = commit::peek_word(to, tables.book(), kAge).version;
+  const uint64_t window_ms = from.mapping().geometry().window_ms;
+  if (tick == 0 || window_ms >= to.mapping().geometry().window_ms) return;
+  CASBOOK_ASSERT(tables.hold_cells() != 0);
+  const uint64_t recorded_ms = commit::peek_word(to, tables.hold(0), kTickWindow).value;
+  if (recorded_ms == 0 || window_ms < recorded_ms)
+    put_word(to, tables.hold(0), kTickWindow, window_ms, tick);
 }
 
 Result<void> copy_table_unless(Result<void> entered, const commit::Store& from,

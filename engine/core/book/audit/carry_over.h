@@ -27,6 +27,12 @@ struct CarryTime {
 Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
                              const std::optional<CarryTime>& time = {});
 
+// Lets the next tick in `to` see that `from` had a shorter window, even if no tick has recorded
+// that window (age.h). That happens when a stopped book is resized. A cluster is resized only while
+// it runs, and its hosts must not call this, because release 0.3 would make other cells.
+// Precondition: carry_over() has succeeded.
+void carry_shorter_window(const commit::Store& from, const commit::Store& to);
+
 // A crowded table need not fit into one of the same size when it is entered in another order. If
 // `entered` says that it did not, and the size is the same, this copies the cells as they stand.
 // Otherwise it returns `entered`. Entering comes first, because it frees room and because the hosts

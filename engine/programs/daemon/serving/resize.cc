@@ -86,6 +86,7 @@ class Resize {
       if (adopter)
         if (auto kept = archive_history(adopter->describe()); !kept) return kept;
       const commit::Store store(mapping);
+      book::carry_shorter_window(old_, store);
       commit::Executor(store).open(term + 1);
       return keep_followers(store);
     };
@@ -170,6 +171,7 @@ class Resize {
                                    .layout = next.header()};
     if (auto noted = journal::prepare_replay_across(storage, note); !noted) return noted.error();
     const commit::Store store(next);
+    book::carry_shorter_window(old_, store);
     if (auto written = write_next_journal(store, storage, *end); !written) return written.error();
     base::fault_point(base::FaultPoint::resize_after_checkpoint);  // Z3
     log::set_journal(store, log::journal_of(old_));

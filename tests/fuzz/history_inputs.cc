@@ -24,7 +24,7 @@ using namespace test_support;
 using Words = std::vector<uint64_t>;
 namespace fs = std::filesystem;
 
-constexpr uint64_t kSales = 600;
+constexpr uint64_t kSales = 1800;
 
 Words load_words(const std::string& path) {
   Words words(fs::file_size(path) / sizeof(uint64_t));
@@ -105,8 +105,10 @@ TEST_F(HistoryInputs, AnyManifestIsRestoredOrRefused) {
 
 TEST_F(HistoryInputs, AnyDirectoryOfFramesGivesTheWantedRecordsOrAnError) {
   const auto archive = journal::DirectoryStorage::at(past::archive_path(backup_));
-  const past::ArchiveHeader header = must(past::list_archive(archive)).back();
+  const past::ArchiveHeader header =
+      std::ranges::max(must(past::list_archive(archive)), {}, &past::ArchiveHeader::file_bytes);
   const Words whole = load_words(archive.describe() + "/" + header.name());
+  ASSERT_GT(whole[journal::kBlockBytes / 8 + 1], 1u) << "a reader must be able to skip a frame";
   repeat(1000, [&] {
     Words words = whole;
     const std::span section = std::span(words).subspan(journal::kBlockBytes / 8);

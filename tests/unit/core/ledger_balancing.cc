@@ -91,6 +91,14 @@ TEST_F(BalancingPayments, CloseOnlyAnAccountThatIsLeftEmpty) {
   EXPECT_EQ(code_of(session.pay(transfer("in", world, card_, 1))), Code::account_closed);
 }
 
+TEST_F(BalancingPayments, RankRefusalsAlikeWhetherAnAccountIsClosingOrClosed) {
+  const Account wrong{card_.index, world_usd.ledger};
+  EXPECT_EQ(code_of(link({sweep("s1"), transfer("t1", world_usd, wrong, 1)})),
+            Code::ledger_mismatch);
+  must(session.submit(sweep("s2")));
+  EXPECT_EQ(code_of(session.pay(transfer("t2", world_usd, wrong, 1))), Code::ledger_mismatch);
+}
+
 TEST_F(BalancingPayments, DoNotCloseAReopenedAccountByARetry) {
   must(session.submit(sweep("s")));
   must(session.reopen_account(card_));

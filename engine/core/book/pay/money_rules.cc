@@ -90,13 +90,14 @@ Code RunningAccount::advance(uint32_t account, const PlannedPayment& planned) {
   moved += step;
   held_moved += is_of_hold ? planned.hold.held_change : 0;
   has_hold_step |= is_of_hold;
-  if (is_closing) return Code::account_closed;
+  AccountState state = *this;
+  if (is_closing) state.traits |= kClosed;
   const AccountMove move{.account = account,
                          .step = step,
                          .moved = moved,
                          .held = held_moved,
                          .is_bound = !is_of_hold || planned.hold.held_change > 0};
-  if (const Code code = judge_move(*this, planned.payment(), move); code != Code{}) return code;
+  if (const Code code = judge_move(state, planned.payment(), move); code != Code{}) return code;
   if (base::mutated(base::Mutant::list_bounds_of_last)) least = INT64_MIN;
   least = std::max(least, (move.is_debit() ? min : INT64_MIN) - moved);
   most = std::min(most, (move.is_credit() ? max : INT64_MAX) - moved);

@@ -47,6 +47,32 @@ class Window {
     }
     list_.push_back(made);
   }
+  // A term begins after the grants of earlier terms were requested, and before its first answer.
+  void take_new_terms(const std::vector<HistoryCall>& calls) {
+    struct Term {
+      int64_t first_answer_ns = LinearCall::kNever;
+      int64_t last_grant_ns = 0;
+    };
+    std::map<uint64_t, Term> terms;
+    for (const HistoryCall& call : calls) {
+      if (call.end != CallEnd::done) continue;
+      Term& term = terms[Position{call.position}.term()];
+      term.first_answer_ns = std::min(term.first_answer_ns, call.returned_ns);
+      if (call.kind == CallKind::acquire)
+        term.last_grant_ns = std::max(term.last_grant_ns, call.called_ns);
+    }
+    int64_t after_ns = 0;
+    for (const auto& [number, term] : terms) {
+      if (after_ns != 0) {
+        list_.push_back({.kind = Kind::restart,
+                         .called_ns = after_ns,
+                         .returned_ns = term.first_answer_ns,
+                         .grant = ++grants_});
+        lapses_.push_back({.kind = Kind::lapse, .called_ns = after_ns, .grant = grants_});
+      }
+      after_ns = std::max(after_ns, term.last_grant_ns);
+    }
+  }
   std::vector<LinearCall> list() {
     std::vector<LinearCall> all = list_;
     all.insert(all.end(), lapses_.begin(), lapses_.end());
@@ -114,6 +140,7 @@ std::vector<LinearCall> linear_calls(const std::vector<HistoryCall>& calls, uint
     window.take(call);
     last_ns = std::max(last_ns, call.returned_ns);
   }
+  window.take_new_terms(calls);
   std::vector<LinearCall> list = window.list();
   std::erase_if(list, [&](const LinearCall& call) { return call.called_ns > last_ns; });
   return list;
@@ -121,7 +148,7 @@ std::vector<LinearCall> linear_calls(const std::vector<HistoryCall>& calls, uint
 
 std::string text_of(const std::vector<LinearCall>& calls) {
   static constexpr const char* kNames[] = {"pay",   "read",  "acquire", "release",
-                                           "lapse", "renew", "reenter"};
+                                           "lapse", "renew", "reenter", "restart"};
   int64_t first_ns = LinearCall::kNever;
   for (const LinearCall& call : calls) first_ns = std::min(first_ns, call.called_ns);
   std::string text;

@@ -80,6 +80,11 @@ std::optional<State> lapse(State state, const LinearCall& call) {
   state.has_lapsed = true;
   return state;
 }
+State restart(State state, const LinearCall& call) {
+  if (state.has_lapsed) state.holder = call.grant;
+  state.has_lapsed = false;
+  return state;
+}
 std::optional<State> step(const State& state, const LinearCall& call) {
   switch (call.kind) {
     case Kind::pay:
@@ -97,6 +102,8 @@ std::optional<State> step(const State& state, const LinearCall& call) {
       return reenter(state, call);
     case Kind::lapse:
       return lapse(state, call);
+    case Kind::restart:
+      return restart(state, call);
   }
   return std::nullopt;
 }

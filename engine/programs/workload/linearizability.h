@@ -14,7 +14,7 @@
 namespace casbook::workload {
 
 struct LinearCall {
-  enum class Kind { pay, read, acquire, release, lapse, renew, reenter };
+  enum class Kind { pay, read, acquire, release, lapse, renew, reenter, restart };
   static constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
   Kind kind = Kind::pay;
@@ -34,7 +34,7 @@ struct LinearCall {
   uint32_t count = 0;
   // acquire, renew, reenter: its number from 1 on, for lapses. lapse: no call, and never returns:
   // from its time on others may take the lease from who has it by that grant, for its TTL is over
-  // or its owner is dead.
+  // or its owner is dead. A restart is the beginning of a term, which renews even a lapsed lease.
   uint32_t grant = 0;
   bool is_refused = false;  // too little there; held by another; not held under that token
   bool is_stale = false;    // pay: refused since the token does not hold the lease

@@ -192,6 +192,26 @@ TEST(Linearizability, TakesAnUnansweredReentryBehindAReleaseForAGrantWithItsOwnT
   EXPECT_NE(check_linearizable(linear_calls(calls, 0, {})), "");
 }
 
+TEST(Linearizability, LetsOnlyANewTermRenewALapsedLease) {
+  const uint64_t token = Position::of(1, 5).value;
+  std::vector<HistoryCall> calls{
+      {.kind = CallKind::acquire, .end = CallEnd::done, .position = token, .ttl_ns = 5},
+      {.kind = CallKind::renew, .end = CallEnd::refused, .token = token},
+      {.kind = CallKind::acquire, .end = CallEnd::refused},
+      {.kind = CallKind::acquire, .end = CallEnd::done, .position = token + 3, .ttl_ns = 1000}};
+  int64_t now_ns = 0;
+  for (HistoryCall& call : calls) {
+    call.called_ns = now_ns += 10;
+    call.returned_ns = now_ns + 1;
+  }
+  EXPECT_NE(check_linearizable(linear_calls(calls, 0, {})), "");
+  calls[3].position = Position::of(2, 8).value;
+  EXPECT_EQ(check_linearizable(linear_calls(calls, 0, {})), "");
+  calls[0].ttl_ns = 1000;
+  EXPECT_NE(check_linearizable(linear_calls({calls[0], calls[3]}, 0, {})), "")
+      << "a new term ends no lease early";
+}
+
 TEST(Linearizability, OfCallsThatHadNoAnswer) {
   LinearCall grant = lease(Kind::acquire, 1, kNever, 0);
   grant.grant = 1;

@@ -107,8 +107,9 @@ class AgeingBook {
                 measure_tree(host_.shared_memory()).bytes >> 10, retry, search);
     // At most seven runs remain for each factor of eight in size (book/spill/README.md).
     require(runs <= 7 * (std::bit_width(ids) / 3), "the ID runs pile up: " + std::to_string(runs));
-    // Each year has the same volume. Tiers of files fill and empty, so the bounds have some room.
-    const double doublings = std::log2(year);
+    // The bounds are logarithmic in the volume so far, which is the same for each business day.
+    // Tiers of files fill and empty, so the bounds have some room.
+    const double doublings = std::log2(year * business_days_) - std::log2(52);
     require(static_cast<double>(files) <= 55 + 6 * doublings, "the files pile up");
     require(std::max(retry, search) <= 25 + 4 * doublings, "the reads of a lookup grow with age");
   }

@@ -90,7 +90,7 @@ Code RunningAccount::advance(uint32_t account, const PlannedPayment& planned) {
   moved += step;
   held_moved += is_of_hold ? planned.hold.held_change : 0;
   has_hold_step |= is_of_hold;
-  AccountState state = *this;
+  AccountState state = static_cast<const AccountState&>(*this);
   if (is_closing) state.traits |= kClosed;
   const AccountMove move{.account = account,
                          .step = step,

@@ -11,7 +11,7 @@ Some cells are checked in a narrower form, because casbook documents these limit
 """
 from typing import Any, Callable, NamedTuple
 
-from stored import Shared, Stored
+from stored import Killed01, Shared, Stored
 
 
 class Exemption(NamedTuple):
@@ -35,6 +35,8 @@ EXEMPTIONS = [
     Exemption("incarnation", "apply package batch gateway", "only the command shows the incarnation"),
     Exemption("holds", "", "release 0.1 had no holds", lambda trial: is_as_stored(trial) and trial.deployment.release == "0.1"),
     Exemption("leases", "apply batch", "the stored book has no guarded payment to retry", is_as_stored),
+    Exemption("leases", "", "this host has been up for longer than the lease in the stored file lasts",
+              lambda trial: isinstance(trial.deployment, Killed01) and not trial.model.leases),
     Exemption("long-ids users stays", "", "the format of an earlier release has none",
               lambda trial: isinstance(trial.deployment, Stored)
               and all(entry.state != "long-ids" for entry in trial.model.log)),

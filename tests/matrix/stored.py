@@ -96,6 +96,12 @@ class Killed01(Stopped01):
         super().install(host)
         (host.folder / "casbook.killed").rename(host.shm / "casbook.killed")
 
+    def fill(self, model: Model) -> None:
+        super().fill(model)
+        # The daemon takes over the file as if this boot had written it. Its lease ends at 24.9 hours of uptime.
+        if time.clock_gettime(time.CLOCK_BOOTTIME) > 24 * 3600:
+            model.leases.clear()
+
 
 class Shared(Stored):
     """A book of ../shared/data/stored, whose README describes it."""

@@ -131,8 +131,7 @@ ExitCode run_drop(const DropArguments& arguments, const Common& common) {
   if (loss->weakens_apply)
     print_error(
         "this book has forgotten IDs after a window, so casbook apply cannot recognise a file that "
-        "was "
-        "paid before that date either");
+        "was paid before that date either");
   if (!arguments.is_sure)
     print_error("nothing was changed. To delete the records, repeat this command with --yes");
   return ExitCode::done;

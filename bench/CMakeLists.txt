@@ -93,17 +93,34 @@ add_peer(bench_replicated POSTGRES libpq replicated/host_postgres.cc)
 add_peer(bench_replicated REDIS hiredis replicated/host_redis.cc)
 add_bench_test(bench_replicated --tiny)
 
-# The samples behind the report of scripts/bench.
-file(GLOB speed_sources CONFIGURE_DEPENDS speed/*.cc)
-list(FILTER speed_sources EXCLUDE REGEX "/(caller|gateway_client)\\.cc$")
-list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon's library
-add_served_bench(bench_speed ${speed_sources} ${hosts_sources}
-  replicated/served_cluster.cc durable/disk.cc peers/robust_mutex.cc peers/mapped_money.cc)
-target_include_directories(bench_speed PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(bench_speed PRIVATE casbook_storage)  # It writes archive files.
-add_bench(bench_caller
-  speed/caller.cc speed/gateway_client.cc speed/batch_payer.cc speed/payment_maker.cc)
-add_dependencies(bench_caller casbook_cli casbook_gateway)
+# --- the comparison with TigerBeetle ---------------------------------------------------------------
+
+add_library(bench_load_caller STATIC speed/load/caller.cc speed/load/workload.cc)
+target_include_directories(bench_load_caller PUBLIC
+  ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine/core ${PROJECT_SOURCE_DIR}/engine/programs)
+
+# It links the shared library, so that it can load that of another build.
+add_executable(bench_load speed/load/main.cc speed/load/gateway_target.cc speed/load/library_target.cc
+  speed/load/resp_connection.cc speed/load/tigerbeetle_target.cc)
+target_link_libraries(bench_load PRIVATE bench_load_caller casbook_shared Threads::Threads)
+target_link_options(bench_load PRIVATE LINKER:--enable-new-dtags)  # LD_LIBRARY_PATH then takes precedence.
+add_dependencies(bench_load casbook_cli casbook_gateway)
+
+set(CASBOOK_TIGERBEETLE_HEADER "" CACHE FILEPATH "TigerBeetle's tb_client.h, for scripts/bench")
+set(CASBOOK_TIGERBEETLE_LIBRARY "" CACHE FILEPATH "TigerBeetle's C client library, for scripts/bench")
+if(EXISTS "${CASBOOK_TIGERBEETLE_HEADER}" AND EXISTS "${CASBOOK_TIGERBEETLE_LIBRARY}")
+  cmake_path(GET CASBOOK_TIGERBEETLE_HEADER PARENT_PATH tigerbeetle_include)
+  set_source_files_properties(speed/load/tigerbeetle_target.cc PROPERTIES
+    COMPILE_OPTIONS "-DCASBOOK_WITH_TIGERBEETLE;-isystem${tigerbeetle_include}")
+  target_link_libraries(bench_load PRIVATE ${CASBOOK_TIGERBEETLE_LIBRARY})
+endif()
+
+if(CASBOOK_TESTS)
+  find_package(GTest REQUIRED)
+  add_executable(bench_load_test speed/test_load.cc)
+  target_link_libraries(bench_load_test PRIVATE bench_load_caller GTest::gtest_main)
+  add_bench_test(bench_load_test)
+endif()
 
 # --- what people use instead -----------------------------------------------------------------------
 

@@ -1,10 +1,10 @@
 """Serves a book as `casbook init` configures it, on one host or on three, on the loopback interface."""
-import os
 import re
 import shlex
-import time
 from pathlib import Path
 
+from bench.speed.ledger import WAIT_SECONDS_MAX, Ledger, Moment
+from bench.speed.rows import Row, Scale
 from harness.addresses import DAEMON_PORT, METRICS_PORT
 from harness.group import Group
 from harness.host import Host
@@ -12,18 +12,11 @@ from harness.polling import Failure, until
 from harness.workspace import Workspace
 
 BOOK = "speed"
-SETTLE_SECONDS_MAX = 900
-LOOK_SECONDS = 1
-IDLE_CORE_SHARE = 0.12  # an idle cluster still sends heartbeats and compares its memory
+EMPTY_ACCOUNT = 2  # as in load/request.h
 BACKGROUND_FAILURE = r"event=(?:checkpoint_failed|archive_failed|index_failed|ids_not_spilled|ids_not_merged)"
 
 
-def read_cpu_seconds(pid: int) -> float:
-    ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-
-
-def adapt_config(host: Host, files: Path) -> None:
+def adapt_config(host: Host, files: Path, row: Row, scale: Scale) -> None:
     """Gives the host the configuration that init wrote to `files`, with its own paths and addresses."""
     edits = {r"^(\[arena\]\ndirectory = ).*": rf'\1"{host.shm}"',
              r"^(\[journal\]\ndirectory = ).*": rf'\1"{host.journal}"',
@@ -34,6 +27,10 @@ def adapt_config(host: Host, files: Path) -> None:
         edits |= {r"^\[cluster\]": '[cluster]\nelection_timeout = "1s"',
                   r"^(owner|group) = .*": "",
                   "/etc/casbook": str(files)}
+    if row.is_bare:
+        edits |= {r"^window = .*": 'window = "1s"',
+                  r"^archive = .*": "",
+                  r"^payments = .*": f"payments = {scale.bare_ids}"}
     text = (files / f"{BOOK}.toml").read_text()
     for pattern, replacement in edits.items():
         text, count = re.subn(pattern, replacement, text, flags=re.MULTILINE)
@@ -42,22 +39,37 @@ def adapt_config(host: Host, files: Path) -> None:
     host.config.write_text(text)
 
 
-class InitBook:
-    """Has the accounts 1 to `account_count` in the ledger EUR. Its daemons end with the workspace."""
-
-    def __init__(self, workspace: Workspace, program: Path, host_count: int, account_count: int) -> None:
-        assert host_count in (1, 3) and account_count > 0
-        is_cluster = host_count > 1
+class InitBook(Ledger):
+    def __init__(self, workspace: Workspace, program: Path, driver: Path, row: Row, scale: Scale) -> None:
+        assert row.host_count == 1 or (row.host_count == 3 and not row.uses_library)
+        super().__init__(workspace, driver, scale.accounts)
+        is_cluster = row.host_count > 1
         self.hosts = Group(Host(workspace, program, BOOK, node) for node in ((1, 2, 3) if is_cluster else (0,)))
         nodes = "--nodes " + ",".join(f"{host.address}:{DAEMON_PORT}" for host in self.hosts) if is_cluster else ""
         self.hosts[0].run(f"init {BOOK} --dir {shlex.quote(str(workspace.folder))} {nodes}")
         files = workspace.folder / f"{BOOK}-hosts" if is_cluster else workspace.folder
-        self.password_file = files / f"{BOOK}.password"
         for host in self.hosts:
-            adapt_config(host, files / str(host.node) if is_cluster else files)
-            host.start()
+            adapt_config(host, files / str(host.node) if is_cluster else files, row, scale)
+            self.servers[f"daemon {host.node}" if is_cluster else "daemon"] = host.start().daemon
+            self.disk_folders.append(host.journal)
+            self.memory_folders.append(host.shm)
+        self._open_accounts(scale.accounts)
+        super().settle(scale.quiet_seconds)  # The table of accounts may be growing.
+        leader = self.find_leader()
+        if row.uses_library:
+            # The library must come from the daemon's build.
+            self.caller_environment["LD_LIBRARY_PATH"] = f"{program.parent}/engine:{program.parent}/../lib"
+            self.caller_arguments |= {"target": "library", "book": BOOK, "directory": leader.shm}
+        else:
+            self.servers["gateway"] = leader.start_gateway()
+            self.caller_arguments |= {"target": "gateway", "endpoint": leader.gateway.endpoint,
+                                      "password_file": files / f"{BOOK}.password"}
+
+    def _open_accounts(self, count: int) -> None:
+        unlimited = " ".join(str(number) for number in range(1, count + 1) if number != EMPTY_ACCOUNT)
         self._run_on_leader(f"ledger open {BOOK} EUR --scale 2")
-        self._run_on_leader(f"account open {BOOK} --ledger EUR " + " ".join(map(str, range(1, account_count + 1))))
+        self._run_on_leader(f"account open {BOOK} {EMPTY_ACCOUNT} --ledger EUR --min-available 0")
+        self._run_on_leader(f"account open {BOOK} {unlimited} --ledger EUR")
 
     def _run_on_leader(self, line: str) -> None:
         """Repeats the command until it succeeds, because a growing table can interrupt it."""
@@ -67,26 +79,13 @@ class InitBook:
     def find_leader(self) -> Host:
         return self.hosts.leader() if len(self.hosts) > 1 else self.hosts[0]
 
-    def await_idle(self, quiet_seconds: float) -> float:
-        """Waits until all daemons have been idle for that long. Returns the monotonic time of their last work."""
-        start = busy = time.monotonic()
-        while time.monotonic() - busy < quiet_seconds:
-            if busy - start > SETTLE_SECONDS_MAX:
-                raise Failure("the daemons do not become idle")
-            before = {host.daemon.pid: read_cpu_seconds(host.daemon.pid) for host in self.hosts}
-            time.sleep(LOOK_SECONDS)
-            if any(read_cpu_seconds(pid) - used > IDLE_CORE_SHARE * LOOK_SECONDS for pid, used in before.items()):
-                busy = time.monotonic()
-        return busy
-
-    def settle(self, quiet_seconds: float) -> float:
-        """Returns the seconds that all hosts need for a checkpoint, the archive, the index and the merges."""
-        start = time.monotonic()
-        for command in [host.spawn(f"checkpoint {BOOK} --timeout {SETTLE_SECONDS_MAX}s") for host in self.hosts]:
+    def settle(self, quiet_seconds: float) -> Moment:
+        """First takes a checkpoint on every host, so that the archive and the index get the latest records too."""
+        for command in [host.spawn(f"checkpoint {BOOK} --timeout {WAIT_SECONDS_MAX}s") for host in self.hosts]:
             if command.wait() != 0:
                 raise Failure(f"a checkpoint failed: {command.said()}")
-        end = self.await_idle(quiet_seconds)
+        end = super().settle(quiet_seconds)
         for host in self.hosts:
-            if host.daemon.poll() is not None or host.daemon.count(BACKGROUND_FAILURE):
+            if host.daemon.count(BACKGROUND_FAILURE):
                 raise Failure(f"a daemon did not finish its work:\n{host.daemon.said()}")
-        return end - start
+        return end

@@ -1,96 +1,134 @@
 #!/usr/bin/env python3
-"""Measures casbook's speed with programs that are already built. scripts/bench builds them and then runs this.
+"""Compares a book from `casbook init` with TigerBeetle. Run it on an otherwise idle machine.
 
-It writes speed.md, speed.json and speed.svg after each part. A part that fails does not stop the others, but makes
-the exit status 1.
+It builds what it needs, and rewrites speed.md, speed.json and speed.svg after each measurement. A measurement that
+fails does not stop the others, but makes the exit status 1. bench/README.md describes the method.
+`scripts/bench --designs --help` describes the comparison with other lock designs.
 """
 import argparse
+import dataclasses
 import datetime
+import json
 import os
 import platform
 import re
+import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
-from bench.speed.comparison import ROWS
 from bench.speed.draw import draw_chart
-from bench.speed.parts import PARTS, Setting, Unavailable
-from bench.speed.report import CHART, format_report
-from bench.speed.results import FAILED, PartResult, Results, load_results, save_results
+from bench.speed.init_book import InitBook
+from bench.speed.report import format_report
+from bench.speed.results import BASELINE, CASBOOK, TIGERBEETLE, Results, Sample, Subject
+from bench.speed.rows import ROWS, TINY, Scale
+from bench.speed.tigerbeetle import TigerBeetle
+from bench.speed.turn import measure_turn
 from harness.polling import Failure
+from harness.process import run
+from harness.workspace import Workspace
 
 
-def describe_commit() -> str:
-    command = ["git", "describe", "--always", "--exclude=*", "--dirty=-changed"]
-    try:
-        return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.strip()
-    except (OSError, subprocess.CalledProcessError):
-        return "unknown"
+def existing_path(text: str) -> Path:
+    if not Path(text).exists():
+        raise argparse.ArgumentTypeError(f"{text} does not exist")
+    return Path(text).resolve()
 
 
-def describe_machine() -> str:
+def parse_options() -> argparse.Namespace:
+    rows = "rows:\n" + "\n".join(f"  {name:22}{row.title}" for name, row in ROWS.items())
+    parser = argparse.ArgumentParser("scripts/bench", description=__doc__, epilog=rows, allow_abbrev=False,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("--rows", nargs="+", choices=ROWS, default=list(ROWS), metavar="ROW", help="measures only these rows")
+    add("--seconds", type=float, default=Scale.seconds, help="the duration of each load (default: %(default)s)")
+    add("--turns", type=int, default=3, help="the measurements of each row (default: %(default)s)")
+    add("--tigerbeetle", type=existing_path, metavar="PROGRAM", help="lets this TigerBeetle take turns with casbook")
+    add("--tigerbeetle-client", type=existing_path, nargs=2, metavar=("HEADER", "LIBRARY"),
+        help="its tb_client.h, and its libtb_client.a or .so")
+    add("--casbook", type=existing_path, metavar="PROGRAM", help="measures this casbook instead of the one built here")
+    add("--baseline", type=existing_path, metavar="PROGRAM", help="lets a second casbook take turns with the first")
+    add("--built", type=existing_path, metavar="DIR", help="builds nothing, and uses the programs of this build")
+    add("--out", type=Path, default=ROOT / "build/bench-results", metavar="DIR",
+        help="the folder for the results (default: build/bench-results)")
+    add("--tiny", action="store_true", help="uses a tiny input, only to show that everything works")
+    options = parser.parse_args()
+    if not options.seconds > 0 or options.turns < 1:
+        parser.error("--seconds and --turns must be positive")
+    if options.tigerbeetle and not (options.tigerbeetle_client or options.built):
+        parser.error("--tigerbeetle needs --tigerbeetle-client")
+    return options
+
+
+def build_programs(tigerbeetle_client: list[Path] | None) -> Path:
+    """Returns the build folder."""
+    header, library = map(str, tigerbeetle_client or ("", ""))
+    for command in (["scripts/setup", "build", "bench"],
+                    ["cmake", "--preset", "bench", "--log-level=WARNING", f"-DCASBOOK_TIGERBEETLE_HEADER={header}",
+                     f"-DCASBOOK_TIGERBEETLE_LIBRARY={library}"],
+                    ["cmake", "--build", "build/release", "--target", "bench_load"]):
+        if subprocess.run(command, cwd=ROOT, stdout=sys.stderr).returncode != 0:
+            sys.exit(f"scripts/bench: {' '.join(command)} failed")
+    return ROOT / "build/release"
+
+
+def describe_conditions(programs: dict[str, Path], scale: Scale) -> str:
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
-    return f"{os.cpu_count()} cores of {model[1] if model else platform.machine()} with Linux {platform.release()}"
+    sentences = [f"This run began on {datetime.date.today()}, on {os.cpu_count()} cores of "
+                 f"{model[1] if model else platform.machine()} with Linux {platform.release()}.",
+                 f"Each load lasted {scale.seconds:g} s, among {scale.accounts:,} accounts."]
+    for system, program in programs.items():
+        version = run(program, "version" if system == TIGERBEETLE else "--version").stdout.partition("\n")[0]
+        sentences.append(f"The {system} program was `{program}`, which reports `{version}`.")
+    return " ".join(sentences)
 
 
-def measure_part(name: str, setting: Setting) -> PartResult:
-    result = PartResult(describe_commit(), datetime.date.today().isoformat(), describe_machine())
-    if setting.is_tiny:
-        result.note("**This part ran with a tiny input, so its figures mean nothing.**")
-    start = time.monotonic()
+def measure_subject(subject: Subject, program: Path, build: Path, scale: Scale) -> Sample:
+    """Starts new servers for one turn. Returns an empty sample if the turn fails."""
+    row = ROWS[subject.row]
     try:
-        PARTS[name](setting, result)
-    except Unavailable as reason:
-        result.absence = "unavailable"
-        result.note(f"This machine could not run all of this part: `{reason}`.")
+        with Workspace(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench") as workspace:
+            arguments = (workspace, program, build / "bench/bench_load", row, scale)
+            ledger = TigerBeetle(*arguments) if subject.system == TIGERBEETLE else InitBook(*arguments)
+            return measure_turn(ledger, row, scale)
     except (Failure, subprocess.TimeoutExpired) as failure:
-        print(f"scripts/bench: {name}: {failure}", file=sys.stderr)
-        result.absence = FAILED
-        result.samples.clear()  # too few turns would pass for a result
-    result.seconds = time.monotonic() - start
-    return result
+        print(f"scripts/bench: {failure}", file=sys.stderr)
+        return {}
 
 
 def write_files(results: Results, folder: Path) -> None:
-    save_results(results, folder / "speed.json")
+    (folder / "speed.json").write_text(json.dumps(dataclasses.asdict(results), indent=1) + "\n")
     (folder / "speed.md").write_text(format_report(results), encoding="utf-8")
-    (folder / CHART).write_text(draw_chart(results), encoding="utf-8")
+    (folder / "speed.svg").write_text(draw_chart(results), encoding="utf-8")
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build", type=Path, help="the build folder of the preset bench")
-    parser.add_argument("--only", action="append", choices=PARTS, help="keeps the earlier results of other parts")
-    parser.add_argument("--row", action="append", choices=ROWS, help="the same for a row of the part tigerbeetle")
-    parser.add_argument("--out", type=Path, default=ROOT / "build/bench-results")
-    parser.add_argument("--tiny", action="store_true", help="only shows that everything works")
-    options = parser.parse_args()
-    build = options.build.resolve()
-    disk = Path(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench")
-    setting = Setting(build, disk, options.tiny, options.row or ROWS)
+    options = parse_options()
+    build = options.built or build_programs(options.tigerbeetle_client)
+    chosen = {CASBOOK: options.casbook or build / "casbook", BASELINE: options.baseline, TIGERBEETLE: options.tigerbeetle}
+    programs = {system: program for system, program in chosen.items() if program}
+    for program in (*programs.values(), build / "bench/bench_load"):
+        if not program.is_file() or not os.access(program, os.X_OK):
+            sys.exit(f"scripts/bench: there is no program at {program}")
+    scale = TINY if options.tiny else Scale(seconds=options.seconds)
+    subjects = [Subject(row, system) for row in ROWS if row in options.rows
+                for system in programs if system != TIGERBEETLE or ROWS[row].has_tigerbeetle]
+    results = Results(describe_conditions(programs, scale))
     options.out.mkdir(parents=True, exist_ok=True)
-    earlier = options.out / "speed.json"
-    chosen = options.only or []
-    if options.row and "tigerbeetle" not in chosen:
-        chosen.append("tigerbeetle")
-    results = load_results(earlier) if chosen and earlier.exists() else {}
-    names = chosen or list(PARTS)
-    for name in names:
-        print(f"scripts/bench: measuring {name}", file=sys.stderr)
-        result = measure_part(name, setting)
-        if options.row and name == "tigerbeetle" and name in results:
-            result.keep_other_subjects(results[name])
-        results[name] = result
-        write_files(results, options.out)
+    for turn in range(1, options.turns + 1):
+        for subject in subjects:
+            print(f"scripts/bench: turn {turn} of {options.turns}: {subject.row}, {subject.system}", file=sys.stderr)
+            results.add(subject, measure_subject(subject, programs[subject.system], build, scale))
+            write_files(results, options.out)
+        subjects.reverse()  # A drift of the machine then favours no system.
     print(format_report(results))
-    print(f"scripts/bench: wrote speed.md, speed.json and {CHART} to {options.out}", file=sys.stderr)
-    return 1 if any(results[name].has_failed() for name in names) else 0
+    print(f"scripts/bench: wrote speed.md, speed.json and speed.svg to {options.out}", file=sys.stderr)
+    return 1 if results.list_failures() else 0
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # An orderly exit removes the servers' files.
     sys.exit(main())

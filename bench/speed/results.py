@@ -1,84 +1,40 @@
-"""The samples of all parts, as speed.json keeps them, and the medians that are computed from them."""
+"""Holds the samples of one run."""
 import dataclasses
-import json
-import statistics
-from pathlib import Path
+from typing import NamedTuple
 
-Sample = dict[str, float]
-FAILED = "failed"
+CASBOOK = "casbook"
+BASELINE = "baseline"  # another build of casbook
+TIGERBEETLE = "TigerBeetle"
+
+Sample = dict[str, float]  # It is empty if the turn failed.
+
+
+class Subject(NamedTuple):
+    row: str
+    system: str
 
 
 @dataclasses.dataclass
-class PartResult:
-    """Each subject has one sample for each turn. Samples with the same index were taken in the same turn."""
+class Results:
+    conditions: str = ""
+    samples: dict[str, dict[str, list[Sample]]] = dataclasses.field(default_factory=dict)  # by row, system and turn
 
-    commit: str
-    date: str
-    machine: str
-    seconds: float = 0
-    samples: dict[str, list[Sample]] = dataclasses.field(default_factory=dict)
-    missing: dict[str, str] = dataclasses.field(default_factory=dict)  # why a subject has no samples
-    absence: str = "not measured"  # the same, for the subjects that are not listed there
-    notes: list[str] = dataclasses.field(default_factory=list)
+    def add(self, subject: Subject, sample: Sample) -> None:
+        self.samples.setdefault(subject.row, {}).setdefault(subject.system, []).append(sample)
 
-    def add(self, subject: str, sample: Sample) -> None:
-        self.samples.setdefault(subject, []).append(sample)
+    def list_subjects(self) -> list[Subject]:
+        return [Subject(row, system) for row, systems in self.samples.items() for system in systems]
 
-    def note(self, text: str) -> None:
-        if text not in self.notes:
-            self.notes.append(text)
+    def list_turns(self, subject: Subject) -> list[Sample]:
+        return self.samples.get(subject.row, {}).get(subject.system, [])
 
-    def has_failed(self) -> bool:
-        return FAILED in (self.absence, *self.missing.values())
+    def list_failures(self) -> list[Subject]:
+        return [subject for subject in self.list_subjects() if not all(self.list_turns(subject))]
 
-    def keep_other_subjects(self, earlier: "PartResult") -> None:
-        """Takes over the samples of the subjects that were not tried again, with the earlier notes."""
-        kept = earlier.samples.keys() - self.samples.keys() - self.missing.keys()
-        if not kept:
-            return
-        self.samples |= {subject: earlier.samples[subject] for subject in sorted(kept)}
-        for text in (*earlier.notes, f"Some rows are from a run on {earlier.date}, with commit {earlier.commit}."):
-            self.note(text)
+    def list_values(self, subject: Subject, figure: str) -> list[float]:
+        return [sample[figure] for sample in self.list_turns(subject) if figure in sample]
 
-
-Results = dict[str, PartResult]
-
-
-@dataclasses.dataclass(frozen=True)
-class Figure:
-    """Names a figure of a subject. With `base`, it names the ratio of that figure to another of the same turn."""
-
-    part: str
-    subject: str
-    name: str
-    base: tuple[str, str] | None = None  # a subject and the name of its figure
-
-    def list_values(self, results: Results) -> list[float]:
-        """Returns a value for each turn."""
-        if self.part not in results:
-            return []
-        samples = results[self.part].samples
-        values = [sample[self.name] for sample in samples.get(self.subject, []) if self.name in sample]
-        if self.base is None:
-            return values
-        subject, name = self.base
-        return [value / sample[name] for value, sample in zip(values, samples.get(subject, [])) if sample[name]]
-
-    def find_median(self, results: Results) -> float | None:
-        values = self.list_values(results)
-        return statistics.median(values) if values else None
-
-    def explain_absence(self, results: Results) -> str:
-        if self.part not in results:
-            return "not measured"
-        part = results[self.part]
-        subjects = [self.subject, self.base[0]] if self.base else [self.subject]
-        return next((part.missing[subject] for subject in subjects if subject in part.missing), part.absence)
-
-
-def load_results(path: Path) -> Results:
-    return {name: PartResult(**fields) for name, fields in json.loads(path.read_text()).items()}
-
-
-def save_results(results: Results, path: Path) -> None:
-    path.write_text(json.dumps({name: dataclasses.asdict(part) for name, part in results.items()}, indent=1) + "\n")
+    def list_ratios(self, subject: Subject, other: Subject, figure: str) -> list[float]:
+        """Returns one ratio for each turn in which both have the figure."""
+        pairs = zip(self.list_turns(subject), self.list_turns(other))
+        return [above[figure] / below[figure] for above, below in pairs if figure in above and below.get(figure)]

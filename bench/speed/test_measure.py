@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""Runs every part of scripts/bench with a tiny input, and checks that each row of the report has a figure.
+"""Runs every row of scripts/bench with a tiny input, and checks the report's arithmetic.
 
   bench/speed/test_measure.py build/release
 """
-import os
-import shutil
+import json
 import sys
 import unittest
 import xml.etree.ElementTree
@@ -14,22 +13,14 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
 from bench.speed.aims import AIMS
-from bench.speed.report import format_aim
-from bench.speed.results import Figure, PartResult, Results, load_results
-from bench.speed.sections import SECTIONS
+from bench.speed.init_book import InitBook
+from bench.speed.report import TABLES, format_aim
+from bench.speed.results import BASELINE, CASBOOK, TIGERBEETLE, Results, Subject
+from bench.speed.rows import ROWS, TINY
+from bench.speed.turn import measure_turn
+from harness.polling import Failure
 from harness.process import run
-from harness.workspace import make_folder
-
-STAND_IN = """#!/bin/sh
-case $1 in
-  version) echo stand-in ;;
-  format) for file; do :; done; : >"$file" ;;
-  start) echo 'listening on'; exec sleep 600 ;;
-  benchmark) printf 'batch 1: 300 tx in 9 ms\\nbatch 2: 300 tx in 8 ms\\n'; exec sleep 600 ;;
-esac
-"""
-# These rows depend on what the engine accepts.
-OPTIONAL = {"order: ID": "refused", "with spinning": "unavailable"}
+from harness.workspace import Workspace, make_folder
 
 
 class Measure(unittest.TestCase):
@@ -39,60 +30,52 @@ class Measure(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = make_folder(self, self.build)
 
-    def measure(self, *options: str, path: str = os.environ["PATH"]) -> Results:
-        run(sys.executable, ROOT / "bench/speed/measure.py", self.build, "--tiny", "--out", self.folder, *options,
-            env={**os.environ, "PATH": path}, timeout=None)
-        return load_results(self.folder / "speed.json")
+    def measure(self, *options: object, code: int = 0) -> Results:
+        run(ROOT / "scripts/bench", "--built", self.build, "--tiny", "--turns", 1, "--out", self.folder, *options,
+            code=code, timeout=None)
+        return Results(**json.loads((self.folder / "speed.json").read_text()))
 
-    def assert_has_value(self, figure: Figure, results: Results) -> None:
-        if figure.find_median(results) is None:
-            reason = figure.explain_absence(results)
-            may_be_absent = results[figure.part].absence == "unavailable" or reason == OPTIONAL.get(figure.subject)
-            self.assertTrue(may_be_absent, f"{figure}: {reason}")
+    def serve(self, row: str) -> InitBook:
+        workspace = self.enterContext(Workspace(self.folder))
+        return InitBook(workspace, self.build / "casbook", self.build / "bench/bench_load", ROWS[row], TINY)
 
-    def test_each_row_has_a_figure(self) -> None:
-        stand_in = self.folder / "tigerbeetle"
-        stand_in.write_text(STAND_IN)
-        stand_in.chmod(0o755)
-        results = self.measure(path=f"{self.folder}:{os.environ['PATH']}")
-        self.assertEqual(list(results), list(SECTIONS))
+    def test_each_aim_and_table_has_its_figures(self) -> None:
+        results = self.measure()
         for aim in AIMS:
-            self.assert_has_value(aim.figure, results)
-        for name, section in SECTIONS.items():
-            first_column = next(iter(section.columns.values()))
-            for subject in section.subjects:
-                self.assert_has_value(first_column(name, subject), results)
+            for row in (aim.row, aim.other_row):
+                self.assertTrue(results.list_values(Subject(row, CASBOOK), aim.figure), aim)
+        for title in TABLES:
+            self.assertIn(title, (self.folder / "speed.md").read_text(encoding="utf-8"))
         chart = xml.etree.ElementTree.parse(self.folder / "speed.svg")
-        self.assertIn("12,000", list(chart.getroot().itertext()))  # 600 transfers in 0.05 s
+        self.assertIn(ROWS["card"].title, list(chart.getroot().itertext()))
 
-    def test_only_keeps_earlier_parts(self) -> None:
-        earlier = self.measure("--only", "mutex")
-        results = self.measure("--only", "one-caller")
-        self.assertEqual(results["mutex"], earlier["mutex"])
-        report = (self.folder / "speed.md").read_text(encoding="utf-8")
-        for name in ("mutex", "one-caller"):
-            self.assertIn(f"## {SECTIONS[name].title}", report)
+    def test_failed_system_does_not_stop_the_other(self) -> None:
+        broken = self.folder / "casbook"
+        broken.write_text('#!/bin/sh\ntest "$1" = --version\n')
+        broken.chmod(0o755)
+        results = self.measure("--rows", "gateway", "--casbook", broken, "--baseline", self.build / "casbook", code=1)
+        self.assertEqual(results.list_failures(), [Subject("gateway", CASBOOK)])
+        self.assertTrue(results.list_values(Subject("gateway", BASELINE), "settled_rate"))
 
-    def test_row_keeps_earlier_rows(self) -> None:
-        earlier = self.measure("--row", "one host, library")["tigerbeetle"].samples
-        samples = self.measure("--row", "one host, gateway")["tigerbeetle"].samples
-        (gateway,) = samples.pop("one host, gateway")
-        self.assertEqual(samples, earlier)
-        self.assertLess(gateway["settled_rate"], gateway["rate"])
+    def test_library_answers_every_flow(self) -> None:
+        for row in ("card", "reads"):
+            self.assertTrue(measure_turn(self.serve("library"), ROWS[row], TINY))
 
-    @unittest.skipIf(shutil.which("tigerbeetle"), "TigerBeetle is installed")
-    def test_reports_casbook_alone_without_tigerbeetle(self) -> None:
-        part = self.measure("--row", "one host, TigerBeetle", "--row", "one host, gateway")["tigerbeetle"]
-        self.assertIn("one host, gateway", part.samples)
-        self.assertEqual(part.missing["one host, TigerBeetle"], "unavailable")
+    def test_caller_notices_replays_and_foreign_payments(self) -> None:
+        book = self.serve("gateway")
+        load = {"series": 0, "random_ids": 1, "count": 2000}
+        overtaken = book.prepare({"count": 1})
+        book.run(load)
+        book.start(overtaken)
+        self.assertRaisesRegex(Failure, "does not match the answers", book.finish, overtaken)
+        self.assertRaisesRegex(Failure, "wrong answer: replayed", book.run, load)
 
     def test_ratio_is_the_median_of_the_ratios_of_the_turns(self) -> None:
-        part = PartResult("", "", "")
-        for mutex_rate, batch_rate in ((1, 10), (10, 15), (100, 3)):
-            part.add("robust mutex", {"rate": mutex_rate})
-            part.add("pay_batch", {"rate": batch_rate})
-        aim = next(aim for aim in AIMS if aim.figure.part == "mutex")
-        self.assertEqual(format_aim(aim, {"mutex": part})[1:], ["1.50 (0.0300 to 10.0)", "at least 1.65", "**no**"])
+        results = Results()
+        for own_rate, other_rate in ((10, 1), (None, 7), (15, 10), (3, 100)):
+            results.add(Subject("gateway", CASBOOK), {"settled_rate": own_rate} if own_rate else {})
+            results.add(Subject("gateway", TIGERBEETLE), {"settled_rate": other_rate})
+        self.assertEqual(format_aim(AIMS[0], results, [CASBOOK])[1:], ["1.50 (0.0300 to 10.0)", "at least 3", "**no**"])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,127 @@
+#include "speed/load/caller.h"
+
+#include <algorithm>
+#include <cmath>
+#include <sstream>
+#include <stdexcept>
+#include <thread>
+
+#include "base/assert.h"
+#include "base/clock.h"
+
+namespace casbook::load {
+namespace {
+
+constexpr int64_t kRetryNsMax = 60'000'000'000;
+constexpr int kPauseMsMax = 16;
+
+int64_t count_merchant_cents(const Request& request) {
+  if (request.kind == Kind::pay && request.from == kFirstMerchant) return -request.cents;
+  if (request.to != kFirstMerchant || request.is_repeat) return 0;
+  if (request.kind == Kind::capture) return request.cents - kFeeCents;
+  if (request.kind == Kind::refund) return kFeeCents - request.cents;
+  return request.kind == Kind::pay ? request.cents : 0;
+}
+
+[[noreturn]] void reject_answer(const Request& request, const Answer& answer) {
+  constexpr const char* kKinds[] = {"payment", "hold",      "capture", "refund",
+                                    "lookup",  "statement", "balance"};
+  constexpr const char* kStatuses[] = {"done", "replayed", "refused"};
+  std::ostringstream text;
+  text << "a " << (request.is_repeat ? "repeated " : "") << kKinds[static_cast<int>(request.kind)]
+       << " of account " << request.from
+       << " got the wrong answer: " << kStatuses[static_cast<int>(answer.status)]
+       << ", with the value " << answer.value;
+  throw std::runtime_error(text.str());
+}
+
+}  // namespace
+
+void Tally::add(const Tally& other) {
+  latencies.add(other.latencies);
+  merchant_cents += other.merchant_cents;
+  for (const auto& [code, count] : other.errors) errors[code] += count;
+}
+
+bool is_right_answer(const Request& request, const Answer& answer) {
+  CASBOOK_ASSERT(answer.status != Status::failed);
+  if (request.from == kEmptyAccount) return answer.status == Status::refused;
+  if (request.is_repeat) return answer.status == Status::replayed;
+  if (request.kind == Kind::lookup && answer.value != request.cents) return false;
+  if (request.kind == Kind::statement && answer.value != kStatementLines) return false;
+  return answer.status == Status::done || (answer.status == Status::replayed && request.has_failed);
+}
+
+Caller::Caller(const WorkloadOptions& options, uint32_t number, std::unique_ptr<Target> target)
+    : workload_(options, number), target_(std::move(target)) {
+  CASBOOK_ASSERT(target_ != nullptr);
+}
+
+Tally Caller::run(const Pace& pace) {
+  CASBOOK_ASSERT(pace.seconds > 0 && pace.batch_max > 0 && pace.rate >= 0);
+  const bool is_paced = pace.rate > 0;
+  const double interval_ns = is_paced ? 1e9 / pace.rate : 0;
+  const uint64_t count =
+      is_paced ? std::min<uint64_t>(pace.count, std::ceil(pace.rate * pace.seconds)) : pace.count;
+  const int64_t start_ns = base::monotonic_ns();
+  Tally tally;
+  for (uint64_t sent = 0; sent < count;) {
+    int64_t due_ns = base::monotonic_ns();
+    uint64_t size = std::min(pace.batch_max, count - sent);
+    if (is_paced) {
+      due_ns = start_ns + static_cast<int64_t>(sent * interval_ns);
+      std::this_thread::sleep_for(std::chrono::nanoseconds(due_ns - base::monotonic_ns()));
+      size = std::min<uint64_t>(size, 1 + (base::monotonic_ns() - due_ns) / interval_ns);
+    }
+    workload_.fill(batch_, size);
+    for (uint32_t i = 0; i < size; ++i)
+      batch_[i].due_ns = due_ns + static_cast<int64_t>(i * interval_ns);
+    complete_batch(tally);
+    sent += size;
+    if (!is_paced && base::monotonic_ns() - start_ns >= pace.seconds * 1e9) break;
+  }
+  tally.errors = target_->take_errors();
+  return tally;
+}
+
+int64_t Caller::read_merchant_cents() {
+  Tally ignored;
+  batch_.assign(1, {.kind = Kind::balance, .from = kFirstMerchant});
+  complete_batch(ignored);
+  return answers_.front().value;
+}
+
+void Caller::complete_batch(Tally& tally) {
+  const int64_t deadline_ns = base::monotonic_ns() + kRetryNsMax;
+  for (int pause_ms = 1; !try_batch(tally); pause_ms = std::min(2 * pause_ms, kPauseMsMax)) {
+    if (base::monotonic_ns() > deadline_ns) {
+      std::string text = "requests keep failing:";
+      for (const auto& [code, count] : target_->take_errors()) text.append(" ").append(code);
+      throw std::runtime_error(text);
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(pause_ms));
+  }
+}
+
+// Leaves the failed requests in the batch, and returns whether there were none.
+bool Caller::try_batch(Tally& tally) {
+  answers_.assign(batch_.size(), {});
+  target_->execute(batch_, answers_);
+  const int64_t answered_ns = base::monotonic_ns();
+  size_t failed_count = 0;
+  for (size_t i = 0; i < batch_.size(); ++i) {
+    Request& request = batch_[i];
+    if (answers_[i].status == Status::failed) {
+      request.has_failed = true;
+      batch_[failed_count++] = request;
+      continue;
+    }
+    if (!is_right_answer(request, answers_[i])) reject_answer(request, answers_[i]);
+    tally.latencies.record(answered_ns - request.due_ns);
+    tally.merchant_cents += count_merchant_cents(request);
+  }
+  batch_.resize(failed_count);
+  return failed_count == 0;
+}
+
+}  // namespace casbook::load

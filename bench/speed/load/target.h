@@ -1,0 +1,51 @@
+// One caller's connection to a ledger. Only one thread at a time may use a target.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "speed/load/request.h"
+
+namespace casbook::load {
+
+using ErrorCounts = std::map<std::string, uint64_t>;
+
+class Target {
+ public:
+  virtual ~Target() = default;
+
+  // Returns when all answers are durable. Throws after an error that no retry can mend.
+  // A batch is not empty, and consists of plain payments, of the card flow, or of reads.
+  virtual void execute(std::span<const Request> requests, std::span<Answer> answers) = 0;
+
+  // Returns the errors behind the failed answers since the last call.
+  ErrorCounts take_errors() { return std::exchange(errors_, {}); }
+
+ protected:
+  Answer fail(std::string_view code) {
+    ++errors_[std::string(code)];
+    return {Status::failed};
+  }
+
+ private:
+  ErrorCounts errors_;
+};
+
+// Makes the target of one more caller.
+using Connector = std::function<std::unique_ptr<Target>()>;
+
+// The book must have the accounts already, in the ledger EUR.
+Connector make_library_connector(const std::string& book, const std::string& directory,
+                                 uint32_t account_count);
+// The same applies here. `endpoint` is IP:PORT.
+Connector make_gateway_connector(const std::string& endpoint, const std::string& password_file,
+                                 bool uses_paybatch);
+// Creates any missing accounts. Throws if the program was built without TigerBeetle's client.
+Connector make_tigerbeetle_connector(const std::string& addresses, uint32_t account_count);
+
+}  // namespace casbook::load

@@ -1,5 +1,5 @@
 # Every bench/*.cc is one Google Benchmark executable, named bench_FILE, against the plain static
-# library. bench_growth, bench_durable, bench_restart, bench_replicated, bench_peers and bench_torture
+# library. bench_durable, bench_restart, bench_replicated, bench_peers and bench_torture
 # print tables of their own. With tiny input all are also tests (label bench), so that they keep running.
 
 find_package(benchmark REQUIRED)
@@ -39,16 +39,10 @@ foreach(source IN LISTS sources)
   add_bench(bench_${name} ${source})
   add_bench_test(bench_${name} --benchmark_min_time=0.001)
 endforeach()
-target_link_libraries(bench_recovery PRIVATE casbook_daemon)  # journals and checkpoints are its own
 target_link_libraries(bench_apply PRIVATE casbook_daemon)
-target_link_libraries(bench_transport PRIVATE casbook_daemon)
 
 # Two builds of it are held against each other: it does not need Google Benchmark.
 add_bench(bench_steady steady/main.cc)
-
-file(GLOB growth_sources CONFIGURE_DEPENDS growth/*.cc)
-add_bench(bench_growth ${growth_sources})
-add_bench_test(bench_growth --tiny)
 
 # --- with a daemon and a disk ----------------------------------------------------------------------
 
@@ -71,26 +65,18 @@ function(add_peer target peer package source)
   endif()
 endfunction()
 
-list(FILTER durable_sources EXCLUDE REGEX "/peer_(sqlite|lmdb)\\.cc$")
 add_served_bench(bench_durable ${durable_sources})
-add_peer(bench_durable SQLITE sqlite3 durable/peer_sqlite.cc)
-add_peer(bench_durable LMDB lmdb durable/peer_lmdb.cc)
 add_bench_test(bench_durable --tiny)
 
 add_served_bench(bench_restart restart/main.cc)
 add_bench_test(bench_restart --tiny)
 
 # Hosts as the tests have them: namespaces of this machine.
-pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
 file(GLOB replicated_sources CONFIGURE_DEPENDS replicated/*.cc)
 file(GLOB hosts_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/support/hosts/*.cc)
-list(FILTER replicated_sources EXCLUDE REGEX "/host_(etcd|redis|postgres)\\.cc$")
-add_served_bench(bench_replicated ${replicated_sources} ${hosts_sources} durable/disk.cc)
+list(FILTER hosts_sources EXCLUDE REGEX "/sniffer\\.cc$")  # it needs the daemon's library
+add_served_bench(bench_replicated ${replicated_sources} ${hosts_sources})
 target_include_directories(bench_replicated PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(bench_replicated PRIVATE casbook_daemon PkgConfig::libsodium)  # its sockets, in the floor
-add_peer(bench_replicated ETCD libcurl replicated/host_etcd.cc)
-add_peer(bench_replicated POSTGRES libpq replicated/host_postgres.cc)
-add_peer(bench_replicated REDIS hiredis replicated/host_redis.cc)
 add_bench_test(bench_replicated --tiny)
 
 # --- the comparison with TigerBeetle ---------------------------------------------------------------

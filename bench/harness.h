@@ -23,8 +23,6 @@ struct Sizes {
   uint64_t few = 16;              // accounts: everything stays in the first cache
   uint64_t many = 1'000'000;      // accounts: hardly anything does
   uint64_t payments = 12'000'000;  // ids held, those of a second: the table has 2 GiB
-
-  bool is_tiny() const { return many < 1'000'000; }
 };
 
 // Small where the run is only to show that the program works, as in the tests.

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <thread>
 #include <vector>
 
@@ -13,7 +12,6 @@ using namespace bench;
 
 constexpr auto kPatience = std::chrono::seconds(30);
 constexpr uint32_t kPayers = 4;
-constexpr uint64_t kInFlight = 1024;
 
 // For whoever reads a profile.
 void name_process(pid_t pid, const std::string& name) {
@@ -55,23 +53,6 @@ Turn one_payment(const std::vector<Account>& accounts, Level level) {
   return [&accounts, level](Session& session, Random& random, uint64_t series) -> uint64_t {
     must(session.pay(transfer(accounts, random, series, next_number()), level, kPatience));
     return 1;
-  };
-}
-// Many, and the last of them waited for: what is in flight shares messages and syncs.
-Turn many_payments(const Book& book, const std::vector<Account>& accounts, Level level) {
-  return [&book, &accounts, level](Session& session, Random& random, uint64_t series) {
-    std::vector<Payment> payments;
-    payments.reserve(kInFlight);
-    std::vector<Result<Receipt>> answers(kInFlight, Receipt{});
-    for (uint64_t i = 0; i < kInFlight; ++i)
-      payments.push_back(transfer(accounts, random, series, next_number()));
-    session.pay_batch(payments, answers);
-    Position last{};
-    for (auto& answer : answers)
-      if (answer) last = answer->position;  // one that was refused found the ring full
-    if (last.value != 0) must(book.wait(last, level, kPatience));
-    return static_cast<uint64_t>(
-        std::count_if(answers.begin(), answers.end(), [](auto& answer) { return bool(answer); }));
   };
 }
 
@@ -117,20 +98,16 @@ void give_up(const std::string& why) {
 }
 
 // A daemon with a journal on a disk.
-template <bool kIsGroup>
 void run_durable(double seconds, bool is_tiny, Window& window) {
   static const Place place("perf");  // removed by exit() too
   static ServedBook served(place.folder("durable"), shape(is_tiny));
   give_up(served.serve());
   served.fill();
   name_process(served.daemon(), "daemon");
-  run_payers(served.book(), kIsGroup ? kPayers : 1, seconds, window,
-             kIsGroup ? many_payments(served.book(), served.accounts(), Level::durable)
-                      : one_payment(served.accounts(), Level::durable));
+  run_payers(served.book(), 1, seconds, window, one_payment(served.accounts(), Level::durable));
 }
 
 // Three of them, on hosts of their own; whoever pays is on the leader's.
-template <bool kIsGroup>
 void run_replicated(Level level, double seconds, bool is_tiny, Window& window) {
   static const Place place("perf");
   const test_support::Hosts hosts(
@@ -145,15 +122,14 @@ void run_replicated(Level level, double seconds, bool is_tiny, Window& window) {
   const bool is_done = cluster.run_on(leader, [&] {
     Book book = must(Book::attach(cluster.name()));
     const std::vector<Account> accounts = accounts_of(book, cluster.accounts());
-    run_payers(book, kIsGroup ? kPayers : 1, seconds, window,
-               kIsGroup ? many_payments(book, accounts, level) : one_payment(accounts, level));
+    run_payers(book, 1, seconds, window, one_payment(accounts, level));
   });
   give_up(is_done ? "" : "a payer failed");
 }
 
-template <bool kIsGroup, Level kLevel>
+template <Level kLevel>
 void run_replicated_at(double seconds, bool is_tiny, Window& window) {
-  run_replicated<kIsGroup>(kLevel, seconds, is_tiny, window);
+  run_replicated(kLevel, seconds, is_tiny, window);
 }
 
 }  // namespace
@@ -162,12 +138,9 @@ const std::map<std::string, Crowd>& scenarios_of_many() {
   static const std::map<std::string, Crowd> all = {
       {"hot-16", run_hot},
       {"turns", run_turns},
-      {"durable", run_durable<false>},
-      {"durable-group", run_durable<true>},
-      {"quorum", run_replicated_at<false, Level::quorum>},
-      {"quorum-group", run_replicated_at<true, Level::quorum>},
-      {"replicated", run_replicated_at<false, Level::durable>},
-      {"replicated-group", run_replicated_at<true, Level::durable>},
+      {"durable", run_durable},
+      {"quorum", run_replicated_at<Level::quorum>},
+      {"replicated", run_replicated_at<Level::durable>},
   };
   return all;
 }

@@ -8,8 +8,6 @@ namespace casbook::bench {
 // Many in flight.
 constexpr uint32_t kCallers = 4;
 constexpr uint64_t kInFlight = 1024;  // payments of each caller
-// Of a payment between two accounts, where there is no book to ask.
-constexpr uint64_t kRecordBytesAbout = 424;
 
 struct Effort {
   uint64_t accounts = 100'000;
@@ -17,15 +15,9 @@ struct Effort {
   uint32_t blocks = 30;           // subject and floor take turns
   uint32_t rounds = 100;          // in a block, by one caller
   double seconds = 0.5;           // of a block, where a rate is measured
-  bool with_servers = true;       // peers that are processes of their own
 
   static Effort tiny() {
-    return {.accounts = 256,
-            .payments = 1'200'000,
-            .blocks = 2,
-            .rounds = 4,
-            .seconds = 0.02,
-            .with_servers = false};
+    return {.accounts = 256, .payments = 1'200'000, .blocks = 2, .rounds = 4, .seconds = 0.02};
   }
 };
 

@@ -1,9 +1,10 @@
 #include "durable/engine_rows.h"
 
 #include <algorithm>
+#include <cstring>
 #include <thread>
 
-#include "durable/disk_floor.h"
+#include "base/assert.h"
 #include "durable/latencies.h"
 #include "spread.h"
 
@@ -66,111 +67,33 @@ struct PlainBook {
   std::vector<Account> accounts;
 };
 
-// One caller's payments at a pace, and what each took of the processor while it was made.
-class PacedCaller {
- public:
-  PacedCaller(Book& book, const std::vector<Account>& accounts)
-      : session_(must(book.open_session())),
-        accounts_(accounts),
-        series_(next_series()),
-        random_(series_) {}
-
-  // Bursts until `until_ns`, at most `pace` payments per second; 0: as fast as it goes.
-  void run(int64_t until_ns, double pace) {
-    constexpr uint32_t kBurst = 32;
-    int64_t now = now_ns(), due = now;
-    const int64_t between = pace > 0 ? static_cast<int64_t>(kBurst * 1e9 / pace) : 0;
-    while (now < until_ns) {
-      const int64_t begun = cpu_ns();
-      for (uint32_t i = 0; i < kBurst; ++i)
-        must(pay_patiently(session_, transfer(accounts_, random_, series_, ++made_), refused_));
-      busy_ns_ += cpu_ns() - begun;
-      due += between;
-      while ((now = now_ns()) < due) base::spin_pause();
-    }
-  }
-  uint64_t made() const { return made_; }
-  uint64_t refused() const { return refused_; }
-  double busy_ns() const { return static_cast<double>(busy_ns_); }
-  double ns_per_payment() const { return busy_ns() / static_cast<double>(made_); }
-
- private:
-  Session session_;
-  const std::vector<Account>& accounts_;
-  uint64_t series_, made_ = 0, refused_ = 0;
-  int64_t busy_ns_ = 0;
-  Random random_;
-};
-
-int64_t from_now(double seconds) { return now_ns() + static_cast<int64_t>(seconds * 1e9); }
-
-// Payments per second that the daemon's disk keeps up with; 0: all that one caller can make.
-double find_pace(const Effort& effort, ServedBook& book) {
-  constexpr double kShareOfCarried = 0.8;
-  PacedCaller caller(book.book(), book.accounts());
-  const double seconds = effort.seconds * 6;
-  caller.run(from_now(seconds), 0);
-  return caller.refused() == 0 ? 0 : kShareOfCarried * static_cast<double>(caller.made()) / seconds;
-}
-
-// What a payment took, by stretches of 10 ms.
-struct Windows {
-  std::vector<double> ns_per_payment;
-
-  double mean() const {
-    double sum = 0;
-    for (const double ns : ns_per_payment) sum += ns;
-    return sum / static_cast<double>(ns_per_payment.size());
-  }
-  double worst() const { return *std::max_element(ns_per_payment.begin(), ns_per_payment.end()); }
-};
-
-template <class GoesOn>
-Windows pay_while(PacedCaller& caller, double pace, GoesOn&& goes_on) {
-  constexpr double kWindowSeconds = 0.01;
-  Windows windows;
-  do {
-    const uint64_t made = caller.made();
-    const double busy = caller.busy_ns();
-    caller.run(from_now(kWindowSeconds), pace);
-    windows.ns_per_payment.push_back((caller.busy_ns() - busy) /
-                                     static_cast<double>(caller.made() - made));
-  } while (goes_on());
-  return windows;
-}
-
-void add_checkpoint_rows(const Effort& effort, ServedBook& book, double pace, Table& table) {
-  PacedCaller caller(book.book(), book.accounts());
-  const int64_t until = from_now(effort.seconds * 2);
-  const Windows before = pay_while(caller, pace, [&] { return now_ns() < until; });
-  Process command(book.command("checkpoint"));
-  pin_process(command.pid(), kDaemonCore);
-  const uint64_t answered = book.journal().checkpoint_answered.load_relaxed();
-  const Windows during = pay_while(caller, pace, [&] { return command.is_running(); });
-  if (book.journal().checkpoint_answered.load_relaxed() == answered) {
-    table.add({"memory payments while a checkpoint is taken", "", "skipped: no checkpoint"});
-    return;
-  }
-  add_compared(table, "memory payments while a checkpoint is taken",
-               per_second(1e9 / before.mean()), per_second(1e9 / during.mean()),
-               before.mean() / during.mean());
-  add_compared(table, "its worst 10 ms", per_second(1e9 / before.worst()),
-               per_second(1e9 / during.worst()), before.worst() / during.worst());
-  const double bytes = static_cast<double>(book.journal().checkpoint_bytes.load_relaxed());
-  const double ms = static_cast<double>(book.journal().checkpoint_took_ms.load_relaxed());
-  table.add({"that checkpoint", "", figure(bytes / 1e6) + " MB in " + figure(ms) + " ms",
-             figure(bytes / 1e6 / ms) + " GB/s"});
-}
-
 }  // namespace
 
-void add_floor_rows(const Place& place, const Effort& effort, Table& table) {
-  GroupFloor group(
-      place.path(),
-      {.callers = kCallers, .records_per_batch = kInFlight, .record_bytes = kRecordBytesAbout});
-  group.run(effort.seconds);  // the first waits until the file is made
-  const double rate = group.run(effort.seconds * 4);
-  table.add({"4 callers with 1,024 payments in flight each", per_second(rate), "skipped"});
+// Alternates between synced blocks and payments, so that a drift of the disk affects both.
+void add_one_caller_rows(const std::string& what, const Effort& effort, ServedBook& book,
+                         SyncedFile& file, Table& table) {
+  CASBOOK_ASSERT(effort.blocks > 0 && effort.rounds > 0);
+  Session session = must(book.book().open_session());
+  const uint64_t series = next_series();
+  Random random(series);
+  const Blocks block(kBlockBytes);
+  Latencies syncs;
+  Latencies payments;
+  for (uint32_t turn = 0; turn < effort.blocks; ++turn) {
+    for (uint32_t i = 0; i < effort.rounds; ++i) {
+      const uint64_t content = random.next();
+      std::memcpy(block.data(), &content, sizeof(content));
+      syncs.time([&] { file.write_and_sync_in_this_thread(block.data(), kBlockBytes); });
+    }
+    for (uint32_t i = 0; i < effort.rounds; ++i) {
+      const Payment payment = transfer(book.accounts(), random, series, payments.count());
+      payments.time([&] { must(session.pay(payment, Level::durable, kPatience)); });
+    }
+  }
+  add_compared(table, what + ", beside one synced block, p50", microseconds(syncs.p50()),
+               microseconds(payments.p50()), payments.p50() / syncs.p50());
+  add_compared(table, "the same, p99", microseconds(syncs.p99()), microseconds(payments.p99()),
+               payments.p99() / syncs.p99());
 }
 
 void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter) {
@@ -201,47 +124,16 @@ void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter)
   table.print();
 }
 
-void add_group_rows(const Place& place, const Effort& effort, ServedBook& book, Table& table) {
-  uint64_t refused = 0;
-  Random random(8);
-  Session session = must(book.book().open_session());
-  const Receipt sample =
-      must(pay_patiently(session, transfer(book.accounts(), random, next_series(), 1), refused));
-  GroupFloor floor(place.path(), {.callers = kCallers,
-                                  .records_per_batch = kInFlight,
-                                  .record_bytes = book.record_bytes(sample.position)});
-  floor.run(effort.seconds);  // the first waits until the file is made
+void add_group_rows(const Effort& effort, ServedBook& book, Table& table) {
   PlainBook plain(effort);
-  std::vector<double> floors, rates, memory, ratios;
+  std::vector<double> rates, memory, ratios;
   for (uint32_t block = 0; block < std::max(2u, effort.blocks / 4); ++block) {
-    floors.push_back(floor.run(effort.seconds));
     rates.push_back(run_group(book.book(), book.accounts(), effort.seconds, Level::durable));
     memory.push_back(run_group(plain.book, plain.accounts, effort.seconds, Level::memory));
     ratios.push_back(rates.back() / memory.back());
   }
   add_compared(table, "4 callers with 1,024 payments in flight each, beside the same in memory",
                per_second(median(memory)), per_second(median(rates)), median(ratios));
-  add_compared(table, "the same beside raw group commit", per_second(median(floors)),
-               per_second(median(rates)), median(rates) / median(floors));
-}
-
-void add_follower_rows(const Effort& effort, ServedBook& book, Table& table) {
-  const Pinned pinned(kCallerCore);
-  pin_daemon(book, kDaemonCore);
-  const double pace = find_pace(effort, book);
-  PlainBook plain(effort);
-  PacedCaller alone(plain.book, plain.accounts), followed(book.book(), book.accounts());
-  for (uint32_t block = 0; block < effort.blocks / 2; ++block) {
-    alone.run(from_now(effort.seconds), pace);
-    followed.run(from_now(effort.seconds), pace);
-  }
-  const std::string rate = pace > 0 ? ", " + per_second(pace) + " in bursts of 32" : "";
-  add_compared(table, "memory payments on one core beside a daemon that follows" + rate,
-               per_second(1e9 / alone.ns_per_payment()),
-               per_second(1e9 / followed.ns_per_payment()),
-               alone.ns_per_payment() / followed.ns_per_payment());
-  add_checkpoint_rows(effort, book, pace, table);
-  pin_daemon(book, -1);
 }
 
 }  // namespace casbook::bench

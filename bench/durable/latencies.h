@@ -28,11 +28,6 @@ class Latencies {
   }
   double p50() { return us_at(0.5); }
   double p99() { return us_at(0.99); }
-  double sum_s() const {
-    double sum = 0;
-    for (const int64_t ns : ns_) sum += static_cast<double>(ns);
-    return sum / 1e9;
-  }
 
  private:
   std::vector<int64_t> ns_;

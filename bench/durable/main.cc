@@ -1,41 +1,36 @@
-// The durable path beside its floors and beside other systems, on one disk, in one run. Prints
-// Markdown.
+// The durable path beside its floors, on one disk, in one run. Prints Markdown.
 //
-//   bench_durable [--tiny] [--without-peers] [--without-engine]
+//   bench_durable [--tiny]
 //   bench_durable --one-voter [--tiny]      a host alone beside a group of one
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.
-#include "durable/choice.h"
 #include "durable/engine_rows.h"
-#include "durable/peer_rows.h"
+#include "served/place.h"
 
 namespace casbook::bench {
 namespace {
 
-Choice read_choice(int argc, char** argv) {
-  Choice choice;
-  for (int i = 1; i < argc; ++i)
-    if (!choice.take(argv[i])) {
-      std::fprintf(stderr, "bench_durable: unknown option %s\n", argv[i]);
-      std::exit(2);
-    }
-  choice.heed_environment();
-  return choice;
-}
+constexpr uint64_t kBlockFileBytes = 16 << 20;
 
-void print_engine(const Place& place, const Effort& effort) {
-  Table table({"casbook", "floor", "casbook", "ratio"});
-  static ServedBook book(place.folder("book"),
-                         {.accounts = effort.accounts, .payments = effort.payments});
-  if (const std::string why = book.serve(); !why.empty()) {
-    std::printf("casbook is skipped: %s\n\n", why.c_str());
-    add_floor_rows(place, effort, table);
-  } else {
-    book.fill();
-    add_group_rows(place, effort, book, table);
-    add_follower_rows(effort, book, table);
+int print_engine(const Place& place, const Effort& effort) {
+  ServedShape shape{.accounts = effort.accounts, .payments = effort.payments};
+  static ServedBook sleeping(place.folder("book"), shape);
+  shape.spin_us = 200;
+  static ServedBook spinning(place.folder("spin"), shape);
+  for (ServedBook* book : {&sleeping, &spinning}) {
+    if (const std::string why = book->serve(); !why.empty()) {
+      std::fprintf(stderr, "bench_durable: %s\n", why.c_str());
+      return 1;
+    }
+    book->fill();
   }
+  SyncedFile file(place.path() + "/blocks", kBlockFileBytes);
+  Table table({"durable payments", "floor", "casbook", "ratio"});
+  add_one_caller_rows("one caller", effort, sleeping, file, table);
+  add_one_caller_rows("one caller with spin_us = 200", effort, spinning, file, table);
+  add_group_rows(effort, sleeping, table);
   table.print();
+  return 0;
 }
 
 int compare_with_one_voter(const Place& place, const Effort& effort) {
@@ -48,24 +43,18 @@ int compare_with_one_voter(const Place& place, const Effort& effort) {
   return 0;
 }
 
-void print_peers(const Place& place, const Effort& effort) {
-  Table table({"one payment at a time, durable", "p50, us", "times floor", "p99, us", "times floor",
-               "1 caller, per s", "4 callers, per s"});
-  add_peer_rows(place, effort, table);
-  table.print();
-}
-
 }  // namespace
 }  // namespace casbook::bench
 
 int main(int argc, char** argv) {
   using namespace casbook::bench;
   const int one_voter = argc > 1 && std::strcmp(argv[1], "--one-voter") == 0;
-  const Choice choice = read_choice(argc - one_voter, argv + one_voter);
+  const int tiny = argc > 1 && std::strcmp(argv[argc - 1], "--tiny") == 0;
+  if (argc != 1 + one_voter + tiny) {
+    std::fprintf(stderr, "usage: bench_durable [--one-voter] [--tiny]\n");
+    return 2;
+  }
+  const Effort effort = tiny ? Effort::tiny() : Effort{};
   static const Place place("durable");  // removed by exit() too
-  print_machine(place);
-  if (one_voter) return compare_with_one_voter(place, choice.effort);
-  if (choice.with_engine) print_engine(place, choice.effort);
-  if (choice.with_peers) print_peers(place, choice.effort);
-  return 0;
+  return one_voter ? compare_with_one_voter(place, effort) : print_engine(place, effort);
 }

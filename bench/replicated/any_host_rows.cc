@@ -1,7 +1,7 @@
 // What a caller loses by running on a follower that forwards its calls.
 #include <thread>
 
-#include "replicated/one_caller.h"
+#include "durable/latencies.h"
 #include "replicated/rows.h"
 #include "replicated/served_cluster.h"
 #include "spread.h"
@@ -14,20 +14,16 @@ constexpr uint32_t kAnyHostTurns = 5;
 
 // Of one host in one turn.
 struct HostFigures {
-  double payment_us = 0, read_us = 0, round_trip_us = 0, payments_per_second = 0;
+  double payment_us = 0, read_us = 0, payments_per_second = 0;
 };
 
 class AnyHostTurns {
  public:
-  AnyHostTurns(const test_support::Hosts& hosts, const ServedCluster& cluster, uint32_t leader,
-               const Effort& effort)
+  AnyHostTurns(const ServedCluster& cluster, uint32_t leader, const Effort& effort)
       : cluster_(cluster),
         effort_(effort),
         leader_(leader),
-        calls_(effort.blocks * effort.rounds / kAnyHostTurns + 1),
-        floor_(hosts, {.record_bytes = kRecordBytesAbout}) {
-    pin_floor(floor_, hosts.count());
-  }
+        calls_(effort.blocks * effort.rounds / kAnyHostTurns + 1) {}
 
   // Returns zeros if a call has failed.
   HostFigures measure(uint32_t host) {
@@ -35,7 +31,6 @@ class AnyHostTurns {
     series_ += kCallers + 1;
     pin_daemons(true);
     const bool has_timed = cluster_.run_on(host, [&] { time_one_caller(host, figures[0]); });
-    figures[0].round_trip_us = time_round_trip();
     pin_daemons(false);
     const bool has_paid = cluster_.run_on(host, [&] { pay_in_batches(figures[0]); });
     return has_timed && has_paid ? figures[0] : HostFigures{};
@@ -47,13 +42,6 @@ class AnyHostTurns {
   void pin_daemons(bool is_pinned) const {
     for (uint32_t host = 1; host <= cluster_.hosts(); ++host)
       pin_process(cluster_.daemon(host), is_pinned ? core_of(host) : -1);
-  }
-
-  double time_round_trip() {
-    const Pinned with_floor(kCallerCore);
-    Latencies round_trips;
-    time_floor(floor_, calls_, round_trips);
-    return round_trips.p50();
   }
 
   void time_one_caller(uint32_t host, HostFigures& figures) const {
@@ -100,7 +88,6 @@ class AnyHostTurns {
   const Effort& effort_;
   const uint32_t leader_;
   const uint32_t calls_;  // of one kind in a turn
-  NetworkFloor floor_;
   uint64_t series_ = 1000;
 };
 
@@ -125,7 +112,7 @@ void add_any_host_rows(const Place& place, const Effort& effort, Table& table) {
   if (why.empty() && !cluster.is_whole_within(60)) why = "a follower did not catch up";
   if (!why.empty()) return table.add({"calls on a follower", "", "skipped: " + why});
   const uint32_t leader = cluster.find_leader();
-  AnyHostTurns turns(hosts, cluster, leader, effort);
+  AnyHostTurns turns(cluster, leader, effort);
   std::vector<HostFigures> here, there;
   for (uint32_t turn = 0; turn < std::min(kAnyHostTurns, effort.blocks); ++turn) {
     here.push_back(turns.measure(leader));
@@ -143,10 +130,8 @@ void add_any_host_rows(const Place& place, const Effort& effort, Table& table) {
   const double rate_there = median_of(there, &HostFigures::payments_per_second);
   add_compared(table, "4 callers with durable batches of 1,024, the same", per_second(rate_here),
                per_second(rate_there), rate_there / rate_here);
-  const double round_trip_us = median_of(here, &HostFigures::round_trip_us);
-  add_times("a linearizable read on the leader, p50, beside one round trip", round_trip_us,
-            median_of(here, &HostFigures::read_us));
-  add_times("the same on a follower", round_trip_us, median_of(there, &HostFigures::read_us));
+  add_times("a linearizable read, p50, the same", median_of(here, &HostFigures::read_us),
+            median_of(there, &HostFigures::read_us));
 }
 
 }  // namespace casbook::bench

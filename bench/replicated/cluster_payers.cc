@@ -6,8 +6,6 @@
 
 #include <sys/wait.h>
 
-#include "replicated/rows.h"
-
 namespace casbook::bench {
 namespace {
 
@@ -88,39 +86,27 @@ bool wait_until(Condition&& condition) {
 
 }  // namespace
 
-OneCaller pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effort& effort,
-                         Level level, NetworkFloor* floor) {
+Latencies pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effort& effort,
+                         Level level) {
   const uint64_t calls = uint64_t{effort.blocks} * effort.rounds, series = next_series();
-  const Lines<int64_t> ns(2 * calls);
+  const Lines<int64_t> ns(calls);
   const bool ok = cluster.run_on(host, [&] {
     const Pinned pinned(kCallerCore);
     Payer payer(cluster);
     Session session = must(payer.book.open_session());
     Random random(series);
-    const auto time = [](int64_t& took, auto&& call) {
+    for (uint64_t i = 0; i < calls; ++i) {
       const int64_t start = now_ns();
-      call();
-      took = now_ns() - start;
-    };
-    for (uint64_t at = 0; at < calls;) {
-      const uint64_t end = at + effort.rounds;
-      for (uint64_t i = at; floor && i < end; ++i) time(ns[calls + i], [&] { floor->round(); });
-      for (; at < end; ++at)
-        time(ns[at], [&] {
-          must(session.pay(transfer(payer.accounts, random, series, at + 1), level, kPatience));
-        });
+      must(session.pay(transfer(payer.accounts, random, series, i + 1), level, kPatience));
+      ns[i] = now_ns() - start;
     }
   });
-  OneCaller times;
-  for (uint64_t i = 0; ok && i < calls; ++i) {
-    times.subject.add(ns[i]);
-    if (floor) times.floor.add(ns[calls + i]);
-  }
+  Latencies times;
+  for (uint64_t i = 0; ok && i < calls; ++i) times.add(ns[i]);
   return times;
 }
 
-double pay_together(const ServedCluster& cluster, uint32_t host, double seconds, uint64_t* paid,
-                    Level level) {
+double pay_together(const ServedCluster& cluster, uint32_t host, double seconds, Level level) {
   struct Sum {
     uint64_t made;
     double seconds;
@@ -140,7 +126,6 @@ double pay_together(const ServedCluster& cluster, uint32_t host, double seconds,
     sum[0].seconds = static_cast<double>(now_ns() - start) / 1e9;
   });
   if (!ok) return 0;
-  if (paid) *paid = sum[0].made;
   return static_cast<double>(sum[0].made) / sum[0].seconds;
 }
 

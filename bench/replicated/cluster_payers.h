@@ -2,19 +2,18 @@
 #pragma once
 
 #include "durable/effort.h"
-#include "durable/one_caller.h"
-#include "replicated/network_floor.h"
+#include "durable/latencies.h"
 #include "replicated/served_cluster.h"
 
 namespace casbook::bench {
 
-// One caller on that host, in turn with the floor where there is one; no times: a payment failed.
-OneCaller pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effort& effort,
-                         Level level, NetworkFloor* floor);
+// One caller on that host; no times: a payment failed.
+Latencies pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effort& effort,
+                         Level level);
 // kCallers threads of one process commit kInFlight payments and wait for the last to reach the
 // level, again and again. Payments per second; 0: one failed.
 double pay_together(const ServedCluster& cluster, uint32_t host, double seconds,
-                    uint64_t* paid = nullptr, Level level = Level::quorum);
+                    Level level = Level::quorum);
 // A payer on each host, the leader's daemon killed: ms until a durable payment was answered on
 // another host. The daemon is there again afterwards. 0: nobody paid within 10 s.
 double time_failover(ServedCluster& cluster);

@@ -6,8 +6,6 @@
 #include <fstream>
 
 #include <fcntl.h>
-#include <grp.h>
-#include <pwd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -35,14 +33,6 @@ void send_output_to(const std::string& path) {
   dup2(fd, 2);
 }
 
-void become(const char* user) {
-  if (!user || geteuid() != 0) return;
-  const passwd* entry = getpwnam(user);
-  if (!entry || setgroups(0, nullptr) != 0 || setgid(entry->pw_gid) != 0 ||
-      setuid(entry->pw_uid) != 0)
-    _exit(kNotRun);
-}
-
 [[noreturn]] void execute(const Command& command) {
   std::vector<char*> words;
   for (const std::string& word : command.words) words.push_back(const_cast<char*>(word.c_str()));
@@ -50,8 +40,7 @@ void become(const char* user) {
   for (const auto& [name, value] : command.environment) setenv(name.c_str(), value.c_str(), 1);
   send_output_to(command.output);
   if (command.before) command.before();
-  become(command.user);
-  prctl(PR_SET_PDEATHSIG, SIGKILL);  // behind the change of user, which would undo it
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
   execvp(words[0], words.data());
   _exit(kNotRun);
 }

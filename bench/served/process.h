@@ -14,9 +14,8 @@ namespace casbook::bench {
 struct Command {
   std::vector<std::string> words;  // the program first, looked up in PATH
   std::string output{};            // file that takes what it says; empty: thrown away
-  const char* user = nullptr;      // runs as this user where the benchmark runs as root
   std::vector<std::pair<std::string, std::string>> environment{};  // beside the benchmark's own
-  std::function<void()> before{};  // run in the new process, as the user of the benchmark
+  std::function<void()> before{};  // run in the new process
 };
 
 // Ended with the benchmark, however that ends.

@@ -9,8 +9,6 @@
 #include <unistd.h>
 
 #include "arena/arena.h"
-#include "commit/store.h"
-#include "log/log_reader.h"
 #include "served/place.h"
 #include "workload/accounts.h"
 
@@ -32,10 +30,8 @@ void write_config(const std::string& path, const std::string& book, const std::s
        << "window = \"" << shape.window << "\"\n"
        << "records = " << shape.records << "\n"
        << "leases = 64\nsessions = " << shape.sessions << "\n"
-       << "[journal]\ndirectory = \"" << journal << "\"\n"
-       << "archive = " << std::boolalpha << shape.has_archive << "\n";
+       << "[journal]\ndirectory = \"" << journal << "\"\n";
   if (shape.spin_us != 0) file << "spin_us = " << shape.spin_us << "\n";
-  if (shape.has_default_checkpoints) return;
   file << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
        << "every = \"0s\"\n";
 }
@@ -81,9 +77,7 @@ class ReadySocket {
 
 struct ServedBook::View {
   std::unique_ptr<arena::Mapping> mapping;
-  commit::Store store;
-  explicit View(std::unique_ptr<arena::Mapping> mapped)
-      : mapping(std::move(mapped)), store(*mapping) {}
+  explicit View(std::unique_ptr<arena::Mapping> mapped) : mapping(std::move(mapped)) {}
 };
 
 ServedBook::ServedBook(std::string folder, const ServedShape& shape)
@@ -157,12 +151,6 @@ int ServedBook::stop() {
 
 Command ServedBook::command(const char* subcommand) const {
   return {.words = {casbook_command(), subcommand, name_}, .output = folder_ + "/command.log"};
-}
-
-uint64_t ServedBook::record_bytes(Position payment) const {
-  log::Record record;
-  if (log::fetch(view_->store, payment.lsn(), record) != log::Fetch::got) return 0;
-  return log::image_of(record).words() * sizeof(uint64_t);
 }
 
 std::vector<Account> open_accounts(Session& session, uint64_t count) {

@@ -22,14 +22,10 @@ struct ServedShape {
   uint64_t records = 65'536;      // in the ring
   uint64_t checkpoint_bytes = 0;  // of journal between checkpoints; 0: only when asked for
   uint64_t sessions = 16;
-  bool has_default_checkpoints = false;  // instead of `checkpoint_bytes`
-  // These apply to one host only.
-  bool has_archive = false;
+  // This applies to one host only.
   uint32_t spin_us = 0;
   // These apply to a cluster only.
-  std::string mode = "multicast";
   uint32_t election_timeout_ms = 150;
-  std::string lag_hard_bytes{};  // empty: the daemon's default
   bool forwards = false;
 };
 
@@ -67,8 +63,6 @@ class ServedBook {
   std::string said() const { return last_line(folder_ + "/daemon.log"); }
   // casbook SUBCOMMAND BOOK.
   Command command(const char* subcommand) const;
-  // Bytes of the record that a payment between two accounts leaves, for the floor.
-  uint64_t record_bytes(Position payment) const;
 
  private:
   struct View;

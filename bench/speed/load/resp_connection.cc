@@ -35,7 +35,7 @@ int connect_to(const std::string& endpoint) {
 }  // namespace
 
 RespConnection::RespConnection(const std::string& endpoint)
-    : socket_(connect_to(endpoint)), input_(kInputBytes), unread_(input_.data(), 0) {
+    : socket_(connect_to(endpoint)), input_(kInputBytes) {
   const int yes = 1;
   setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
   const timeval timeout{.tv_sec = kSilenceSecondsMax};
@@ -90,7 +90,7 @@ std::string_view RespConnection::read_line() {
 
 void RespConnection::receive() {
   const size_t kept = unread_.size();
-  std::memmove(input_.data(), unread_.data(), kept);
+  if (kept > 0) std::memmove(input_.data(), unread_.data(), kept);
   if (kept == input_.size()) input_.resize(2 * kept);  // It holds at most the replies to one batch.
   const ssize_t received = recv(socket_, &input_[kept], input_.size() - kept, 0);
   if (received <= 0) throw std::runtime_error("the gateway does not answer");

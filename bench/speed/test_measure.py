@@ -61,13 +61,10 @@ class Measure(unittest.TestCase):
         for row in ("card", "reads"):
             self.assertTrue(measure_turn(self.serve("library"), ROWS[row], TINY))
 
-    def test_caller_notices_replays_and_foreign_payments(self) -> None:
+    def test_caller_notices_replays(self) -> None:
         book = self.serve("gateway")
         load = {"series": 0, "random_ids": 1, "count": 2000}
-        overtaken = book.prepare({"count": 1})
         book.run(load)
-        book.start(overtaken)
-        self.assertRaisesRegex(Failure, "does not match the answers", book.finish, overtaken)
         self.assertRaisesRegex(Failure, "wrong answer: replayed", book.run, load)
 
     def test_ratio_is_the_median_of_the_ratios_of_the_turns(self) -> None:

@@ -40,21 +40,24 @@ def add_prefix(prefix: str, sample: Sample) -> Sample:
 def measure_reads(ledger: Ledger, scale: Scale, on_start: Callable[[], None]) -> Sample:
     ledger.run({"series": 0, "random_ids": 1, "count": scale.old_payments})
     ledger.settle(scale.quiet_seconds)
-    on_start()
     seconds = scale.seconds / 4
-    sample: Sample = {}
+    phases = {}
     for pace, payments in (("paced", OPEN_LOOP), ("full", {"random_ids": 1})):
         for flow in ("lookup", "statement"):
             payer = ledger.prepare({**payments, "batch": scale.batch, "seconds": seconds})
             reader = ledger.prepare({"flow": flow, "batch": 1, "seconds": seconds, "old_payments": scale.old_payments})
-            ledger.start(payer, reader)
-            sample |= add_prefix(f"{pace} {flow}", ledger.finish(reader))
-            sample |= add_prefix(f"{pace} {flow} payer", ledger.finish(payer))
+            phases[f"{pace} {flow}"] = (payer, reader)
+    on_start()
+    sample: Sample = {}
+    for name, (payer, reader) in phases.items():
+        ledger.start(payer, reader)
+        sample |= add_prefix(name, ledger.finish(reader))
+        sample |= add_prefix(f"{name} payer", ledger.finish(payer))
     return sample
 
 
 def measure_turn(ledger: Ledger, row: Row, scale: Scale, on_start: Callable[[], None] = lambda: None) -> Sample:
-    """Calls `on_start` when the preparations are over, so that a profiler can leave them out."""
+    """Calls `on_start` when the callers are ready, so that a profiler can attach to them."""
     assert scale.seconds > 0 and not ledger.callers
     if row.times_reads:
         return measure_reads(ledger, scale, on_start)

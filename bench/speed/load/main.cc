@@ -95,16 +95,16 @@ void drive(Arguments arguments) {
   std::deque<Caller> callers;
   for (uint32_t i = 0; i < caller_count; ++i) callers.emplace_back(options, i, connect());
   run_callers(callers, {.count = warm_up_count, .batch_max = pace.batch_max});
-  const int64_t cents_before = callers.at(0).read_merchant_cents();
   std::cout << "ready" << std::endl;
   std::cin.get();
 
+  // A reader runs beside a payer, so it cannot predict the balance.
+  const bool has_paid = options.flow == Flow::plain || options.flow == Flow::card;
+  const int64_t cents_before = has_paid ? callers.at(0).read_merchant_cents() : 0;
   const int64_t start_ns = base::monotonic_ns();
   const std::clock_t start_cpu = std::clock();
   const Tally tally = run_callers(callers, pace);
   const double seconds = (base::monotonic_ns() - start_ns) / 1e9;
-  // A reader runs beside a payer, so it cannot predict the balance.
-  const bool has_paid = options.flow == Flow::plain || options.flow == Flow::card;
   if (has_paid && callers[0].read_merchant_cents() != cents_before + tally.merchant_cents)
     throw std::runtime_error("the balance of the first merchant does not match the answers");
   print_result(tally, seconds, static_cast<double>(std::clock() - start_cpu) / CLOCKS_PER_SEC);

@@ -19,3 +19,6 @@ foreach(script instructions latency flamegraph trace lines)
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} --try --build ${PROJECT_BINARY_DIR})
   set_tests_properties(perf.${script} PROPERTIES LABELS bench TIMEOUT 120 SKIP_RETURN_CODE 77)
 endforeach()
+
+add_test(NAME perf.flamegraph.book COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_flamegraph.py ${PROJECT_BINARY_DIR})
+set_tests_properties(perf.flamegraph.book PROPERTIES LABELS bench TIMEOUT 120)

@@ -1,6 +1,6 @@
 """Draws what the scripts here measured: a flame graph page, a picture of latencies.
 
-  draw.py on-cpu TITLE FILE.html NAMES [FOLDED]   reads `perf script -F comm,pid,tid,time,event,ip,sym`
+  draw.py on-cpu TITLE FILE.html NAMES [FOLDED]   reads `perf script -F comm,pid,tid,time,event,ip,sym,dso`
   draw.py off-cpu TITLE FILE.html NAMES [FOLDED]  the same of switches, with --show-switch-events
   draw.py latency TITLE FILE.svg                  reads what perf_driver prints at a rate
 """
@@ -67,9 +67,19 @@ def short(symbol):
     return re.sub(r"\(.*", "", symbol).rstrip() or symbol
 
 
+UNKNOWN = "[unknown]"
+
+
+def name_frame(text: str) -> str:
+    """Takes "SYMBOL (FILE)". A function in a stripped library gets the name of that library."""
+    symbol, _, file = text.replace(" (deleted)", "").removesuffix(")").rpartition(" (")
+    file = file.replace("//anon", UNKNOWN)
+    return f"[{file.rpartition('/')[2].strip('[]')}]" if symbol == UNKNOWN else short(symbol)
+
+
 HEAD = re.compile(r"^(.*\S)\s+(\d+)/(\d+)\s+([\d.]+):\s+(.*\S)\s*$")
 OUTER = {"_start", "__libc_start_main_impl", "__libc_start_call_main", "start_thread", "clone3",
-         "__clone3", "execute_native_thread_routine"}
+         "__clone3", "execute_native_thread_routine", "__libc_start_main@@GLIBC_2.34"}
 
 
 def read_events(lines):
@@ -83,7 +93,7 @@ def read_events(lines):
             head, stack = found.groups(), []
         else:
             parts = line.split(None, 1)
-            if len(parts) == 2 and (frame := short(parts[1].strip())) not in OUTER:
+            if len(parts) == 2 and (frame := name_frame(parts[1].strip())) not in OUTER:
                 stack.append(frame)
     if head:
         yield head, stack
@@ -153,6 +163,8 @@ def flamegraph(stacks, unit, title, path, names, folded=None):
     with open(path, "w", encoding="utf-8") as page:
         page.write(PAGE % {"title": html.escape(title), "total": f"{root['v']:,} {unit}",
                            "unit": unit, "tree": json.dumps(pack(root)).replace("</", "<\\/")})
+    unknown = sum(weight for text, weight in sums.items() if UNKNOWN in text)
+    print(f"{path}: {root['v']:,} {unit}, {unknown / root['v']:.1%} with an unknown frame")
     if folded:
         with open(folded, "w", encoding="utf-8") as text:
             text.writelines(f"{stack} {weight}\n" for stack, weight in sorted(sums.items()))

@@ -95,7 +95,8 @@ class Ledger:
             time.sleep(LOOK_SECONDS)
             earlier = latest
             latest = self.read_moment()
-            if any(used > limit for usage in latest.usages_since(earlier) for used, limit in zip(usage, IDLE_USAGE_MAX)):
+            usages = latest.usages_since(earlier)
+            if any(used > limit for usage in usages for used, limit in zip(usage, IDLE_USAGE_MAX)):
                 busy = latest
         return busy
 

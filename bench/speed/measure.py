@@ -108,7 +108,8 @@ def write_files(results: Results, folder: Path) -> None:
 def main() -> int:
     options = parse_options()
     build = options.built or build_programs(options.tigerbeetle_client)
-    chosen = {CASBOOK: options.casbook or build / "casbook", BASELINE: options.baseline, TIGERBEETLE: options.tigerbeetle}
+    chosen = {CASBOOK: options.casbook or build / "casbook", BASELINE: options.baseline,
+              TIGERBEETLE: options.tigerbeetle}
     programs = {system: program for system, program in chosen.items() if program}
     for program in (*programs.values(), build / "bench/bench_load"):
         if not program.is_file() or not os.access(program, os.X_OK):

@@ -10,10 +10,11 @@ def measure_writes(ledger: Ledger, row: Row, scale: Scale, on_start: Callable[[]
     load = {"seconds": scale.seconds, "batch": scale.batch}
     if row.load.get("flow") == "card":
         load |= {"open_holds": scale.open_holds, "refund_age": scale.refund_age, "warm_up": scale.card_warm_up}
+    # Stored bytes include the warm-up, because a later checkpoint deletes its journal.
+    stored_before = ledger.count_stored_bytes()
     caller = ledger.prepare({**load, **row.load})
     if "warm_up" in load:
         ledger.settle(scale.quiet_seconds)
-    stored_before = ledger.count_stored_bytes()
     on_start()
     start = ledger.read_moment()
     ledger.start(caller)
@@ -29,7 +30,7 @@ def measure_writes(ledger: Ledger, row: Row, scale: Scale, on_start: Callable[[]
             "server_cpu_us": sum(usage.cpu_seconds for usage in usages) * 1e6 / count,
             "caller_cpu_us": sample["caller_cpu_seconds"] * 1e6 / count,
             "written_bytes": sum(usage.written_bytes for usage in usages) / count,
-            "stored_bytes": (ledger.count_stored_bytes() - stored_before) / count,
+            "stored_bytes": (ledger.count_stored_bytes() - stored_before) / (count + load.get("warm_up", 0)),
             "memory_mb": memory_bytes / 1e6}
 
 

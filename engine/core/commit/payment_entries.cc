@@ -72,7 +72,10 @@ bool has_extension_places(const PaidCells& paid, const PaymentImage& payment) {
 class EntryWriter {
  public:
   EntryWriter(const PaidCells& paid, const PaymentImage& payment, uint64_t* entry_words)
-      : paid_(paid), words_(payment.words), extension_(extension_of(payment)), to_(entry_words) {}
+      : paid_(paid),
+        words_(payment.words),
+        extension_(find_changing_extension(payment)),
+        to_(entry_words) {}
 
   uint32_t write() {
     if (extension_)
@@ -151,7 +154,7 @@ uint64_t* write_id_notes(const PaymentImage& payment, uint64_t* notes) {
     notes[0] = static_cast<uint64_t>(ExternalId::Kind::text) | extension->shape.id_text_bytes << 8;
     return std::copy_n(extension->id_text, extension->shape.id_text_words(), notes + 1);
   }
-  notes[0] = (words.answer >> 9 & 7) | (words.answer >> 3 & 63) << 8;
+  notes[0] = id_kind_of(words) | (words.answer >> 3 & 63) << 8;
   notes[1] = words.id[0];
   notes[2] = words.id[1];
   if (!extension || !extension->shape.has_id_rest) return notes + 3;
@@ -242,7 +245,7 @@ uint64_t prints_after(const IdBucket& bucket, const PaymentWords& words,
 uint32_t notes_of(const PaymentImage& payment, uint64_t* notes) {
   const PaymentExtension* const extension = extension_of(payment);
   uint64_t* end = write_id_notes(payment, notes);
-  end += write_content(payment.words, extension, end);
+  end += write_content(payment.words, find_changing_extension(payment), end);
   const uint64_t postings = extension ? extension->shape.postings : 2;
   notes[0] |= postings << 16 | code_of(payment.words) << 32;
   if (extension && extension->shape.reference_bytes != 0) {

@@ -37,6 +37,7 @@ constexpr void set_places(PaymentWords& words, const PaymentPlaces& places) {
 }
 
 constexpr uint64_t code_of(const PaymentWords& words) { return words.head & 0xffffffff; }
+constexpr uint64_t id_kind_of(const PaymentWords& words) { return words.answer >> 9 & 7; }
 constexpr uint64_t print_of(const PaymentWords& words) { return words.head >> 47 & 0xffff; }
 constexpr bool is_credit_first(const PaymentWords& words) { return words.head >> 63; }
 constexpr uint64_t make_payment_head(uint64_t code, uint64_t term, uint64_t print,
@@ -98,6 +99,12 @@ uint64_t prints_after(const IdBucket& bucket, const PaymentWords& words,
 
 inline const PaymentExtension* extension_of(const PaymentImage& payment) {
   return is_extended(payment.words) ? &payment.extension : nullptr;
+}
+
+// Returns null also for an extension that adds only a user.
+inline const PaymentExtension* find_changing_extension(const PaymentImage& payment) {
+  const PaymentExtension* const extension = extension_of(payment);
+  return extension && !adds_only_user(payment.words, *extension) ? extension : nullptr;
 }
 
 // The accounts, GONE, the prints, two entries and a lease.

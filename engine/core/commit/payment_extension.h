@@ -109,6 +109,14 @@ constexpr uint32_t count_extension_slots(const PaymentWords& words) {
 }
 constexpr bool is_extended(const PaymentWords& words) { return count_extension_slots(words) != 0; }
 
+// Returns whether the payment would need no extension without its user. Its changes then follow
+// from its words alone.
+constexpr bool adds_only_user(const PaymentWords& words, const PaymentExtension& extension) {
+  const ExtensionShape& shape = extension.shape;
+  return shape.postings == 2 && extension.credited_amount == words.amount && !shape.has_id_rest &&
+         shape.id_text_bytes == 0 && shape.reference_bytes == 0;
+}
+
 // Writes the extension for `record`, which has been begun under `reference` and is not published.
 // Precondition: the slots before it were reserved with it.
 void store_extension(const Store& store, const PaymentExtension& extension, PaymentRecord& record,

@@ -34,8 +34,9 @@ class LogWriter {
   // lease, or the end of the term; nothing has changed.
   // Precondition: this session has committed nothing since it read the payment's term from the
   // gate.
+  // `is_pair`: the extension adds only a user, and `payment` has both accounts.
   uint64_t commit_payment(const commit::PaymentRun& payment, commit::PaymentRecord& record,
-                          uint64_t reference, const commit::PaymentExtension* extension = nullptr);
+                          uint64_t reference, const commit::PaymentExtension* extension = nullptr, bool is_pair = false);
 
   uint64_t agreed_value(const commit::CommitResult& result, uint32_t entry) const {
     return committer_.agreed_value(result.descriptor, entry);

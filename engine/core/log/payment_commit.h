@@ -31,14 +31,14 @@ namespace casbook::log {
 
 [[gnu::always_inline]] inline uint64_t LogWriter::commit_payment(
     const commit::PaymentRun& payment, commit::PaymentRecord& record, uint64_t reference,
-    const commit::PaymentExtension* extension) {
+    const commit::PaymentExtension* extension, bool is_pair) {
   if (extension) commit::store_extension(store_, *extension, record, reference);
   commit::store_words(record, payment.words);
   // [publish] Release: from here on helpers may run it.
   record.status.lo.store_release(commit::make_payment_status(reference, commit::State::undecided));
   base::fault_point(base::FaultPoint::commit_after_publish);
-  uint64_t position =
-      executor().run_payment(payment, extension, record, reference, committer_.next_lsn());
+  uint64_t position = executor().run_payment(payment, is_pair ? nullptr : extension, record,
+                                             reference, committer_.next_lsn());
   if (position == 0) [[unlikely]] {
     position = finish_payment(reference);
     if (position == 0) return 0;

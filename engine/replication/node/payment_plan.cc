@@ -55,7 +55,6 @@ bool plan_id_entry(const commit::Store& store, const commit::PaymentPlaces& plac
 // Precondition: the version of the bucket has been compared.
 bool matches_extension(const commit::Store& store, const commit::PaymentExtension& extension,
                        const commit::PaymentRun& run) {
-  if (!store.has_payment_extensions()) return false;
   for (const commit::PaidPosting& posting :
        std::span(extension.further, extension.shape.postings - 2))
     if (!has_balance(store, posting.account, posting.version, posting.before)) return false;
@@ -91,8 +90,9 @@ bool plan_payment(const commit::Store& store, const commit::PaymentImage& paymen
   const commit::PaidCells& paid = store.paid_cells();
   if (!store.has_payment_records() || !commit::has_places(paid, payment)) return false;
   const commit::PaymentWords& words = payment.words;
+  if (commit::is_extended(words) && !store.has_payment_extensions()) return false;
   const commit::PaymentPlaces places = commit::places_of(words);
-  const commit::PaymentExtension* const extension = commit::extension_of(payment);
+  const commit::PaymentExtension* const extension = commit::find_changing_extension(payment);
   run.words = words;
   if (!plan_accounts(store, places, run) || !plan_id_entry(store, places, extension, run))
     return false;

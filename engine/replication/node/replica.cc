@@ -142,7 +142,8 @@ uint64_t Replica::try_commit_payment(const commit::PaymentImage& payment) {
   commit::PaymentRecord* const record =
       writer_.begin_payment(reference, commit::count_extension_slots(payment.words));
   if (!record) return 0;
-  return writer_.commit_payment(run, *record, reference, commit::extension_of(payment));
+  return writer_.commit_payment(run, *record, reference, commit::extension_of(payment),
+ !commit::find_changing_extension(payment));
 }
 
 // Checks that a record at this position may be committed next, and follows its term.

@@ -32,6 +32,20 @@ TEST_F(PayingUsers, OfEveryLengthAreReadBackBesideAReference) {
   }
 }
 
+TEST_F(PayingUsers, MayAlternateInOneSessionWithEitherSideFirst) {
+  for (const char* user : {"ann", "annabel-of-the-second-till", "ann", "an", "", "an", "bo"}) {
+    const Payment credit_first = Payment(fresh_id()).credit(shop_, 2).debit(world, 2).user(user);
+    for (const Payment& payment : {by(user), credit_first}) {
+      must(session.pay(payment));
+      const PaymentInfo info = must(book.lookup(payment.id()));
+      EXPECT_EQ(info.user(), user);
+      EXPECT_EQ(info.postings[0].side, payment.postings()[0].side);
+      EXPECT_TRUE(must(session.pay(payment)).replayed);
+    }
+  }
+  EXPECT_EQ(available(shop_), 21);
+}
+
 TEST_F(PayingUsers, MayDifferWithinAList) {
   const std::vector<Payment> list{by("ann"), by("ann"), by(""), by("ann"), by("bob"), by("bob")};
   must(session.pay_linked(list));

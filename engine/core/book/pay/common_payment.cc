@@ -6,6 +6,7 @@
 #include "base/inlining.h"
 #include "book/ids/id_home.h"
 #include "book/pay/extension_plan.h"
+#include "book/user_names.h"
 #include "log/payment_commit.h"
 
 namespace casbook::book {
@@ -96,8 +97,8 @@ bool begins_on_general_path(const Payment& payment) {
                                                           const Key& key) const {
   const Posting& one = payment.postings()[0];
   const Posting& other = payment.postings()[1];
-  return payment.posting_count() == 2 && payment.reference().empty() && payment.user().empty() &&
-         one.amount > 0 && one.amount == other.amount &&
+  return payment.posting_count() == 2 && payment.reference().empty() && one.amount > 0 &&
+         one.amount == other.amount &&
          static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
          one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
          one.account.index < account_count_ && other.account.index < account_count_ &&
@@ -234,13 +235,13 @@ template <bool kIsLong>
 
 // Fills all of the receipt but the balances.
 [[gnu::always_inline]] inline CommonPayer::Paid CommonPayer::commit_plan(
-    const commit::PaymentExtension* extension, int64_t now_ms, Receipt& receipt) {
+    const commit::PaymentExtension* extension, bool is_pair, int64_t now_ms, Receipt& receipt) {
   base::fault_point(FaultPoint::payment_planned);
   uint64_t reference = 0;
   commit::PaymentRecord* const record =
       writer_.begin_payment(reference, extension ? commit::count_extension_slots(run_.words) : 0);
   if (!record) return leave_to_general_path();
-  const uint64_t position = writer_.commit_payment(run_, *record, reference, extension);
+  const uint64_t position = writer_.commit_payment(run_, *record, reference, extension, is_pair);
   if (position == 0) return Paid::lost;
   base::fault_point(FaultPoint::payment_committed);
   receipt.position = {position};
@@ -276,11 +277,57 @@ template <bool kIsLong>
   if (!(key.form.is_long() ? plan_id<true>(shape, key, now_ms)
                            : plan_id<false>(shape, key, now_ms)))
     return leave_to_general_path();
-  const Paid paid = commit_plan(&extension_, now_ms, receipt);
+  const Paid paid = commit_plan(&extension_, false, now_ms, receipt);
   if (paid != Paid::yes) return paid;
   receipt.balance_count = count;
   std::copy_n(available, count, receipt.available.begin());
   return Paid::yes;
+}
+
+// Precondition: is_common(). `user` is null for a payment without one.
+template <uint32_t kShape>
+[[gnu::always_inline]] inline CommonPayer::Paid CommonPayer::try_pay_pair(
+    const Payment& payment, const Guard* guard, const Key& key,
+    const commit::PaymentExtension* user, Receipt& receipt) {
+  const int64_t now_ms = base::wall_clock_ms();
+  run_.words.amount = static_cast<uint64_t>(payment.postings()[0].amount);
+  run_.content = hash_pair(payment);
+  if (!plan_head(payment, key, now_ms) || (guard && !plan_lease(payment, *guard)))
+    return leave_to_general_path();
+
+  const auto debit = static_cast<size_t>(payment.postings()[0].side), credit = debit ^ 1;
+  const Posting &from = payment.postings()[debit], &to = payment.postings()[credit];
+  run_.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits |
+                        uint64_t{user != nullptr} << commit::kExtensionSlotsShift;
+  if (!plan_one_of_two(Side::debit, from) || !plan_one_of_two(Side::credit, to) ||
+      !plan_id<false>(commit::kIdBuckets[kShape], key, now_ms))
+    return leave_to_general_path();
+
+  const Paid paid = commit_plan(user, true, now_ms, receipt);
+  if (paid != Paid::yes) return paid;
+  receipt.balance_count = 2;
+  receipt.available[debit] = static_cast<Amount>(run_.after[0]);
+  receipt.available[credit] = static_cast<Amount>(run_.after[1]);
+  return Paid::yes;
+}
+
+[[gnu::noinline]] bool CommonPayer::try_change_user(std::string_view name) {
+  static_assert(
+      commit::ExtensionShape{.postings = 2, .user_words = commit::kUserWordsMax}.slots() == 1);
+  if (!has_extensions_ || !takes_users_ || defect_of_user(name)) return false;
+  describe_user(name, user_extension_);
+  user_bytes_ = name.size();
+  return true;
+}
+
+[[gnu::noinline, CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_as_user(
+    const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
+  const std::string_view last(reinterpret_cast<const char*>(user_extension_.user), user_bytes_);
+  if (payment.user() != last && !try_change_user(payment.user())) return leave_to_general_path();
+  const Posting& first = payment.postings()[0];
+  user_extension_.shape.sides = first.side == Side::credit ? 1 : 2;
+  user_extension_.credited_amount = static_cast<uint64_t>(first.amount);
+  return try_pay_pair<kDenseShape>(payment, guard, key, &user_extension_, receipt);
 }
 
 // All that it calls is compiled into it: a payment is mostly this function.
@@ -292,24 +339,8 @@ template <uint32_t kShape>
                                                                         Receipt& receipt) {
   if (!self.is_common(payment, key)) [[unlikely]]
     return self.try_pay_extended(payment, guard, key, receipt);
-  const int64_t now_ms = base::wall_clock_ms();
-  commit::PaymentRun& run = self.run_;
-  run.words.amount = static_cast<uint64_t>(payment.postings()[0].amount);
-  run.content = hash_pair(payment);
-  if (!self.plan_head(payment, key, now_ms) || (guard && !self.plan_lease(payment, *guard)))
-    return leave_to_general_path();
-  const auto debit = static_cast<size_t>(payment.postings()[0].side), credit = debit ^ 1;
-  const Posting &from = payment.postings()[debit], &to = payment.postings()[credit];
-  run.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits;
-  if (!self.plan_one_of_two(Side::debit, from) || !self.plan_one_of_two(Side::credit, to) ||
-      !self.plan_id<false>(commit::kIdBuckets[kShape], key, now_ms))
-    return leave_to_general_path();
-  const Paid paid = self.commit_plan(nullptr, now_ms, receipt);
-  if (paid != Paid::yes) return paid;
-  receipt.balance_count = 2;
-  receipt.available[debit] = static_cast<Amount>(run.after[0]);
-  receipt.available[credit] = static_cast<Amount>(run.after[1]);
-  return Paid::yes;
+  if (!payment.user().empty()) return self.try_pay_as_user(payment, guard, key, receipt);
+  return self.try_pay_pair<kShape>(payment, guard, key, nullptr, receipt);
 }
 
 CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentIds& ids)

@@ -51,6 +51,12 @@ class CommonPayer {
   template <uint32_t kShape>
   static Paid try_pay_in(CommonPayer& self, const Payment& payment, const Guard* guard,
                          const Key& key, Receipt& receipt);
+  template <uint32_t kShape>
+  Paid try_pay_pair(const Payment& payment, const Guard* guard, const Key& key,
+                    const commit::PaymentExtension* user, Receipt& receipt);
+  Paid try_pay_as_user(const Payment& payment, const Guard* guard, const Key& key,
+                       Receipt& receipt);
+  bool try_change_user(std::string_view name);
   Paid try_pay_extended(const Payment& payment, const Guard* guard, const Key& key,
                         Receipt& receipt);
   void prefetch_slow(const Payment& payment, Key& key);
@@ -66,7 +72,8 @@ class CommonPayer {
   bool plan_one_of_two(Side side, const Posting& posting);
   template <bool kIsLong>
   bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
-  Paid commit_plan(const commit::PaymentExtension* extension, int64_t now_ms, Receipt& receipt);
+  Paid commit_plan(const commit::PaymentExtension* extension, bool is_pair, int64_t now_ms,
+                   Receipt& receipt);
   struct AccountWords {
     uint64_t version, available, held, traits;
   };
@@ -89,6 +96,9 @@ class CommonPayer {
   uint64_t last_home_ = 0;
   commit::PaymentRun run_{};  // the payment that is planned
   commit::PaymentExtension extension_{};
+  // A session mostly pays for one user many times in a row, so it checks and pads the name once.
+  commit::PaymentExtension user_extension_{.shape = {.postings = 2}};
+  size_t user_bytes_ = 0;
 };
 
 }  // namespace casbook::book

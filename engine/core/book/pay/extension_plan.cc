@@ -45,6 +45,13 @@ void describe_id(const ExternalId& id, const IdForm& form, commit::PaymentExtens
 
 }  // namespace
 
+void describe_user(std::string_view name, commit::PaymentExtension& extension) {
+  CASBOOK_ASSERT(name.size() <= sizeof extension.user);
+  extension.shape.user_words = commit::count_user_words(name.size());
+  std::ranges::fill(extension.user, 0);
+  name.copy(reinterpret_cast<char*>(extension.user), sizeof extension.user);
+}
+
 bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint64_t account_count,
                         commit::PaymentExtension& extension) {
   if (payment.posting_count() > kPostingsMax || key.is_apart_in_older ||
@@ -59,9 +66,7 @@ bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint
   shape.reference_bytes = static_cast<uint32_t>(reference.size());
   if (!reference.empty())
     copy_padded(reference, {extension.reference, commit::count_reference_words(reference.size())});
-  shape.user_words = commit::count_user_words(payment.user().size());
-  std::ranges::fill(extension.user, 0);
-  payment.user().copy(reinterpret_cast<char*>(extension.user), sizeof extension.user);
+  describe_user(payment.user(), extension);
   return true;
 }
 

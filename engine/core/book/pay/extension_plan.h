@@ -12,5 +12,7 @@ namespace casbook::book {
 // and its postings balance and name different accounts of one ledger, all below `account_count`.
 bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint64_t account_count,
                         commit::PaymentExtension& extension);
+// Fills in only the user. Precondition: the name is valid.
+void describe_user(std::string_view name, commit::PaymentExtension& extension);
 
 }  // namespace casbook::book

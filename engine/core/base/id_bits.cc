@@ -38,19 +38,20 @@ IdBits bits_of(Wide value) {
 
 std::optional<IdBits> read_uuid(std::string_view text) {
   if (text.size() != kUuidCharacters) return std::nullopt;
-  Wide value = 0;
-  uint8_t all = 0;
+  uint64_t halves[2] = {};
+  uint32_t all = 0;
+#pragma GCC unroll 36
   for (size_t i = 0; i < kUuidCharacters; ++i) {
     if (i == 8 || i == 13 || i == 18 || i == 23) {
       if (text[i] != '-') return std::nullopt;
       continue;
     }
-    const uint8_t digit = kHexadecimal[static_cast<uint8_t>(text[i])];
+    const uint32_t digit = kHexadecimal[static_cast<uint8_t>(text[i])];
     all |= digit;
-    value = value << 4 | (digit & 15);
+    halves[i > 18] = halves[i > 18] << 4 | (digit & 15);
   }
   if (all & kIsNone) return std::nullopt;
-  return bits_of(value);
+  return IdBits{halves[0], halves[1]};
 }
 
 std::optional<IdBits> read_braced_uuid(std::string_view text) {

@@ -24,13 +24,14 @@ std::span<const EntryValue> WriteSet::entries_of(Unit unit) const {
 
 void WriteSet::amend(Unit unit, uint32_t word, uint64_t cell_version, uint64_t value,
                      uint64_t old_value) {
-  for (const EntryValue& entry : entries_of(unit)) {
-    if (entry.where != make_where(unit, word, Mode::set)) continue;
-    doomed_ |= entry.a != cell_version;
-    entries_[&entry - entries_].b = value;
-    return;
-  }
-  set(unit, word, cell_version, value, old_value);
+  // An insertion passes the same entries, and mostly they are few.
+  const uint64_t where = make_where(unit, word, Mode::set);
+  uint32_t at = count_;
+  while (at > 0 && entries_[at - 1].where > where) --at;
+  if (at == 0 || entries_[at - 1].where != where)
+    return set(unit, word, cell_version, value, old_value);
+  doomed_ |= entries_[at - 1].a != cell_version;
+  entries_[at - 1].b = value;
 }
 
 void WriteSet::merge(const WriteSet& later) {

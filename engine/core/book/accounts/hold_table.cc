@@ -20,6 +20,8 @@ PaymentId HoldCell::id() const {
 }
 
 HoldKey HoldKey::of_hold(const PaymentId& id) {
+  if (id.value.kind() != ExternalId::Kind::text)
+    return {id.value.words(), static_cast<uint64_t>(id.value.kind())};
   const ExternalId canonical = id.value.canonical();
   return {canonical.words(), static_cast<uint64_t>(canonical.kind())};
 }
@@ -60,8 +62,12 @@ void HoldTable::read_unit(Unit unit, commit::CellImage& image) const {
 }
 
 HoldCell HoldTable::read(uint32_t index) const {
-  HoldCell cell{.index = index};
-  if (index < count()) read_unit(tables_.hold(index), cell.image);
+  HoldCell cell;  // Clearing its image would take as long as reading it.
+  cell.index = index;
+  if (index < count())
+    read_unit(tables_.hold(index), cell.image);
+  else
+    cell.image = {};
   return cell;
 }
 

@@ -4,6 +4,7 @@
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/refunds.h"
+#include "book/pay/request_prefetch.h"
 
 namespace casbook::book {
 
@@ -36,6 +37,8 @@ void CompoundPayer::Attempt::refuse(Error error) {
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
+  for (size_t p = 0; p < request.payments.size(); ++p)
+    prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p));
   if (const char* feature = find_later_feature(request))
     if (auto admitted = admit_long_ids(writer_, tables_, feature); !admitted) return admitted;
   const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
@@ -123,6 +126,7 @@ Result<HoldCell> CompoundPayer::read_hold(const PaymentId& id) {
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (;;) {
     auto found = holds_.table().recall(HoldKey::of_hold(id));
+    if (found && found->is_open()) prefetch_neighbours(store_, tables_, *found);
     if (!found || found->index == 0 || !holds_.is_due(*found)) return found;
     // By a commit, so that the answer stays whatever another session's clock says.
     if (auto ended = holds_.try_end(*found, HoldState::expired); !ended) return ended.error();
@@ -195,7 +199,8 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     PaymentIds::Key key;
     ids_.make_key(now.request.payments[p].id(), key);
     id_set_.clear();
-    IdPlan plan = ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_);
+    IdPlan plan = p == 0 ? ids_.plan(writer_.executor(), key, now.date_ms, id_set_)
+                         : ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_);
     older_.plan(now.request.payments[p].id(), key, now.date_ms, plan);
     if (plan.kind == IdPlan::Kind::raced) return Step::again;
     if (plan.kind == IdPlan::Kind::found) return replay(now);

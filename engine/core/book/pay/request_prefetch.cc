@@ -1,0 +1,50 @@
+#include "book/pay/request_prefetch.h"
+
+#include "base/assert.h"
+#include "book/postings.h"
+#include "book/spill/spilled_entries.h"
+
+namespace casbook::book {
+namespace {
+
+void prefetch_cell(const commit::Store& store, Unit unit, uint32_t words) {
+  for (Unit line = 0; line < commit::units_of(words); ++line)
+    base::prefetch_for_write(&store.cell(unit + line));
+}
+
+}  // namespace
+
+void prefetch_request(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
+                      const Payment& payment, const PaymentTerms& terms) {
+  CASBOOK_ASSERT(tables.hold_cells() != 0);
+  const bool is_hold = terms.kind == PaymentKind::hold;
+  const bool changes_ring = is_hold || is_step_of_hold(terms.kind);
+  if (changes_ring) {
+    // In a table that is half full, most searches end at one of these.
+    constexpr uint64_t kProbes = 2;
+    const HoldKey key = HoldKey::of_hold(is_hold ? payment.id() : terms.related);
+    for (uint64_t k = 0; k < kProbes; ++k)
+      prefetch_cell(store, tables.hold(HoldTable(store, tables).probe(key, k)), kHoldWords);
+    if (is_hold)
+      ids.spill_view().prefetch(hash_spilled_cell(key, store.mapping().geometry().hash_seed));
+  }
+  for (const Posting& posting : postings_of(payment)) {
+    const uint32_t account = posting.account.index;
+    if (account >= tables.account_count()) continue;
+    prefetch_cell(store, tables.account(account), kTraits + 1);
+    if (changes_ring && posting.side == Side::debit)
+      prefetch_cell(store, tables.profile(account), store.words_in(arena::CellTable::profiles));
+  }
+  PaymentIds::Key key;
+  ids.make_key(payment.id(), key);
+  ids.spill_view().prefetch(key.hash);
+  prefetch_cell(store, tables.payments(key.home), tables.id_bucket().words);
+}
+
+void prefetch_neighbours(const commit::Store& store, const Tables& tables, const HoldCell& hold) {
+  for (const uint32_t index : {hold.older(), hold.newer()})
+    if (index != 0 && index < tables.hold_cells())
+      prefetch_cell(store, tables.hold(index), kHoldLinks + 1);
+}
+
+}  // namespace casbook::book

@@ -17,6 +17,8 @@ class HostedBook {
   // False: there is none.
   virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
                             LogEntry& entry) = 0;
+  // Returns how long to wait after taking so many records, so that background work keeps up.
+  virtual int64_t find_pause_ns(uint64_t /*records*/) const { return 0; }
   virtual uint64_t end_lsn() const = 0;  // one behind the last record
   virtual Waits waits() const = 0;
   // Returns true where the book knows that the term of `position` ended before it.

@@ -25,8 +25,13 @@ void Leadership::receive(uint64_t from, const Message& message) {
   }
 }
 
+std::optional<int64_t> Leadership::find_end_of_pause() const {
+  if (node_.now_ns < rest_until_ns_) return rest_until_ns_;
+  return followers_.laggards().find_end_of_pause(node_.now_ns);
+}
+
 int64_t Leadership::deadline_ns() const {
-  const auto end_of_pause = followers_.laggards().find_end_of_pause(node_.now_ns);
+  const auto end_of_pause = find_end_of_pause();
   return std::min({next_round_ns_, end_of_pause.value_or(next_round_ns_), calls_.deadline_ns()});
 }
 
@@ -52,15 +57,21 @@ Result<bool> Leadership::collect() {
   // A payer that waits for nothing has waited for the collector instead.
   if (const Waits waits = find_waits(); waits != Waits::for_majority || is_alone())
     request_sync(entry->index, waits);
+  if (const int64_t pause_ns = node_.book.find_pause_ns(entry->count); pause_ns != 0)
+    rest_until_ns_ = node_.now_ns + pause_ns;
   followers_.laggards().note_entry(entry->body.size(), node_.now_ns);
   if (auto done = node_.consensus.submit(std::move(entry), node_.now_ns); !done)
     return done.error();
   return true;
 }
 
-// Release 0.2 cannot read packed entries.
+// Release 0.2 cannot read packed entries, and release 0.3 reads only packed payments in them.
 journal::BodyForm Leadership::choose_form() const {
-  return node_.are_members_current() ? journal::BodyForm::packed : journal::BodyForm::plain;
+  if (!node_.are_members_current()) return journal::BodyForm::plain;
+  for (const raft::Server& server : node_.rules().configuration().servers)
+    if (server.id != node_.options.self.id && !node_.transport->reads_packed_records(server.id))
+      return journal::BodyForm::packed_payments;
+  return journal::BodyForm::packed;
 }
 
 bool Leadership::may_take_entry() const {
@@ -68,8 +79,7 @@ bool Leadership::may_take_entry() const {
   if (end <= next || node_.rules().is_transferring()) return false;
   const uint64_t last = node_.log.last_index(), commit = node_.rules().commit_index();
   return last - commit < node_.options.window_entries &&
-         node_.log.bytes_behind(commit) < node_.options.window_bytes &&
-         !followers_.laggards().find_end_of_pause(node_.now_ns) &&
+         node_.log.bytes_behind(commit) < node_.options.window_bytes && !find_end_of_pause() &&
          (end - next >= kRecordsWorthAnEntry || last - quorum_index() < kEntriesUnderWay);
 }
 

@@ -59,6 +59,7 @@ class Leadership {
 
   bool is_alone() const { return node_.rules().configuration().voters() == 1; }
   journal::BodyForm choose_form() const;
+  std::optional<int64_t> find_end_of_pause() const;
   bool may_take_entry() const;
   Waits find_waits() const;
   void request_sync(uint64_t index, Waits waits);
@@ -78,6 +79,7 @@ class Leadership {
   Round sent_, proven_;          // the last one; the last one that a majority answered
   std::deque<Round> rounds_;     // between them
   int64_t next_round_ns_ = 0, next_hand_over_ns_ = 0;
+  int64_t rest_until_ns_ = 0;  // for the background work of this host
   uint64_t last_heir_ = 0;
   bool are_payments_stopped_ = false;
 };

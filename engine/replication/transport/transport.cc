@@ -37,6 +37,7 @@ Transport::Impl::Impl(const TransportOptions& given, const ClusterKeys& keys, Ne
   own_ciphers = bit_of(Cipher::chacha20_poly1305);
   if (can_use(Cipher::aes_256_gcm)) own_ciphers |= bit_of(Cipher::aes_256_gcm);
   if (options.reads_packed_entries) own_ciphers |= kReadsPackedEntries;
+  if (options.reads_packed_records) own_ciphers |= kReadsPackedRecords;
   CASBOOK_ASSERT(options.node != 0 && options.boot != 0 && given.peers.size() <= kPeersMax);
   options.peers.assign(kPeersMax, kNoPeer);
   for (uint32_t place = 0; place < kPeersMax; ++place)
@@ -285,6 +286,9 @@ int64_t Transport::heard_ns(uint64_t node) const { return impl_->session_of(node
 uint64_t Transport::boot_of(uint64_t node) const { return impl_->session_of(node).boot(); }
 bool Transport::reads_packed_entries(uint64_t node) const {
   return impl_->session_of(node).ciphers() & kReadsPackedEntries;
+}
+bool Transport::reads_packed_records(uint64_t node) const {
+  return impl_->session_of(node).ciphers() & kReadsPackedRecords;
 }
 
 }  // namespace casbook::transport

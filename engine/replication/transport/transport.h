@@ -41,6 +41,7 @@ struct TransportOptions {
   uint64_t seed = 1;
   std::string settings{};  // told to the peers: HelloFrame
   bool reads_packed_entries = true;  // false: it greets as release 0.2 does
+  bool reads_packed_records = true;  // false: it greets as release 0.3 does
 };
 
 struct TransportCounts {
@@ -115,6 +116,8 @@ class Transport {
   uint64_t boot_of(uint64_t node) const;
   // Returns whether that run has announced that it reads packed entries (journal/record_body.h).
   bool reads_packed_entries(uint64_t node) const;
+  // Returns the same for entries in which records of every kind are packed.
+  bool reads_packed_records(uint64_t node) const;
 
  private:
   struct Impl;

@@ -111,8 +111,9 @@ struct KnownRun {
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
 constexpr uint32_t kSettingsBytesMax = 368;
-// A bit of `ciphers` that names no cipher, so that earlier releases ignore it.
+// Bits of `ciphers` that name no cipher, so that earlier releases ignore them.
 constexpr uint8_t kReadsPackedEntries = 0x80;
+constexpr uint8_t kReadsPackedRecords = 0x40;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n

@@ -20,7 +20,7 @@ namespace casbook::journal {
 constexpr uint64_t kSegmentMagic = 0x4745534b4f4f4243;  // "CBOOKSEG"
 constexpr uint32_t kEntryMagic = 0x45424a43;            // "CJBE"
 // Bump when the meaning or place of any byte of a segment changes.
-constexpr uint32_t kJournalFormat = 2;
+constexpr uint32_t kJournalFormat = 3;
 constexpr uint32_t kJournalFormatOldest = 1;  // has no packed entries
 
 constexpr uint64_t kSegmentBytesDefault = 64ull << 20;

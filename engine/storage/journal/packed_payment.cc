@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "journal/packed_record.h"
 
 namespace casbook::journal {
 
@@ -52,7 +53,7 @@ std::byte* put_numbers(const std::array<uint64_t, kCount>& numbers, std::byte* c
   std::byte* to = begin + kCount / 2;
 #pragma GCC unroll 16
   for (size_t i = 0; i < kCount; ++i) {
-    const auto length = static_cast<uint64_t>(71 - std::countl_zero(numbers[i])) / 8;
+    const auto length = uint64_t{count_significant_bytes(numbers[i])};
     lengths |= length << 4 * i;
     std::memcpy(to, &numbers[i], sizeof(uint64_t));
     to += length;
@@ -63,38 +64,46 @@ std::byte* put_numbers(const std::array<uint64_t, kCount>& numbers, std::byte* c
 
 template <size_t kCount>
 bool take_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kCount>& numbers) {
-  constexpr uint64_t kMaskOfLength[] = {0,          0xff,         0xffff,         0xffffff,
-                                        0xffffffff, 0xffffffffff, 0xffffffffffff, 0xffffffffffffff,
-                                        UINT64_MAX};
-  if (bytes.size() < kCount / 2) return false;
+  static constexpr uint64_t kMaskOfLength[] = {
+      0,         0xff, 0xffff, 0xffffff, 0xffffffff, 0xffffffffff, 0xffffffffffff, 0xffffffffffffff,
+      UINT64_MAX};
+  // Whole words are read, so the end of a body is read from a padded copy.
+  std::array<std::byte, kCount / 2 + sizeof numbers> padded;
+  const std::byte* from = bytes.data();
+  if (bytes.size() < padded.size()) [[unlikely]] {
+    padded = {};
+    std::ranges::copy(bytes, padded.begin());
+    from = padded.data();
+  }
+  constexpr uint64_t kSevens = 0x7777777777777777;
   uint64_t lengths = 0;
-  std::memcpy(&lengths, bytes.data(), kCount / 2);
+  std::memcpy(&lengths, from, sizeof lengths);
+  lengths &= kMaskOfLength[kCount / 2];
+  const bool has_length_above_8 = (lengths & ~kSevens & ((lengths & kSevens) + kSevens)) != 0;
+  if (has_length_above_8) return false;
   size_t at = kCount / 2;
 #pragma GCC unroll 16
   for (size_t i = 0; i < kCount; ++i) {
     const size_t length = lengths >> 4 * i & 15;
-    const size_t left = bytes.size() - at;
-    if (length > sizeof(uint64_t) || length > left) return false;
     uint64_t word = 0;
-    if (left >= sizeof word) [[likely]]
-      std::memcpy(&word, bytes.data() + at, sizeof word);
-    else
-      std::memcpy(&word, bytes.data() + at, length);
+    std::memcpy(&word, from + at, sizeof word);
     numbers[i] = word & kMaskOfLength[length];
     at += length;
   }
+  if (at > bytes.size()) return false;
   bytes = bytes.subspan(at);
   return true;
 }
 
 std::byte* put_text(const uint64_t* words, size_t size, std::byte* to) {
-  std::memcpy(to, words, size);
+  if (size != 0) std::memcpy(to, words, size);
   return to + size;
 }
 
 // Fills the rest of the words with zeros.
 bool take_text(std::span<const std::byte>& bytes, size_t size, std::span<uint64_t> words) {
   if (size > bytes.size()) return false;
+  if (words.empty()) return true;
   std::ranges::fill(words.subspan(size / sizeof(uint64_t)), 0);
   std::ranges::copy(bytes.first(size), std::as_writable_bytes(words).begin());
   bytes = bytes.subspan(size);

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "journal/packed_record.h"
 
 namespace casbook::journal {
 
@@ -57,7 +58,7 @@ BodyWriter::BodyWriter(BodyForm form, const commit::PaidCells& paid, std::span<s
     : form_(form),
       paid_(paid),
       room_(room),
-      used_(form == BodyForm::packed ? sizeof(PackedHead) : 0) {
+      used_(form != BodyForm::plain ? sizeof(PackedHead) : 0) {
   CASBOOK_ASSERT(is_word_aligned(room.data()));
 }
 
@@ -77,8 +78,13 @@ bool BodyWriter::accept(Position position, size_t end, size_t bytes_max) {
 bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
   CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords);
   if (used_ > room_.size()) return false;
+  if (form_ == BodyForm::packed) {
+    PackedRecordRoom scratch;
+    const auto item = pack_record(record, scratch);
+    if (item.size() <= record.size_bytes()) return add(item, {record[2]}, bytes_max);
+  }
   std::byte* const at = room_.data() + used_;
-  const size_t zeros = form_ == BodyForm::packed ? count_zeros_before_record(at) : 0;
+  const size_t zeros = form_ != BodyForm::plain ? count_zeros_before_record(at) : 0;
   if (!accept({record[2]}, used_ + zeros + record.size_bytes(), bytes_max)) return false;
   std::memset(at, 0, zeros);
   std::memcpy(at + zeros, record.data(), record.size_bytes());
@@ -86,7 +92,7 @@ bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
 }
 
 bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max) {
-  CASBOOK_ASSERT(form_ == BodyForm::packed);
+  CASBOOK_ASSERT(form_ != BodyForm::plain);
   CASBOOK_ASSERT(commit::has_places(paid_, payment));
   if (used_ + packed_bytes_max(payment.words) > room_.size()) return false;
   const Position position = Position::of(commit::term_of(payment.words), lsn);
@@ -94,6 +100,14 @@ bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t b
   const size_t bytes = coder.encode(payment, position, room_.subspan(used_));
   if (!accept(position, used_ + bytes, bytes_max)) return false;
   coder_ = coder;
+  return true;
+}
+
+bool BodyWriter::add(std::span<const std::byte> item, Position position, size_t bytes_max) {
+  CASBOOK_ASSERT(form_ == BodyForm::packed && !item.empty());
+  const size_t at = used_;
+  if (!accept(position, at + item.size(), bytes_max)) return false;
+  std::memcpy(&room_[at], item.data(), item.size());
   return true;
 }
 
@@ -143,8 +157,17 @@ bool BodyReader::read_head() {
 
 bool BodyReader::next(BodyRecord& record) {
   if (has_failed_ || rest_.empty()) return false;
+  record.item = {};
   has_failed_ = !(paid_ ? take_packed(record) : take_encoded(record));
   return !has_failed_;
+}
+
+bool BodyReader::skip(BodyRecord& record) {
+  const size_t bytes = paid_ && !has_failed_ ? find_packed_record(rest_).size() : 0;
+  if (bytes == 0) return next(record);
+  record.position = {next_.value++};
+  rest_ = rest_.subspan(bytes);
+  return true;
 }
 
 bool BodyReader::take_encoded(BodyRecord& record) {
@@ -160,6 +183,14 @@ bool BodyReader::take_encoded(BodyRecord& record) {
 bool BodyReader::take_packed(BodyRecord& record) {
   const Position position = next_;
   ++next_.value;
+  if (rest_[0] == kPackedRecordMark) {
+    record.position = position;
+    record.item = find_packed_record(rest_);
+    rest_ = rest_.subspan(record.item.size());
+    const bool is_sound = unpack_record(record.item, position, record.unpacked);
+    record.encoded = record.unpacked;
+    return is_sound && record.item.size() <= record.encoded.size_bytes();
+  }
   if (rest_[0] != std::byte{}) {
     record.encoded = {};
     record.position = position;

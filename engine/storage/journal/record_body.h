@@ -1,9 +1,9 @@
 // A body of records: the content of a log entry, or of a frame of the archive. It has two forms.
 //
 //   plain    encoded records, back to back
-//   packed   records of one term. A common payment takes a fifth to a third of its plain size
+//   packed   records of one term. Each takes a fifth to a half of its plain size
 //
-// Packing loses nothing: a packed payment expands to the same bytes as its plain record. So every
+// Packing loses nothing: each item expands to the same bytes as its plain record. So every
 // comparison of a record with a book works the same on both forms. FORMAT.md has the bytes.
 #pragma once
 
@@ -14,7 +14,19 @@
 
 namespace casbook::journal {
 
-enum class BodyForm : uint8_t { plain, packed };
+// `packed_payments` leaves other records as they are, so that release 0.3 can read it.
+enum class BodyForm : uint8_t { plain, packed_payments, packed };
+
+struct BodyRecord {
+  Position position;
+  std::span<const uint64_t> encoded;  // empty for a packed payment
+  commit::PaymentImage payment;
+  // Of any other record that was packed: its bytes in the body, and the memory of `encoded`.
+  std::span<const std::byte> item;
+  std::vector<uint64_t> unpacked;
+
+  bool is_packed() const { return encoded.empty(); }
+};
 
 bool is_packed(std::span<const std::byte> body);
 
@@ -30,8 +42,10 @@ class BodyWriter {
   // record after the first also does not fit if it would make the body longer than `bytes_max`.
   // Precondition: the record follows the previous one.
   bool add(std::span<const uint64_t> record, size_t bytes_max = SIZE_MAX);
-  // Precondition: the form is packed, and commit::has_places() holds for the payment.
+  // Precondition: the form is not plain, and commit::has_places() holds for the payment.
   bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
+  // Precondition: the form is packed, and the item is that of a BodyRecord with this position.
+  bool add(std::span<const std::byte> item, Position position, size_t bytes_max);
 
   BodyForm form() const { return form_; }
   uint32_t count() const { return count_; }
@@ -51,14 +65,6 @@ class BodyWriter {
   PaymentCoder coder_;
 };
 
-struct BodyRecord {
-  Position position;
-  std::span<const uint64_t> encoded;  // empty for a packed payment
-  commit::PaymentImage payment;
-
-  bool is_packed() const { return encoded.empty(); }
-};
-
 // Reads either form. The body is input: it may be any bytes.
 class BodyReader {
  public:
@@ -68,6 +74,8 @@ class BodyReader {
   // Returns false at the end, and at the first bytes that are not a record with a valid checksum.
   // The records of a packed body have consecutive positions. In a plain body they need not.
   bool next(BodyRecord& record);
+  // Does the same, but may fill in only the position. The body's checksum still covers the record.
+  bool skip(BodyRecord& record);
   bool is_at_end() const { return rest_.empty() && !has_failed_; }
 
   // Returns the encoded form of a record from next(), which may be stored in `scratch`.

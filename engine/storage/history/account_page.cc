@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "book/accounts/payment_record.h"
 #include "book/accounts/reading.h"
 #include "commit/read.h"
 
@@ -13,6 +14,7 @@ namespace {
 
 // Records without an index are read in slices, which can be taken from either end.
 constexpr uint64_t kSliceRecords = 8192;
+constexpr uint64_t kRecordsWorthARead = 64;
 
 class PageReader {
  public:
@@ -28,6 +30,7 @@ class PageReader {
         if (request_.must_stop())
           return base::error_of(Code::wait_timeout, "the search of the history did not finish");
         if (auto added = add(take_batch(part)); !added) return added;
+        part.records.last = std::min(part.records.last, previous_lsn_);
       }
     }
     return {};
@@ -45,7 +48,7 @@ class PageReader {
   };
 
   // Selects records from the near end of `part`, and removes from it what the selection covers.
-  Selection take_batch(IndexPart& part) const {
+  Selection take_batch(IndexPart& part) {
     const bool is_backward = request_.is_newest_first;
     Range covered = part.records;
     Selection batch;
@@ -60,7 +63,8 @@ class PageReader {
         covered =
             is_backward ? Range{lsns->front(), covered.last} : Range{covered.first, lsns->back()};
     } else {
-      const uint64_t more = std::min(covered.count(), kSliceRecords) - 1;
+      const uint64_t more =
+          std::min(covered.count(), std::exchange(slice_records_, kSliceRecords)) - 1;
       covered = is_backward ? Range{covered.last - more, covered.last}
                             : Range{covered.first, covered.first + more};
       batch.add(covered);
@@ -70,10 +74,25 @@ class PageReader {
     return batch;
   }
 
+  // Most changes state the account's version, which is the position of its previous change. A page
+  // that goes backward need not scan the records between the two.
+  void follow_version(const log::Record& record) {
+    const commit::Unit unit = timeline_.core().tables.account(request_.account.index);
+    const log::Change* const change = book::find_change(record, unit, book::kAvailable);
+    if (!change || change->mode() != log::Mode::set) return;
+    const uint64_t lsn = Position{change->prior}.lsn();
+    if (lsn == 0 || lsn >= std::min(previous_lsn_, record.position.lsn())) return;
+    previous_lsn_ = lsn;
+    const uint64_t distance = record.position.lsn() - lsn;
+    slice_records_ =
+        distance >= kRecordsWorthARead ? 1 : std::min(distance * request_.lines_max, kSliceRecords);
+  }
+
   Result<void> add(Selection batch) {
     std::vector<Found> found;
     std::vector<HistoryLine> lines;
     auto read = timeline_.read(std::move(batch), [&](const log::Record& record) {
+      if (request_.is_newest_first) follow_version(record);
       lines.clear();
       book::append_history(timeline_.core().tables, record, request_.account, lines);
       if (lines.empty()) return true;
@@ -98,6 +117,9 @@ class PageReader {
   std::vector<uint64_t> words_;
   uint64_t line_count_ = 0;
   Position last_;
+  uint64_t previous_lsn_ = UINT64_MAX;  // No unread record after it changes the account.
+  // The newest record of a page is usually the account's last change.
+  uint64_t slice_records_ = request_.is_newest_first ? 1 : kSliceRecords;
 };
 
 }  // namespace

@@ -26,6 +26,8 @@ constexpr size_t kNumberBlocksMax = 4096;
 constexpr int64_t kDateAheadMsMax = 1000;
 constexpr size_t kPrefetchDistance = 8;
 constexpr size_t kAddsBetweenLooks = 1 << 16;
+constexpr size_t kFewEntries = 1 << 14;
+constexpr size_t kUsualEntries = 1 << 19;
 
 bool needs_filter(const SpillEntry& entry, const book::NumberRanges& running) {
   if (!entry.is_id()) return true;
@@ -38,6 +40,11 @@ bool needs_filter(const SpillEntry& entry, const book::NumberRanges& running) {
 }  // namespace
 
 void RunBuilder::add(const SpillEntry& entry) {
+  // Growing to a usual size in small steps would copy every entry, and fault its pages in twice.
+  if (places_.size() == kFewEntries) {
+    places_.reserve(kUsualEntries);
+    words_.reserve(words_.size() / places_.size() * kUsualEntries);
+  }
   places_.push_back({entry.hash(hash_seed_), words_.size()});
   words_.insert(words_.end(), entry.words().begin(), entry.words().end());
 }

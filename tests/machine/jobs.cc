@@ -1,7 +1,10 @@
 // Scenes in which the test decides when the daemon's background jobs run.
 #include <gtest/gtest.h>
 
+#include "daemon/runtime/history_lag.h"
 #include "daemon/runtime/troubles.h"
+#include "history/archive.h"
+#include "history/index/index_files.h"
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
 #include "machine/support/checks.h"
@@ -31,6 +34,106 @@ void flip_in_first_segment(Host& host, uint64_t bit) {
 
 bool has_trouble(const std::string& name) {
   return std::ranges::count(daemon::standing_troubles(), name, &daemon::Trouble::name) != 0;
+}
+
+size_t count_files(const std::string& directory, const std::string& prefix) {
+  const auto names = must(journal::DirectoryStorage::at(directory).list(), "list");
+  return std::ranges::count_if(names, [&](const auto& name) { return name.starts_with(prefix); });
+}
+
+// The indexer rests for a second between two updates.
+void send_and_index(Site& site, uint64_t requests) {
+  site.send_requests(requests);
+  site.await_durable();
+  scheduler().sleep(2 * kSecond);
+  site.await_jobs();
+}
+
+TEST(JournalPass, LetsACheckpointArchiveWithoutReadingIndexedRecordsAgain) {
+  const Outcome outcome = simulate(1, [](const std::string& directory) {
+    Site site(directory, make_quiet_site(1));
+    Host& host = site.any_host();
+    send_and_index(site, 600);
+    const std::string archive = past::archive_path(host.journal());
+    require(count_files(archive, "pending.") != 0, "the indexer has not fed the archive");
+    require(count_files(archive, "records-") == 0, "the archive is ahead of the checkpoints");
+    flip_in_first_segment(host, 8 * (5 * journal::kBlockBytes + 20));
+    Operator(site).take_checkpoint(host);
+    site.await_jobs();
+    require(!has_trouble("archive_failed"), "the checkpoint has read the first segment");
+    check_history(site);
+  });
+  EXPECT_EQ(outcome.violation, "");
+}
+
+TEST(JournalPass, ThatLosesItsFilesOrItsDaemonLeavesNoGapAndNoFile) {
+  for (const bool is_killed : {false, true}) {
+    const Outcome outcome = simulate(1, [is_killed](const std::string& directory) {
+      Site site(directory, make_quiet_site(1));
+      Host& host = site.any_host();
+      send_and_index(site, 600);
+      const std::string archive = past::archive_path(host.journal());
+      if (is_killed)
+        host.kill_processes();
+      else
+        must(journal::DirectoryStorage::at(archive).remove("pending.records.new"), "remove");
+      send_and_index(site, 300);
+      for (int i = 0; i < 3; ++i) Operator(site).take_checkpoint(host);
+      site.await_jobs();
+      require(journal::DirectoryStorage::at(host.journal()).lacks(journal::segment_name(1)),
+              "the first segment is never archived");
+      check_history(site);
+      host.stop_daemon();
+      require(count_files(archive, "pending.") == 0, "a pending file is left");
+    });
+    EXPECT_EQ(outcome.violation, "") << is_killed;
+  }
+}
+
+TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItGoesOn) {
+  for (const uint64_t hosts : {1, 3}) {
+    const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
+      base::tuning.file_size_divisor = 16'384;  // The pause begins at 61 records.
+      const auto find_pause_ns = [] {
+        return daemon::find_record_pause_ns(daemon::shown_history_lag.load_relaxed());
+      };
+      Site site(directory, make_quiet_site(hosts));
+      send_and_index(site, 50);
+      require(find_pause_ns() == 0, "a daemon without a lag pauses");
+      scheduler().pause("indexer");
+      site.send_requests(1000);
+      site.await_followers();
+      require(find_pause_ns() == 20'000, "the pause is not at its limit");
+      scheduler().resume("indexer");
+      send_and_index(site, 0);
+      require(find_pause_ns() == 0, "the pause does not end");
+      check_history(site);
+    });
+    EXPECT_EQ(outcome.violation, "") << hosts;
+  }
+}
+
+TEST(IndexMerge, OfLargeRunsKeepsNoNewRecordWaiting) {
+  const Outcome outcome = simulate(1, [](const std::string& directory) {
+    base::tuning.file_size_divisor = 16'384;  // A run of 64 records is large.
+    Site site(directory, make_quiet_site(1));
+    const std::string index = past::index_path(site.any_host().journal());
+    scheduler().pause("index-merger");
+    const auto send = [&](uint64_t requests) {
+      site.send_requests(requests);
+      scheduler().sleep(2 * kSecond);
+      require(daemon::shown_history_lag.load_relaxed() < 5, "new records are not indexed");
+    };
+    for (int i = 0; i < 12; ++i) send(200);
+    const size_t unmerged = count_files(index, "run-");
+    for (int i = 0; i < 20 && scheduler().step("index-merger"); ++i) send(10);
+    scheduler().resume("index-merger");
+    send_and_index(site, 0);
+    require(count_files(index, "run-") < unmerged, "the large runs are not merged");
+    require(!has_trouble("index_failed"), "the two threads have disturbed each other");
+    check_history(site);
+  });
+  EXPECT_EQ(outcome.violation, "");
 }
 
 TEST(Merge, KeepsEveryAnswerAtEachOfItsSteps) {

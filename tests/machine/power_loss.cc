@@ -46,7 +46,7 @@ const NeededSync kNeededSyncs[] = {
     {"recovery", "journalN: rename segment.new"},
     {"spill", "journalN: write segment-N"},
     {"checkpoint", "journalN: write checkpoint.new"},
-    {"checkpoint", "archive: write records.new"},
+    {"checkpoint", "archive: write pending.records.new"},
     {"archive_merge", "archive: write tidied.new"},
     {"index", "index: write run.new"},
     {"spill", "ids: write spill.new"},

@@ -36,7 +36,7 @@ class ArchiveFiller {
         must_stop_(std::move(must_stop)),
         rewrite_(std::move(rewrite)) {}
 
-  Result<void> fill(uint64_t last_lsn) {
+  Result<void> fill(uint64_t last_lsn, std::span<const ArchiveHeader> pending = {}) {
     const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
     // Bounded by the stretches.
     for (uint64_t next = from_.dropped_lsn() + 1; next <= last_lsn;) {
@@ -49,14 +49,29 @@ class ArchiveFiller {
       // Damage in the archive must not keep the journal's records out of it.
       if (stretch->fault && is_own && stretch->range.last != UINT64_MAX) continue;
       if (stretch->fault) return *stretch->fault;
-      if (auto written = write(*stretch, range); !written) return written;
+      if (auto written = write_or_rename(*stretch, range, pending); !written) return written;
     }
     // Also for a file whose writer died between its rename and this.
     return to_.sync_directory();
   }
 
  private:
+  Result<void> write_or_rename(const Stretch& stretch, Range rest,
+                               std::span<const ArchiveHeader> pending) const {
+    for (const ArchiveHeader& file : pending) {
+      if (!rest.has(file.records()) ||
+          journal::digest_cell_layout(file.layout) != journal::digest_cell_layout(stretch.layout))
+        continue;
+      if (auto written = write(stretch, {rest.first, file.first.lsn() - 1}); !written)
+        return written;
+      const auto renamed = to_.rename(kPendingPrefix + file.name(), file.name());
+      rest.first = renamed ? file.last.lsn() + 1 : file.first.lsn();
+    }
+    return write(stretch, rest);
+  }
+
   Result<void> write(const Stretch& stretch, Range range) const {
+    if (range.is_empty()) return {};
     constexpr uint64_t kRecordsBetweenLooks = 4096;
     const auto as_in_file = [file = stretch.file](Position last) -> uint64_t {
       return file && file->last.lsn() == last.lsn() ? file->incarnation : 0;
@@ -141,14 +156,14 @@ Result<void> ensure_archive(const std::string& journal_directory) {
 }
 
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
-                            Position last, const std::function<bool()>& must_stop,
-                            ListingCache* cache) {
-  const auto stored = Stored::open(journal_directory, last, cache);
+                            Position last, const ArchiveUpdate& update) {
+  const auto stored = Stored::open(journal_directory, last, update.cache);
   if (!stored) return stored.error();
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
   if (!archive) return archive.error();
   if (auto own = (*stored)->expect_history_of(book, last); !own) return own;
-  return ArchiveFiller(**stored, **archive, &book, must_stop).fill(last.lsn());
+  return ArchiveFiller(**stored, **archive, &book, update.must_stop)
+      .fill(last.lsn(), update.pending);
 }
 
 Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,

@@ -13,11 +13,19 @@ Result<void> activate_archive(const std::string& journal_directory);
 // Makes a paused archive, unless there is an archive. A crash may leave it active.
 Result<void> ensure_archive(const std::string& journal_directory);
 
+// Begins the name of a finished file that is not a part of the archive yet.
+constexpr const char* kPendingPrefix = "pending.";
+
+struct ArchiveUpdate {
+  std::function<bool()> must_stop{};
+  ListingCache* cache = nullptr;
+  // Files that were written from this journal, in order. Those that fit are only renamed.
+  std::span<const ArchiveHeader> pending{};
+};
 // Archives the journal's records up to `last`, which is committed and on this disk. The caller
 // holds the journal's lock. Errors: those of Stored::open() and of the disk; wait_cancelled.
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
-                            Position last, const std::function<bool()>& must_stop = {},
-                            ListingCache* cache = nullptr);
+                            Position last, const ArchiveUpdate& update = {});
 // Archives the records before `end_lsn` that only the ring has, because they are older than the
 // journal. Records that the ring has lost are skipped. The caller holds the journal's lock.
 Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,

@@ -58,6 +58,9 @@ Result<ArchiveHeader> read_any_header(const journal::Storage& storage, const std
   return header;
 }
 
+// How far a verification looks into each frame.
+enum class Depth { stored_bytes, body_checksum, records };
+
 class FrameReader {
  public:
   FrameReader(const journal::Storage& storage, const journal::File& file,
@@ -81,16 +84,18 @@ class FrameReader {
   }
 
   // Reads every frame from the disk.
-  Result<void> verify(bool decodes) {
+  Result<void> verify(Depth depth) {
     reads_ahead_ = true;
     if (auto read = read_table(); !read) return read;
-    for (Selection all(header_.records()); lsn_ <= header_.last.lsn(); pass_frame()) {
+    for (; lsn_ <= header_.last.lsn(); pass_frame()) {
       skip_sections_before(lsn_);
       if (auto found = find_frame(); !found) return found;
       const auto stored = read_frame();
       if (!stored) return stored.error();
-      if (!decodes) continue;
-      if (auto end = decode_frame(*stored, all, [](auto) { return true; }); !end)
+      if (depth == Depth::stored_bytes) continue;
+      // Reading the first record checks the checksum that the body got before its compression.
+      Selection wanted(depth == Depth::records ? frame_records() : Range{lsn_, lsn_});
+      if (auto end = decode_frame(*stored, wanted, [](auto) { return true; }); !end)
         return end.error();
     }
     return {};
@@ -231,10 +236,10 @@ class FrameReader {
 };
 
 Result<void> verify_frames(const journal::Storage& storage, const std::string& name,
-                           const ArchiveHeader& header, bool decodes) {
+                           const ArchiveHeader& header, Depth depth) {
   const auto file = storage.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
-  return FrameReader(storage, **file, header).verify(decodes);
+  return FrameReader(storage, **file, header).verify(depth);
 }
 
 }  // namespace
@@ -295,16 +300,16 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 }
 
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, true);
+  return verify_frames(storage, header.name(), header, Depth::records);
 }
 
 Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, false);
+  return verify_frames(storage, header.name(), header, Depth::stored_bytes);
 }
 
 Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name) {
   const auto header = read_any_header(storage, name);
-  return header ? verify_frames(storage, name, *header, true) : header.error();
+  return header ? verify_frames(storage, name, *header, Depth::body_checksum) : header.error();
 }
 
 }  // namespace casbook::past

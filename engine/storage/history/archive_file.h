@@ -94,8 +94,9 @@ class ArchiveWriter {
   // Removes a file that is not finished.
   ~ArchiveWriter();
 
+  // `source` is the same record as a body of this layout had it, which saves packing it again.
   // Precondition: the record follows the last one.
-  Result<void> add(std::span<const uint64_t> record);
+  Result<void> add(std::span<const uint64_t> record, const journal::BodyRecord* source = nullptr);
   // Makes all that was added durable.
   Result<void> finish();
 

@@ -22,11 +22,15 @@ class ArchiveWriter::Section {
   explicit Section(const arena::FixedHeader& layout) : paid_(commit::paid_cells_of(layout)) {}
 
   // Returns false if the frame is full, or has records of another term.
-  bool add_to_frame(std::span<const uint64_t> record) {
+  bool add_to_frame(std::span<const uint64_t> record, const journal::BodyRecord* source) {
     if (!body_) {
       body_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
       if (directory_.count == 0) first_lsn_ = position_in(record).lsn();
     }
+    if (source && source->is_packed())
+      return body_->add(source->payment, source->position.lsn(), kFrameBytes);
+    if (source && !source->item.empty())
+      return body_->add(source->item, source->position, kFrameBytes);
     if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
       return body_->add(payment, position_in(record).lsn(), kFrameBytes);
     return body_->add(record, kFrameBytes);
@@ -111,15 +115,16 @@ Result<void> ArchiveWriter::begin_file(Position first) {
   return {};
 }
 
-Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
+Result<void> ArchiveWriter::add(std::span<const uint64_t> record,
+                                const journal::BodyRecord* source) {
   CASBOOK_ASSERT(!file_ || position_in(record).lsn() == header_.last.lsn() + 1);
   if (!file_)
     if (auto begun = begin_file(position_in(record)); !begun) return begun;
-  if (!section_->add_to_frame(record)) {
+  if (!section_->add_to_frame(record, source)) {
     if (auto ended = section_->end_frame(); !ended) return ended;
     if (section_->is_full())
       if (auto written = write_section(); !written) return written;
-    const bool is_added = section_->add_to_frame(record);
+    const bool is_added = section_->add_to_frame(record, source);
     CASBOOK_ASSERT(is_added);  // An empty frame has room for any record.
   }
   header_.last = position_in(record);

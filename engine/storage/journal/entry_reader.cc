@@ -206,10 +206,7 @@ Result<bool> EntryReader::pass_unneeded_damage() {
     std::memcpy(&header, bytes->data(), sizeof header);
     if (!is_entry(header, seed_) || header.index <= end_.index + 1) continue;
     if (header.index >= cut_index_[at_ - 1] || header.first_lsn > segment.needed_lsn) return false;
-    end_.offset = offset;
-    end_.index = header.index - 1;
-    end_.chain = header.chain;
-    end_.next_lsn = header.first_lsn;
+    move_before(header, offset);
     return true;
   }
   return false;
@@ -264,6 +261,13 @@ std::optional<Entry> EntryReader::entry_in(std::span<const std::byte> bytes, con
   return entry;
 }
 
+void EntryReader::move_before(const EntryHeader& header, uint64_t offset) {
+  end_.offset = offset;
+  end_.index = header.index - 1;
+  end_.chain = header.chain;
+  end_.next_lsn = header.first_lsn;
+}
+
 void EntryReader::move_behind(const EntryHeader& header, uint64_t offset) {
   end_.offset = offset + round_up_to_block(header.bytes);
   end_.index = header.index, end_.chain = header.checksum, end_.term = header.term;
@@ -299,6 +303,22 @@ Result<bool> EntryReader::try_skip_entry_from(uint64_t offset, uint64_t limit, u
     return true;
   }
   return false;
+}
+
+Result<void> EntryReader::try_jump(uint64_t offset, uint64_t lsn) {
+  CASBOOK_ASSERT(offset % kBlockBytes == 0);
+  if (file_ && lsn <= end_.next_lsn) return {};
+  if (auto opened = open_segment_of(lsn); !opened || !file_) return opened;
+  if (offset <= end_.offset || offset >= segments_[at_ - 1].header.bytes) return {};
+  read_ahead_bytes_ = kProbeBytes;
+  const auto bytes = window(offset, sizeof(EntryHeader));
+  if (!bytes) return bytes.error();
+  EntryHeader header;
+  std::memcpy(&header, bytes->data(), sizeof header);
+  if (is_entry(header, seed_) && header.index > end_.index && header.index < cut_index_[at_ - 1] &&
+      header.first_lsn <= lsn)
+    move_before(header, offset);
+  return {};
 }
 
 Result<void> EntryReader::skip_to(uint64_t lsn) {

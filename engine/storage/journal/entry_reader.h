@@ -51,6 +51,9 @@ class EntryReader {
   // Moves forward towards the entry that holds this record, by a search over entry headers. The
   // entries that it passes are not checked. Precondition: the record is committed.
   Result<void> skip_to(uint64_t lsn);
+  // Moves forward to that offset in the record's segment, if an entry begins there at or before the
+  // record. Any other offset is ignored. Precondition: as above.
+  Result<void> try_jump(uint64_t offset, uint64_t lsn);
   // Where the journal ends, once next() returned nothing.
   const JournalEnd& end() const { return end_; }
   // Whether something unreadable stood at the end, and was taken for a torn tail.
@@ -64,6 +67,7 @@ class EntryReader {
   Result<bool> open_next();
   Result<void> open_segment_of(uint64_t lsn);
   Result<bool> try_skip_entry_from(uint64_t offset, uint64_t limit, uint64_t lsn);
+  void move_before(const EntryHeader& header, uint64_t offset);
   void move_behind(const EntryHeader& header, uint64_t offset);
   Result<bool> pass_unneeded_damage();
   Result<void> end_of_segment(const char* why);

@@ -34,6 +34,12 @@ class ValueSum {
   std::vector<std::pair<commit::Unit, uint64_t>> late_versions_;
 };
 
+// What the records after one position and up to a later one add to the sum.
+struct SumChange {
+  Position after;
+  uint64_t value = 0;
+};
+
 // Returns the sum of a book in which no session commits.
 uint64_t sum_values(const commit::Store& store);
 

@@ -8,7 +8,7 @@ namespace casbook::machine {
 
 // The names of the daemon's threads for background work.
 constexpr const char* kJobs[] = {"spiller", "id-merger",     "checkpoint", "indexer",
-                                 "scrub",   "history-fetch", "archivist"};
+                                 "scrub",   "history-fetch", "archivist",  "index-merger"};
 
 // Returns the settings of `casbook init`, with tables, files and intervals that are tiny.
 daemon::Config make_tiny_config();

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "history/archive_file.h"
+#include "history/index/keys.h"
 #include "journal/record_body.h"
 #include "support/faulty_storage.h"
 #include "support/varied_payments.h"
@@ -38,8 +39,8 @@ class RecordBody : public testing::Test {
   const EncodedRecords ring_ = records_of(leader_.store(), 1, log::log_end(leader_.store()));
 };
 
-TEST_F(RecordBody, BothFormsGiveTheRecordsOfTheRingByteForByte) {
-  for (const BodyForm form : {BodyForm::plain, BodyForm::packed})
+TEST_F(RecordBody, AllFormsGiveTheRecordsOfTheRingByteForByte) {
+  for (const BodyForm form : {BodyForm::plain, BodyForm::packed_payments, BodyForm::packed})
     for (const uint64_t bytes_max : {uint64_t{1}, uint64_t{999}, uint64_t{1} << 20})
       EXPECT_EQ(read(leader_.entries(bytes_max, form)), ring_) << bytes_max;
 }
@@ -120,6 +121,23 @@ TEST_F(RecordBody, TheWordsOfEveryCommonPaymentAreFoundInItsRecord) {
     EXPECT_FALSE(log::find_payment_words(paid, encoded.span(), words)) << lsn;
   }
   EXPECT_GT(payments, 600);
+}
+
+TEST_F(RecordBody, APackedPaymentHasTheIndexKeysOfItsRecord) {
+  int compared = 0;
+  for (uint64_t lsn = 1; lsn <= ring_.size(); ++lsn) {
+    commit::PaymentImage payment;
+    std::vector<past::IndexKey> keys;
+    if (!log::fetch_payment_words(leader_.store(), lsn, payment)) continue;
+    if (!past::try_add_keys(payment, keys)) continue;
+    log::Record record;
+    log::unpack(ring_[lsn - 1], record);
+    std::vector<past::IndexKey> expected;
+    past::add_keys(book::Tables(leader_.store()), record, expected);
+    EXPECT_TRUE(std::ranges::is_permutation(keys, expected)) << lsn;
+    ++compared;
+  }
+  EXPECT_GT(compared, 200);
 }
 
 TEST_F(RecordBody, TheArchiveGivesTheSameRecordsBackAcrossTerms) {

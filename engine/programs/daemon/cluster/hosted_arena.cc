@@ -299,6 +299,8 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
     auto applied = arena->replica->apply(entry);
     // The journal has the entry. One that a host alone wrote may be larger than this ring.
     if (!applied) arena->release_up_to(arena->replica->next_lsn());
+    // The leader slows down for a follower that lags.
+    if (applied) std::this_thread::sleep_for(arena->find_pause(entry.count));
     return applied;
   }
   const int64_t begun = base::monotonic_ns();
@@ -453,6 +455,11 @@ Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, journal::B
   if (taken->count == 0) return false;
   entry = std::move(*taken);
   return true;
+}
+
+int64_t HostedArena::find_pause_ns(uint64_t records) const {
+  const auto arena = current();
+  return arena ? arena->find_pause(records).count() : 0;
 }
 
 uint64_t HostedArena::end_lsn() const {

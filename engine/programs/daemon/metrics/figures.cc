@@ -16,6 +16,7 @@
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_view.h"
 #include "daemon/metrics/certificate_watch.h"
+#include "daemon/runtime/history_lag.h"
 #include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
 
@@ -212,6 +213,10 @@ void add_journal(Figures& figures, const JournalStatus& status, const arena::Jou
                         arena::read_durations(lines.sync));
   figures.add_durations("durable_wait_seconds", "Time that a caller waited for the level durable",
                         arena::read_durations(lines.wait));
+  const uint64_t lag = shown_history_lag.load_relaxed();
+  figures.add("history_lag_records", "Durable records that await the index and the archive", lag);
+  figures.add("history_pause_seconds", "Pause of the journal for each record, because of that lag",
+              static_cast<double>(find_record_pause_ns(lag)) / 1e9);
   if (const auto backup_ms = backup::read_backup_time(status.directory))
     figures.add("backup_age_seconds", "Time since a backup from this host last had all durable payments",
                 seconds_since(*backup_ms));

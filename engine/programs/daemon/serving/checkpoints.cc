@@ -169,12 +169,15 @@ Result<void> Checkpoints::write() {
   uint64_t index = 0;
   journal::CheckpointRequest request{.journal_id = journal_id_, .shape = shape_};
   request.must_stop = [this] { return must_stop(); };
+  past::JournalPass::Pause pause;
   request.approve = [&](Position position, uint64_t value_sum) {
-    return memory_check_.compare(position, value_sum, request.must_stop);
+    passed_ = pass_.cut(std::move(pause), position, request.must_stop);
+    return memory_check_.compare(position, value_sum, request.must_stop, passed_.sum);
   };
   request.records =
       [&](uint64_t from, uint64_t to,
           const std::function<void(std::span<const uint64_t>)>& sink) -> Result<void> {
+    if (!pause) pause = pass_.pause();
     auto copied = copy_records(from, to, sink);
     if (!copied) return copied.error();
     index = *copied;
@@ -216,7 +219,7 @@ Result<void> Checkpoints::update_archive(Position last) {
     if (auto activated = past::activate_archive(directory); !activated) return activated;
     log_event(Severity::warn, "archive_recreated", {{"directory", past::archive_path(directory)}});
   }
-  return past::update_archive(directory, store_, last, [this] { return must_stop(); }, &listing_cache_);
+  return past::update_archive(directory, store_, last, {[this] { return must_stop(); }, &listing_cache_, passed_.files});
 }
 
 void Checkpoints::archive_up_to(Position last) {
@@ -271,6 +274,7 @@ void Checkpoints::tell_kept() {
 
 void Checkpoints::finish(uint64_t asked, const Result<void>& result) {
   arena::JournalLines& lines = store_.mapping().journal();
+  pass_.discard(std::exchange(passed_, {}));
   has_last_failed_ = !result;
   if (result) {
     clear_trouble("checkpoint_failed");

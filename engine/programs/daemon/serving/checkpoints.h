@@ -10,7 +10,7 @@
 #include "daemon/runtime/background_job.h"
 #include "daemon/runtime/config.h"
 #include "daemon/serving/memory_check.h"
-#include "history/stored.h"
+#include "history/journal_pass.h"
 #include "journal/checkpoint.h"
 #include "journal/known_headers.h"
 #include "journal/segment_holds.h"
@@ -48,6 +48,7 @@ class Checkpoints {
 
   // Returns the LSN before which all records are committed and synced in this host's journal.
   uint64_t readable_end_lsn() const;
+  past::JournalPass& pass() { return pass_; }
 
   // Begins one when it is due, `bytes_written` being what the journal has got so far. Called now
   // and then; never blocks.
@@ -93,6 +94,8 @@ class Checkpoints {
   uint64_t archived_below_ = 0;   // an LSN; likewise
   past::ListingCache listing_cache_;
   MemoryCheck memory_check_{store_, storage_, journal_id_};
+  past::JournalPass pass_{store_, storage_, journal_id_, [this] { return readable_end_lsn(); }};
+  past::JournalPass::Yield passed_;  // for the checkpoint that is being taken
   journal::KnownHeaders known_headers_;
 
   mutable std::mutex mutex_;  // of those below

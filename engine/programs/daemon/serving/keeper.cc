@@ -93,11 +93,13 @@ void Keeper::collect() {
     // Both tickets before the look: what comes after it ends the wait.
     const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
     const uint64_t kick = arena::prepare_wait(kick_);
+    const uint64_t first_lsn = appender_.next_lsn();
     auto taken = appender_.take(store_, choose_blocking_bytes_max());
     if (!taken) return fail(taken.error());
     if (*taken == Appender::Taken::submitted && appender_.is_settled()) publish();
     if (appender_.wants_spare()) wake_preparer();
     note_stuck(*taken == Appender::Taken::no_segment);
+    std::this_thread::sleep_for(arena_.find_pause(appender_.next_lsn() - first_lsn));
     if (*taken == Appender::Taken::submitted) continue;
     wait_for_more(*taken, demand, kick);
   }

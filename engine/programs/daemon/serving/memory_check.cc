@@ -20,11 +20,14 @@ constexpr uint64_t kRecordsPerPortion = 1 << 21;
 }  // namespace
 
 Result<void> MemoryCheck::compare(Position position, uint64_t value_sum,
-                                  const std::function<bool()>& must_stop) {
+                                  const std::function<bool()>& must_stop,
+                                  std::optional<journal::SumChange> change) {
   const auto base = find_base(position);
   Result<uint64_t> expected = value_sum;
   if (!base)
     expected = base.error();
+  else if (*base && change && change->after == (*base)->position)
+    expected = (*base)->value + change->value;
   else if (*base)
     expected = advance(**base, position, must_stop);
   if (!expected && expected.error().code == Code::wait_cancelled) return expected.error();

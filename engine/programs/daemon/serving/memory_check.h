@@ -9,6 +9,7 @@
 
 #include "commit/store.h"
 #include "journal/storage.h"
+#include "journal/value_sum.h"
 
 namespace casbook::daemon {
 
@@ -22,8 +23,10 @@ class MemoryCheck {
   // checkpoint and the records after it, which must be synced. If they differ, it quarantines the
   // book and logs `book_diverged`. If those files cannot be read it logs a warning and succeeds,
   // because a new checkpoint is then the only repair. Blocks. Errors: damaged, wait_cancelled.
+  // `change` reaches up to `position`, and saves reading the records.
   Result<void> compare(Position position, uint64_t value_sum,
-                       const std::function<bool()>& must_stop = {});
+                       const std::function<bool()>& must_stop = {},
+                       std::optional<journal::SumChange> change = {});
   // Does the same for a book in which no session commits.
   Result<void> compare_idle_book();
   // Returns true only if the journal can be read and gives another sum than that book. It neither

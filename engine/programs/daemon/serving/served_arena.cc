@@ -3,6 +3,7 @@
 #include "arena/boot_stamp.h"
 #include "base/trace.h"
 #include "commit/executor.h"
+#include "daemon/runtime/history_lag.h"
 #include "daemon/runtime/troubles.h"
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/introduction.h"
@@ -58,7 +59,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   checkpoints_->tell_kept();
   const auto catalog = std::make_shared<past::Catalog>(core());
   archive_upkeep_ = std::make_unique<ArchiveUpkeep>(catalog, config_.journal);
-  indexing_ = std::make_unique<Indexing>(catalog, storage.describe());
+  indexing_ = std::make_unique<Indexing>(catalog, storage.describe(), checkpoints_->pass());
   scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);
   spilling_ = std::make_unique<Spilling>(core(), storage.describe(), journal_id);
 }
@@ -71,6 +72,8 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
     if (archive_upkeep_) archive_upkeep_->begin_if_due();
     if (indexing_) indexing_->begin_if_due();
+    history_lag_.store_relaxed(indexing_ ? indexing_->count_lag() : 0);
+    shown_history_lag.store_relaxed(history_lag_.load_relaxed());
     // The other hosts can replace a damaged entry only until their next checkpoints.
     if (scrub_ && checkpoints_->take_damage() && store().is_replicated()) scrub_->hurry();
     if (const auto lsn = scrub_ ? archive_upkeep_->take_damaged_lsn() : std::nullopt)
@@ -110,6 +113,7 @@ void ServedArena::end_checkpoints() {
   ended_upkeep = std::move(archive_upkeep_);
   ended_indexing = std::move(indexing_);
   ended_scrub = std::move(scrub_);
+  history_lag_.store_relaxed(0);
 }
 
 void ServedArena::repair_from(PeerRepairs repairs) {
@@ -150,6 +154,11 @@ void ServedArena::await_demand(uint64_t ticket) {
   const auto end = arena::wait(demand(), ticket, until);
   was_demanded_ = end == arena::WaitEnd::notified;
   CASBOOK_TRACE(woken, base::kForDemand, static_cast<uint32_t>(end));
+}
+
+std::chrono::nanoseconds ServedArena::find_pause(uint64_t records) const {
+  return std::chrono::nanoseconds(static_cast<int64_t>(records) *
+                                  find_record_pause_ns(history_lag_.load_relaxed()));
 }
 
 void ServedArena::release_up_to(uint64_t lsn) {

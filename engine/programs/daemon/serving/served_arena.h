@@ -64,6 +64,8 @@ class ServedArena {
   // Sleeps until a caller has rung demand() since `ticket`, or for the flush interval. With
   // journal.spin_us it polls first, unless the book is idle. Only the collector calls it.
   void await_demand(uint64_t ticket);
+  // Returns how long to wait after so many new records, so that the history keeps up with them.
+  std::chrono::nanoseconds find_pause(uint64_t records) const;
   // Lets the ring go on below `lsn`.
   void release_up_to(uint64_t lsn);
 
@@ -95,6 +97,7 @@ class ServedArena {
   TermWatch term_watch_;
   std::unique_ptr<Spilling> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
+  base::PrivateAtomic<uint64_t> history_lag_{};  // Relaxed: it only paces the journal.
   std::mutex releasing_;
   std::optional<log::Follower> follower_;
   mutable std::mutex mutex_;  // of what follows

@@ -5,6 +5,8 @@
 
 namespace casbook::past {
 
+class JournalPass;
+
 struct IndexerOptions {
   // Fewer new records than this are left for readers to scan.
   uint64_t new_records_min = 16'384;
@@ -13,6 +15,12 @@ struct IndexerOptions {
   // A search by time scans one chunk.
   uint64_t chunk_records = 4096;
   std::function<bool()> must_stop = [] { return false; };
+  // A run with this many records, and all runs before it, are left to merge_large_runs().
+  uint64_t large_records_min = UINT64_MAX;
+  // It provides the newest records, if it is given.
+  JournalPass* pass = nullptr;
+  // Receives the LSN that has been reached, while a run is collected and when it is written.
+  std::function<void(uint64_t)> note_progress = [](uint64_t) {};
 };
 
 // Removes useless runs, indexes the durable records that no run covers, and merges runs. Records
@@ -22,5 +30,9 @@ struct IndexerOptions {
 // Errors: wait_cancelled, damaged, past_missing, those of the disk.
 Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
                               const IndexerOptions& options = {});
+// Does the merges that may take minutes. It may run beside an update with the same options.
+// Errors: as above.
+Result<void> merge_large_runs(const std::shared_ptr<Catalog>& catalog,
+                              const IndexerOptions& options);
 
 }  // namespace casbook::past

@@ -13,6 +13,11 @@ constexpr IndexKey kPaymentKeyBit = IndexKey{1} << (kIndexKeyBits - 1);
 // For a posting that does not write the available balance, such as the debit of a whole capture.
 IndexKey key_of_other_posting(uint64_t account_index) { return account_index << 2 | 2; }
 
+IndexKey key_of_canonical_id(ExternalId::Kind kind, const std::array<uint64_t, 5>& words) {
+  const uint64_t hash = base::hash_bytes(words.data(), sizeof words, static_cast<uint64_t>(kind));
+  return kPaymentKeyBit | hash % kPaymentKeyBit;
+}
+
 void add_keys_of_payment(const book::Tables& tables, const log::Record& record,
                          const PaymentInfo& payment, std::vector<IndexKey>& keys) {
   keys.push_back(key_of_payment(payment.id));
@@ -28,9 +33,7 @@ void add_keys_of_payment(const book::Tables& tables, const log::Record& record,
 
 IndexKey key_of_payment(const PaymentId& id) {
   const ExternalId canonical = id.value.canonical();
-  const auto& words = canonical.words();
-  const auto kind = static_cast<uint64_t>(canonical.kind());
-  return kPaymentKeyBit | base::hash_bytes(words.data(), sizeof words, kind) % kPaymentKeyBit;
+  return key_of_canonical_id(canonical.kind(), canonical.words());
 }
 
 IndexKey key_of_balance(uint64_t account_index, uint32_t word) {
@@ -53,6 +56,18 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
     return add_keys_of_payment(tables, record, payment, keys);
   for (const PaymentInfo& payment : book::read_payments(tables, record))
     add_keys_of_payment(tables, record, payment, keys);
+}
+
+bool try_add_keys(const commit::PaymentImage& payment, std::vector<IndexKey>& keys) {
+  const commit::PaymentWords& words = payment.words;
+  const auto kind = static_cast<ExternalId::Kind>(commit::id_kind_of(words));
+  const bool is_canonical = kind == ExternalId::Kind::number || kind == ExternalId::Kind::uuid;
+  if (!is_canonical || commit::find_changing_extension(payment)) return false;
+  const commit::PaymentPlaces places = commit::places_of(words);
+  keys.push_back(key_of_balance(places.debited, book::kAvailable));
+  keys.push_back(key_of_balance(places.credited, book::kAvailable));
+  keys.push_back(key_of_canonical_id(kind, {words.id[0], words.id[1]}));
+  return true;
 }
 
 }  // namespace casbook::past

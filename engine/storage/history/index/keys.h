@@ -23,5 +23,7 @@ std::vector<IndexKey> list_keys_of_account(uint64_t account_index);
 
 // Appends the keys of a record. A key may be appended more than once.
 void add_keys(const book::Tables& tables, const log::Record& record, std::vector<IndexKey>& keys);
+// Appends the same keys for most packed payments, without expanding them. Returns false for others.
+bool try_add_keys(const commit::PaymentImage& payment, std::vector<IndexKey>& keys);
 
 }  // namespace casbook::past

@@ -9,27 +9,26 @@ namespace casbook::past {
 
 namespace {
 
-constexpr const char* kUnfinishedRun = "run.new";
 constexpr size_t kBlocksInWrite = 64;
 constexpr size_t kLeafFullBytes = sizeof(RunBlock::body) - 2 * base::kVarintBytesMax;
 
 }  // namespace
 
-RunWriter::RunWriter(journal::Storage& storage, const RunHeader& header)
-    : storage_(storage), header_(header) {
+RunWriter::RunWriter(journal::Storage& storage, const RunHeader& header, const char* temporary_name)
+    : storage_(storage), temporary_name_(temporary_name), header_(header) {
   CASBOOK_ASSERT(header.records.first != 0 && !header.records.is_empty());
   CASBOOK_ASSERT(header.leaf_count == 0 && header.chunk_count == 0);
   blocks_.reserve(kBlocksInWrite);
 }
 
 RunWriter::~RunWriter() {
-  if (file_) (void)!storage_.remove(kUnfinishedRun);  // else the next writer does
+  if (file_) (void)!storage_.remove(temporary_name_);  // else the next writer does
 }
 
 Result<void> RunWriter::flush() {
   if (!file_) {
-    (void)!storage_.remove(kUnfinishedRun);  // else create() fails
-    auto file = storage_.create(kUnfinishedRun);
+    (void)!storage_.remove(temporary_name_);  // else create() fails
+    auto file = storage_.create(temporary_name_);
     if (!file) return file.error();
     file_ = std::move(*file);
   }
@@ -85,7 +84,7 @@ Result<void> RunWriter::finish(std::span<const Dates> chunks) {
   std::memcpy(first_block.data(), &header_, sizeof header_);
   if (auto written = file_->write(0, first_block); !written) return written;
   if (auto synced = file_->sync(); !synced) return synced;
-  if (auto renamed = storage_.rename(kUnfinishedRun, header_.name()); !renamed) return renamed;
+  if (auto renamed = storage_.rename(temporary_name_, header_.name()); !renamed) return renamed;
   file_.reset();
   return storage_.sync_directory();
 }

@@ -1,17 +1,20 @@
-// Writes one index run. There is one writer at a time in a storage.
+// Writes one index run. Writers that share a storage need different temporary names.
 //
-// The run is written as `run.new`, synced and renamed. A crash leaves it whole or missing, and the
-// next writer removes the unfinished file.
+// The run is written under that name, synced and renamed. A crash leaves it whole or missing, and
+// the next writer removes the unfinished file.
 #pragma once
 
 #include "history/index/run_format.h"
 
 namespace casbook::past {
 
+constexpr const char* kUnfinishedRun = "run.new";
+
 class RunWriter {
  public:
   // Precondition: `header` has the records, the dates and the fingerprint.
-  RunWriter(journal::Storage& storage, const RunHeader& header);
+  RunWriter(journal::Storage& storage, const RunHeader& header,
+            const char* temporary_name = kUnfinishedRun);
   // Removes a run that is not finished.
   ~RunWriter();
   RunWriter(const RunWriter&) = delete;
@@ -27,6 +30,7 @@ class RunWriter {
   Result<void> flush();
 
   journal::Storage& storage_;
+  const char* const temporary_name_;
   RunHeader header_;
   std::unique_ptr<journal::File> file_;
   std::vector<RunBlock> blocks_;  // not written yet

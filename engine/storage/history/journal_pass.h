@@ -1,0 +1,73 @@
+// Reads and decodes each new record of the journal once, for the index, the archive and the sum
+// that a checkpoint is compared with.
+//
+// The indexer drives the pass while payments continue, and a checkpoint completes it up to its own
+// position. The pass only saves work. Where it fails, each of the three reads the records itself,
+// and reports what is wrong with them.
+//
+// One object serves one file of a book. Everything here blocks, and any thread may call.
+#pragma once
+
+#include <mutex>
+
+#include "history/entry_offsets.h"
+#include "history/pending_archive.h"
+#include "journal/value_sum.h"
+
+namespace casbook::past {
+
+class JournalPass {
+ public:
+  using MustStop = std::function<bool()>;
+  // Takes a record as its body has it and as its words, and returns whether to go on.
+  using Visit = std::function<bool(const journal::BodyRecord&, std::span<const uint64_t>)>;
+  using Pause = std::unique_lock<std::mutex>;
+
+  // What was gathered since the previous cut, or else since the newest checkpoint.
+  struct Yield {
+    std::optional<journal::SumChange> sum;
+    std::vector<ArchiveHeader> files;  // pending, for update_archive()
+  };
+
+  // `readable_end_lsn` returns the LSN before which all records are committed and in `journal`.
+  JournalPass(const commit::Store& book, const journal::Storage& journal, uint64_t journal_id,
+              std::function<uint64_t()> readable_end_lsn);
+
+  // Visits as many records from the beginning of `range` as it can, which may be none.
+  // Precondition: the book has them.
+  void read(Range range, const Visit& visit, const MustStop& must_stop);
+
+  // Keeps read() from going past the position of a checkpoint before the cut.
+  Pause pause() { return Pause(mutex_); }
+  // Completes the pass up to `last`, and begins the next one there.
+  // Precondition: that record is committed and in the journal.
+  Yield cut(Pause pause, Position last, const MustStop& must_stop);
+  // Removes the files that the archive has not taken.
+  void discard(const Yield& yield) { archive_.remove(yield.files); }
+
+ private:
+  std::optional<Position> find_beginning() const;
+  void begin_once();
+  void begin_after(Position position);
+  void advance(Range visited, const Visit& visit, const MustStop& must_stop);
+  BodyEnd read_entries(Range visited, const Visit& visit, const MustStop& must_stop);
+  BodyEnd read_entry(const journal::Entry& entry, Range visited, const Visit& visit);
+
+  const commit::Store& book_;
+  const journal::Storage& journal_;
+  const uint64_t journal_id_;
+  const std::function<uint64_t()> readable_end_lsn_;
+  const std::shared_ptr<EntryOffsets> offsets_ = EntryOffsets::share(journal_.describe());
+
+  std::mutex mutex_;  // of what follows
+  bool has_begun_ = false;
+  uint64_t first_lsn_of_layout_ = UINT64_MAX;  // Earlier records may name other cells.
+  // The sum and the archive have the records after `after_` and up to `last_`. A pass that has
+  // failed has no sum.
+  Position after_;
+  Position last_;
+  std::optional<journal::ValueSum> sum_;
+  PendingArchive archive_;
+};
+
+}  // namespace casbook::past

@@ -1,10 +1,11 @@
 """Changes of holds, partial captures, mixed linked lists, balancing payments and reopening."""
+from pathlib import Path
 from typing import Any, Callable
 
 from cases import BookCase, Case, Host
 from forwarding import ForwardingCase
 from groups import ALICE, BANK, SHOP, ClusterCase
-from harness.wire import fields
+from harness.wire import encode, fields
 from remote_commands import ask as run_command
 from remote_commands import url_of
 
@@ -128,6 +129,36 @@ class OldRecords(Case):
             self.assertEqual(run_command("pay B --id s --debit alice --credit shop --balancing", book)["amount"], "7.00")
         receipts = wire("CASBOOK.PAYLINKED EUR REFUND ra OF a REFUND rb OF b REFUND rs OF s AMOUNT 1 BALANCES")
         self.assertEqual([fields(fields(each)["balances"])["alice"] for each in receipts], ["47.00", "43.00", "44.00"])
+
+    def test_a_long_pipeline_gets_its_originals_in_few_reads_and_its_answers_in_order(self) -> None:
+        host = Host(self).start()
+        host.open_accounts()
+        wire = host.start_gateway().connect()
+
+        def pipeline(lines: list[str]) -> list[Any]:
+            wire.send_bytes(b"".join(encode(*line.split()) for line in lines))
+            return [wire.read() for _ in lines]
+
+        def count_reads() -> int:
+            return int(Path(f"/proc/{host.daemon.pid}/io").read_text().split("syscr:")[1].split()[0])
+
+        sales = range(1, 1001)
+        pipeline([f"CASBOOK.PAY s{n} EUR DEBIT bank {n} CREDIT alice {n}" for n in sales])
+        host.reboot()
+        wire = host.start_gateway("--socket", "none", "--users", write_users(self)).connect()
+        reads = count_reads()
+        answers = pipeline([line for n in reversed(sales) for line in (
+            f"CASBOOK.REFUND r{n} EUR OF s{n} BALANCES", f"CASBOOK.REFUND again{n} EUR OF s{n}")])
+        self.assertLess(count_reads() - reads, len(sales))
+        for n, refund, again in zip(reversed(sales), answers[::2], answers[1::2]):
+            self.assertEqual(fields(fields(refund)["balances"])["alice"], f"{n * (n - 1) // 2}.00")
+            self.assert_refused(again, "refund_exceeded")
+
+        found, missing, _, foreign = pipeline(["CASBOOK.PAYMENT s7", "CASBOOK.REFUND x EUR OF none", "AUTH till any",
+                                               "CASBOOK.PAYMENT s8"])
+        self.assertEqual(found, host.gateway.connect()("CASBOOK.PAYMENT s7"))
+        self.assert_refused(missing, "payment_missing")
+        self.assert_refused(foreign, "NOPERM")
 
 
 class Cluster(ForwardingCase):

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
+#include "gateway/commands/fetched_payments.h"
 #include "gateway/commands/prefetch.h"
 #include "shared/event_log.h"
 
@@ -30,6 +31,7 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
       client_(std::move(client)) {
   service_.clients.emplace(id(), &client_);
   client_.deliver = [this](std::string_view message) { deliver(message); };
+  client_.list_sought_ids = [this] { return look_far_ahead(); };
   update_poll();
 }
 
@@ -43,8 +45,7 @@ void Connection::resume() {
   if (!resume_ms_) return;
   if (service_.loop.now_ms() < *resume_ms_ && !client_.has_news()) return;
   input_.erase(0, run_requests(input_));
-  update_memory();
-  buffers_.shed_memory();
+  end_slice();
 }
 
 void Connection::send(const Watermarks& watermarks) {
@@ -143,8 +144,7 @@ void Connection::receive() {
     input_ += bytes;
     input_.erase(0, run_requests(input_));
   }
-  update_memory();
-  buffers_.shed_memory();
+  end_slice();
 }
 
 // Any host that reaches the port can cause a refusal, so only one a second is logged.
@@ -199,6 +199,7 @@ size_t Connection::run_requests(std::string_view input) {
       const bool has_rate = client_.user && client_.user->quotas.requests_per_second != 0;
       if (has_rate && !try_start_within_rate(reader.words())) break;
       reservation_.reset();
+      running_input_ = input.substr(consumed);
       const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
       if (!condition) {
         const uint64_t pause_ms =
@@ -250,6 +251,36 @@ std::span<const RequestReader> Connection::read_ahead(std::string_view input) {
   return requests;
 }
 
+// Also reads what is waiting in the socket, so that one search serves a long pipeline. It takes
+// only a part of the memory that is free, and so causes no eviction.
+std::vector<PaymentId> Connection::look_far_ahead() {
+  constexpr size_t kAheadBytesMax = 512 << 10;
+  const size_t limit = service_.config.memory_bytes_max;
+  const size_t budget =
+      std::min(kAheadBytesMax, (limit - std::min(limit, service_.client_bytes)) / 16);
+  // The shared buffer may hold the running requests.
+  std::vector<char> received(buffers_.received.size());
+  while (running_input_.size() + early_input_.size() + received.size() <= budget) {
+    // If the input has ended, the next receive() finds that again.
+    const size_t bytes = channel_.read(received).bytes;
+    if (bytes == 0) break;
+    early_input_.append(received.data(), bytes);
+  }
+  return list_sought_ids(buffers_.readers.front(), std::string(running_input_) + early_input_,
+                         budget / FetchedPayments::kBytesOfPayment);
+}
+
+void Connection::end_slice() {
+  if (!early_input_.empty()) {
+    input_ += std::exchange(early_input_, {});
+    client_.read_since_input.reset();
+    if (!resume_ms_) resume_ms_ = service_.loop.now_ms();
+  }
+  if (!resume_ms_) client_.fetched.reset();
+  update_memory();
+  buffers_.shed_memory();
+}
+
 // It may be called while any connection runs a request, so it must not close this one at once.
 void Connection::deliver(std::string_view message) {
   if (state_ != State::serving || client_.is_dismissed) return;
@@ -288,7 +319,8 @@ void Connection::count_memory() {
   const size_t bytes =
       (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() + transaction.queue_bytes +
       transaction.queue.capacity() * sizeof(decltype(transaction.queue)::value_type) +
-      client_.channels.size() * kSubscriptionBytes;
+      client_.channels.size() * kSubscriptionBytes +
+      (client_.fetched && !input_.empty() ? client_.fetched->memory_bytes() : 0);
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }
 

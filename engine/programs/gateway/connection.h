@@ -66,6 +66,8 @@ class Connection {
   size_t run_requests(std::string_view input);
   bool try_start_within_rate(Words request);
   std::span<const RequestReader> read_ahead(std::string_view input);
+  std::vector<PaymentId> look_far_ahead();
+  void end_slice();
   void deliver(std::string_view message);
   void refuse(std::string_view error);
   void update_poll();
@@ -81,6 +83,9 @@ class Connection {
   Client client_;
   State state_ = State::serving;
   std::string input_;  // received, and not run yet
+  // While requests run: the input from the current one on, and what was received after it.
+  std::string_view running_input_;
+  std::string early_input_;
   AnswerQueue answers_;
   std::optional<uint64_t> resume_ms_;
   std::optional<Reservation> reservation_;

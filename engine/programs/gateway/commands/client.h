@@ -39,6 +39,7 @@ struct Transaction {
   bool is_spoilt = false;  // a command was refused since
 };
 
+class FetchedPayments;
 struct ForwardedStep;
 class SplitScript;
 struct SoughtOriginal;
@@ -66,6 +67,11 @@ struct Client {
   uint32_t database = 0;
   std::set<std::string, std::less<>> channels{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
+
+  // Returns the IDs that the current request and those after it refund or look up.
+  std::function<std::vector<PaymentId>()> list_sought_ids{};
+  std::shared_ptr<const FetchedPayments> fetched{};
+  bool has_fetched = false;  // for the current request
 
   // See forwarding.h.
   std::deque<ForwardedPayments> forwarded{};  // some may be done

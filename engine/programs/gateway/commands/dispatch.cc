@@ -100,6 +100,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.postponed_ms.reset();
   client.job.reset();
   client.found_payments.clear();
+  client.has_fetched = false;
   client.sought_original.reset();
   client.step.reset();
   client.finished_steps = 0;

@@ -1,10 +1,13 @@
 #include "gateway/commands/lookups.h"
 
+#include "api/book_impl.h"
 #include "api/payment_uses.h"
 #include "base/clock.h"
 #include "book/accounts/reading.h"
+#include "gateway/commands/fetched_payments.h"
 #include "gateway/commands/forwarding.h"
 #include "history/past.h"
+#include "history/timeline.h"
 
 namespace casbook::gateway {
 
@@ -14,17 +17,19 @@ namespace {
 class JournalSearch {
  public:
   JournalSearch(const Call& call, const PaymentId& id)
-      : name_(call.service.config.book),
-        directory_(call.service.config.directory),
+      : core_(call.file->share_core()),
         id_(id),
         until_ns_(base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs) {}
 
   // Without a position, it returns what Past::find_payment() does.
   Result<PaymentInfo> find(std::optional<Position> position) const {
-    auto past = past::Past::open(name_, directory_);
-    if (!past) return past.error();
-    if (position) return api::expect_use(past->fetch(*position), id_, *position);
-    return past->find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
+    using Tail = past::Timeline::Tail;
+    auto timeline = std::make_unique<past::Timeline>(core_);
+    if (auto opened = timeline->open(position ? Tail::omitted : Tail::awaited); !opened)
+      return opened.error();
+    past::Past past(BookAccess::wrap(core_), std::move(timeline));
+    if (position) return api::expect_use(past.fetch(*position), id_, *position);
+    return past.find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
   }
 
   Result<PaymentInfo> complete(const PaymentInfo& known, Reach reach) const {
@@ -41,8 +46,7 @@ class JournalSearch {
   }
 
  private:
-  std::string name_;
-  std::string directory_;
+  std::shared_ptr<api::Core> core_;
   PaymentId id_;
   int64_t until_ns_;
 };
@@ -66,6 +70,30 @@ Result<PaymentInfo> search_journal(Call& call, const PaymentId& id, Position pos
   if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
   if (call.client.job->is_done) searched.emplace(key, found);
   return found;
+}
+
+// Returns null if the request has to search by itself. An error means that it is postponed.
+Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& known) {
+  Client& client = call.client;
+  const uint64_t number = call.service.file_number;
+  const PaymentInfo* const found = client.fetched ? client.fetched->find(number, known) : nullptr;
+  if (found || client.has_fetched || !client.list_sought_ids) return found;
+  const std::string key = "pipeline " + std::to_string(number);
+  std::vector<PaymentId> ids;
+  if (!client.job || client.job->key != key) {
+    ids = client.list_sought_ids();
+    client.has_fetched = ids.size() < 2;
+    if (client.has_fetched) return found;
+  }
+  const auto fetched =
+      call.offload(call.service.journal_jobs, key,
+                   [core = call.file->share_core(), number, ids = std::move(ids)] {
+                     return Result(std::make_shared<const FetchedPayments>(core, number, ids));
+                   });
+  if (!fetched) return fetched.error();
+  client.fetched = *fetched;
+  client.has_fetched = true;
+  return client.fetched->find(number, known);
 }
 
 }  // namespace
@@ -123,6 +151,11 @@ Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
             : reach == Reach::journal && known.error().code == Code::payment_missing;
   if (!is_older || (known && call.file->best_level() == Level::memory))
     return name_if_missing(known, id);
+  if (known && !api::may_be_late_duplicate(*known)) {
+    const auto fetched = fetch_with_pipeline(call, *known);
+    if (!fetched) return fetched.error();
+    if (*fetched && (*fetched)->record_held) return **fetched;
+  }
   const auto search = [journal = JournalSearch(call, id), known, reach] {
     return known ? journal.complete(*known, reach) : journal.find(std::nullopt);
   };

@@ -6,18 +6,21 @@ namespace casbook::gateway {
 
 namespace {
 
-// CASBOOK.PAY id ledger DEBIT account amount CREDIT account amount, with either side first.
+// COMMAND id ledger [OF hold] DEBIT account amount [CREDIT account amount], with either side first.
 constexpr size_t kPayIdWord = 1;
-constexpr size_t kPayAccountWords[] = {4, 7};
-constexpr size_t kPayWordsMin = 9;
+constexpr size_t kPostingWords = 3;
 
-bool names_side(std::string_view word) {
-  return is_keyword(word, "debit") || is_keyword(word, "credit");
+bool begins_with_posting(Words words) {
+  return words.size() >= kPostingWords &&
+         (is_keyword(words[0], "debit") || is_keyword(words[0], "credit"));
 }
 
-bool is_usual_payment(Words words) {
-  return words.size() >= kPayWordsMin && is_keyword(words[0], "casbook.pay") &&
-         names_side(words[kPayAccountWords[0] - 1]) && names_side(words[kPayAccountWords[1] - 1]);
+// Returns the words from where such a request has its first posting.
+Words find_usual_postings(Words words) {
+  if (words.size() < 3 + kPostingWords) return {};
+  if (is_keyword(words[0], "casbook.pay") || is_keyword(words[0], "casbook.hold"))
+    return words.subspan(3);
+  return is_keyword(words[0], "casbook.capture") ? words.subspan(5) : Words();
 }
 
 }  // namespace
@@ -29,10 +32,12 @@ void prefetch_payments(BookFile& file, std::span<const RequestReader> requests) 
   size_t count = 0;
   for (const RequestReader& request : requests) {
     const Words words = request.words();
-    if (!is_usual_payment(words)) continue;
+    const Words first = find_usual_postings(words);
+    if (!begins_with_posting(first)) continue;
+    const Words second = first.subspan(kPostingWords);
     ids[count] = words[kPayIdWord];
-    names[2 * count] = words[kPayAccountWords[0]];
-    names[2 * count + 1] = words[kPayAccountWords[1]];
+    names[2 * count] = first[1];
+    names[2 * count + 1] = begins_with_posting(second) ? second[1] : first[1];
     ++count;
   }
   if (count < 2) return;

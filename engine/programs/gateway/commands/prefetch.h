@@ -8,9 +8,9 @@ namespace casbook::gateway {
 
 constexpr size_t kPrefetchedRequestsMax = AccountCache::kWordsMax / 2;
 
-// Prefetches the ID and the first two accounts of each CASBOOK.PAY among `requests`, and ignores
-// all other requests. It changes no reply.
-// Precondition: each reader holds a complete request, and there are at most kPrefetchedRequestsMax.
+// Prefetches the ID and the first two accounts of each payment, hold and capture among `requests`,
+// and ignores all other requests. It changes no reply. Precondition: each reader holds a complete
+// request, and there are at most kPrefetchedRequestsMax.
 void prefetch_payments(BookFile& file, std::span<const RequestReader> requests);
 
 }  // namespace casbook::gateway

@@ -58,8 +58,14 @@ Result<ArchiveHeader> read_any_header(const journal::Storage& storage, const std
   return header;
 }
 
-// How far a verification looks into each frame.
-enum class Depth { stored_bytes, body_checksum, records };
+// Checks each record, but does not expand the payments, which cannot fail.
+bool has_exactly(std::span<const std::byte> body, Range lsns) {
+  journal::BodyReader reader(body);
+  journal::BodyRecord record;
+  for (uint64_t lsn = lsns.first; lsn <= lsns.last; ++lsn)
+    if (!reader.next(record) || record.position.lsn() != lsn) return false;
+  return reader.is_at_end();
+}
 
 class FrameReader {
  public:
@@ -84,7 +90,7 @@ class FrameReader {
   }
 
   // Reads every frame from the disk.
-  Result<void> verify(Depth depth) {
+  Result<void> verify(bool decodes) {
     reads_ahead_ = true;
     if (auto read = read_table(); !read) return read;
     for (; lsn_ <= header_.last.lsn(); pass_frame()) {
@@ -92,11 +98,10 @@ class FrameReader {
       if (auto found = find_frame(); !found) return found;
       const auto stored = read_frame();
       if (!stored) return stored.error();
-      if (depth == Depth::stored_bytes) continue;
-      // Reading the first record checks the checksum that the body got before its compression.
-      Selection wanted(depth == Depth::records ? frame_records() : Range{lsn_, lsn_});
-      if (auto end = decode_frame(*stored, wanted, [](auto) { return true; }); !end)
-        return end.error();
+      if (!decodes) continue;
+      const auto body = decompress(*stored);
+      if (!body) return body.error();
+      if (!has_exactly(*body, frame_records())) return damage("a record");
     }
     return {};
   }
@@ -204,14 +209,20 @@ class FrameReader {
       return damage("a frame");
     return stored;
   }
-  Result<BodyEnd> decode_frame(Bytes stored, Selection& wanted, const WordSink& sink) {
+  Result<Bytes> decompress(Bytes stored) {
     if (!decompressor_) return Code::no_memory;
     words_.resize(frame().body_bytes / sizeof(uint64_t) + 1);
     const auto body = std::as_writable_bytes(std::span(words_)).first(frame().body_bytes);
     if (ZSTD_decompressDCtx(decompressor_.get(), body.data(), body.size(), stored.data(),
                             frame().compressed_bytes) != body.size())
       return damage("a frame");
-    const BodyEnd end = read_body(body, frame_records(), wanted, sink);
+    return Bytes(body);
+  }
+
+  Result<BodyEnd> decode_frame(Bytes stored, Selection& wanted, const WordSink& sink) {
+    const auto body = decompress(stored);
+    if (!body) return body.error();
+    const BodyEnd end = read_body(*body, frame_records(), wanted, sink);
     if (end == BodyEnd::malformed) return damage("a record");
     return end;
   }
@@ -236,10 +247,10 @@ class FrameReader {
 };
 
 Result<void> verify_frames(const journal::Storage& storage, const std::string& name,
-                           const ArchiveHeader& header, Depth depth) {
+                           const ArchiveHeader& header, bool decodes) {
   const auto file = storage.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
-  return FrameReader(storage, **file, header).verify(depth);
+  return FrameReader(storage, **file, header).verify(decodes);
 }
 
 }  // namespace
@@ -300,16 +311,16 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 }
 
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, Depth::records);
+  return verify_frames(storage, header.name(), header, true);
 }
 
 Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, Depth::stored_bytes);
+  return verify_frames(storage, header.name(), header, false);
 }
 
 Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name) {
   const auto header = read_any_header(storage, name);
-  return header ? verify_frames(storage, name, *header, Depth::body_checksum) : header.error();
+  return header ? verify_frames(storage, name, *header, true) : header.error();
 }
 
 }  // namespace casbook::past

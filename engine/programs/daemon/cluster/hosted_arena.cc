@@ -299,8 +299,6 @@ Result<void> HostedArena::apply(const raft::LogEntry& entry) {
     auto applied = arena->replica->apply(entry);
     // The journal has the entry. One that a host alone wrote may be larger than this ring.
     if (!applied) arena->release_up_to(arena->replica->next_lsn());
-    // The leader slows down for a follower that lags.
-    if (applied) std::this_thread::sleep_for(arena->find_pause(entry.count));
     return applied;
   }
   const int64_t begun = base::monotonic_ns();

@@ -39,7 +39,8 @@ Indexing::Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_d
   options_.large_records_min = kLargeRunRecords / base::tuning.file_size_divisor;
   options_.pass = &pass;
   options_.note_progress = [this](uint64_t lsn) {
-    indexed_lsn_.store_relaxed(std::max(indexed_lsn_.load_relaxed(), lsn));
+    // An update that indexes old records may take hours, and slower payments would not shorten it.
+    indexed_lsn_.store_relaxed(lsn < indexed_lsn_.load_relaxed() ? UINT64_MAX : lsn);
     change_count_.store_relaxed(change_count_.load_relaxed() + 1);
   };
   indexed_lsn_.store_relaxed(UINT64_MAX);

@@ -2,13 +2,12 @@
 
 #include "api/log_impl.h"
 #include "api/payment_uses.h"
+#include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "history/timeline.h"
 
 namespace casbook::gateway {
-namespace {
 
-// A wrong guess only fetches a payment in vain.
 std::string_view guess_sought_id(Words words) {
   if (words.size() < 2) return {};
   if (is_keyword(words[0], "casbook.payment")) return words[1];
@@ -18,15 +17,15 @@ std::string_view guess_sought_id(Words words) {
   return {};
 }
 
-}  // namespace
-
 FetchedPayments::FetchedPayments(const std::shared_ptr<api::Core>& core, uint64_t file_number,
-                                 std::span<const PaymentId> ids)
+                                 std::span<const PaymentId> ids, int64_t until_ns)
     : file_number_(file_number) {
   // A record that is in the ring now is kept too, because it may have left by its request's turn.
-  for (const PaymentId& id : ids)
+  for (const PaymentId& id : ids) {
+    if (base::monotonic_ns() > until_ns) return;
     if (const auto known = book::look_up(core->store, core->tables, core->ids, id))
       by_lsn_.emplace(known->position.lsn(), *known);
+  }
   past::Timeline timeline(core);
   if (!timeline.open(past::Timeline::Tail::omitted)) return;
   past::Selection wanted;
@@ -36,7 +35,7 @@ FetchedPayments::FetchedPayments(const std::shared_ptr<api::Core>& core, uint64_
       wanted.add({lsn, lsn});
   (void)!timeline.read(std::move(wanted), [&](const log::Record& record) {
     complete_from(*core, record);
-    return true;
+    return base::monotonic_ns() < until_ns;
   });
 }
 

@@ -77,7 +77,7 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
   Client& client = call.client;
   const uint64_t number = call.service.file_number;
   const PaymentInfo* const found = client.fetched ? client.fetched->find(number, known) : nullptr;
-  if (found || client.has_fetched || !client.list_sought_ids) return found;
+  if (found || client.has_fetched || guess_sought_id(call.words).empty()) return found;
   const std::string key = "pipeline " + std::to_string(number);
   std::vector<PaymentId> ids;
   if (!client.job || client.job->key != key) {
@@ -85,11 +85,13 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
     client.has_fetched = ids.size() < 2;
     if (client.has_fetched) return found;
   }
-  const auto fetched =
-      call.offload(call.service.journal_jobs, key,
-                   [core = call.file->share_core(), number, ids = std::move(ids)] {
-                     return Result(std::make_shared<const FetchedPayments>(core, number, ids));
-                   });
+  // That leaves the request enough time for a search of its own.
+  const int64_t until_ns =
+      base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs / 4;
+  const auto fetch = [core = call.file->share_core(), number, ids = std::move(ids), until_ns] {
+    return Result(std::make_shared<const FetchedPayments>(core, number, ids, until_ns));
+  };
+  const auto fetched = call.offload(call.service.journal_jobs, key, fetch);
   if (!fetched) return fetched.error();
   client.fetched = *fetched;
   client.has_fetched = true;

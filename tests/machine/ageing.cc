@@ -139,8 +139,13 @@ TEST(TenYears, NeverStopTheBookAndPayNoOldIdAgain) {
 }
 
 TEST(TenYears, FindRunsOfUnevenSizeThatNeverMerge) {
-  const Outcome outcome = age_book(1, 52, base::Mutant::uneven_runs_unmerged);
-  EXPECT_NE(outcome.violation.find("the ID runs pile up"), std::string::npos) << outcome.violation;
+  // The runs also make lookups read more, and with some seeds that bound is met first.
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    const Outcome outcome = age_book(seed, 52, base::Mutant::uneven_runs_unmerged);
+    ASSERT_NE(outcome.violation, "") << seed;
+    if (outcome.violation.find("the ID runs pile up") != std::string::npos) return;
+  }
+  FAIL() << "the bound on the ID runs is never met";
 }
 
 }  // namespace

@@ -202,7 +202,7 @@ TEST_F(ReplicaDivergence, OfWhatIsThereAlreadyIsNamed) {
   EXPECT_THAT(detail, HasSubstr("different content"));
 }
 TEST_F(ReplicaDivergence, AHoleIsNamed) {
-  leader_.pay(10);
+  leader_.pay(100);  // more than one entry takes
   EXPECT_THAT(error_of(follower_, leader_.entries(3000).back()),
               HasSubstr("book expects lsn " + std::to_string(last_.first_lsn)));
 }

@@ -236,9 +236,10 @@ TEST_F(DigestOfBooks, OfSeveralWordsNameTheBlock) {
 
 TEST_F(DigestOfBooks, FindAnEntryOfOtherBytes) {
   compare_all();  // summing begins
-  leader_.pay(40);
+  const size_t unsummed = list_.size();
+  leader_.pay(150);
   follow();
-  ASSERT_GT(list_.size(), 3u);
+  ASSERT_GT(list_.size(), unsummed + 1);
   Entries other;
   std::vector<LogEntry> flipped = list_;
   flipped[flipped.size() - 2].body[100] ^= std::byte{16};

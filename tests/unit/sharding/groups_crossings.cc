@@ -133,16 +133,17 @@ TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
   lose(Fate::answer_lost);
   (void)books->deliver();
   books->open("{bob}x", {});
-  // Whatever may be evicted is.
-  for (uint64_t n = 1; n < 700; ++n)
+  const auto has_id = [&] { return group(1).pinned_session->core().ids.find(payment_id("p")); };
+  // Whatever may be evicted is. Long IDs take the first expired entries of their buckets.
+  for (uint64_t n = 1; n < 700 || (has_id() && n < 20'000); ++n)
     for (const auto& [from, number] : {std::pair{"bank", 1u}, {"{bob}x", 2u}}) {
       if (n % 50 == 1) pass_window(group(number).book, group(number).session);
-      must(group(number).session.hold(Payment(payment_id(n)).debit(books->handle_of(from), 1),
-                                      kHoldForever));
-      must(group(number).session.void_hold(payment_id(n)));
+      const PaymentId id = payment_id("the-hold-with-number-" + std::to_string(n));
+      must(group(number).session.hold(Payment(id).debit(books->handle_of(from), 1), kHoldForever));
+      must(group(number).session.void_hold(id));
     }
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
-  ASSERT_FALSE(group(1).pinned_session->core().ids.find(payment_id("p")));
+  ASSERT_FALSE(has_id());
   EXPECT_EQ(must(group(1).book.lookup(payment_id("p"))).refusal, Code::outcome_unknown);
   // From here on a retry is a payment within the group.
   books->move("bob", 1, 2);

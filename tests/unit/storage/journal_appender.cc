@@ -152,7 +152,7 @@ TEST_F(JournalAppender, WritesNoZerosWhileEntriesAreLarge) {
   log::LogWriter writer(arena_.store(), 0);
   commit::WriteSet set;
   set.add(arena_.account(0), 0, 1, INT64_MIN, INT64_MAX);
-  set.note(std::vector<uint64_t>(kNoteWordsMax));
+  for (uint64_t i = 0; i < kNoteWordsMax; ++i) set.note(~i);  // Packing does not shorten these.
   // Fills two segments by entries of so many records.
   const auto writes_for_next_spare = [&](int records) {
     const uint64_t last = appender.counts().segments + 2;

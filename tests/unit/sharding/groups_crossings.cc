@@ -142,6 +142,7 @@ TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
       must(group(number).session.hold(Payment(id).debit(books->handle_of(from), 1), kHoldForever));
       must(group(number).session.void_hold(id));
     }
+  pass_window(group(1).book, group(1).session);  // The move below needs room in the window.
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
   ASSERT_FALSE(has_id());
   EXPECT_EQ(must(group(1).book.lookup(payment_id("p"))).refusal, Code::outcome_unknown);

@@ -16,6 +16,7 @@ namespace casbook::past {
 class PendingArchive {
  public:
   PendingArchive(const commit::Store& book, const std::string& journal_directory);
+  // NOLINTNEXTLINE(bugprone-exception-escape): drop() checks the result before it reads it
   ~PendingArchive() { drop(); }
   PendingArchive(const PendingArchive&) = delete;
   PendingArchive& operator=(const PendingArchive&) = delete;

@@ -97,6 +97,7 @@ class ServedArena {
   TermWatch term_watch_;
   std::unique_ptr<Spilling> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
+
   base::PrivateAtomic<uint64_t> history_lag_{};  // Relaxed: it only paces the journal.
   std::mutex releasing_;
   std::optional<log::Follower> follower_;

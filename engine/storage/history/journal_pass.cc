@@ -92,7 +92,7 @@ BodyEnd JournalPass::read_entries(Range visited, const Visit& visit, const MustS
     const auto entry = reader.next();
     if (!entry || !*entry || (*entry)->header.first_lsn > next_lsn) return BodyEnd::malformed;
     if (reader.end().next_lsn <= next_lsn) continue;
-    offsets_->note(**entry);
+    offsets_->note_read((*entry)->header, (*entry)->offset);
     if (const BodyEnd end = read_entry(**entry, visited, visit); end != BodyEnd::read) return end;
     next_lsn = reader.end().next_lsn;
   }

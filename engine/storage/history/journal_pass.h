@@ -10,8 +10,8 @@
 
 #include <mutex>
 
-#include "history/entry_offsets.h"
 #include "history/pending_archive.h"
+#include "journal/entry_reader.h"
 #include "journal/value_sum.h"
 
 namespace casbook::past {
@@ -57,7 +57,8 @@ class JournalPass {
   const journal::Storage& journal_;
   const uint64_t journal_id_;
   const std::function<uint64_t()> readable_end_lsn_;
-  const std::shared_ptr<EntryOffsets> offsets_ = EntryOffsets::share(journal_.describe());
+  const std::shared_ptr<journal::EntryOffsets> offsets_ =
+      journal::EntryOffsets::share(journal_.describe());
 
   std::mutex mutex_;  // of what follows
   bool has_begun_ = false;

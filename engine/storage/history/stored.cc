@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/error.h"
-#include "history/entry_offsets.h"
 #include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -272,7 +271,7 @@ Result<void> Stored::read(const Stretch& stretch, Selection& wanted, const WordS
   if (stretch.fault) return *stretch.fault;
   if (stretch.file) return read_archive_file(*stretch.storage, *stretch.file, wanted, sink);
   journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());
-  const auto offsets = EntryOffsets::share(journal_->describe());
+  const auto offsets = journal::EntryOffsets::share(journal_->describe());
   // Never uses the entry behind the last wanted record, which may be half written.
   while (wanted.has_next_in(stretch.range)) {
     if (auto jumped = reader.try_jump(offsets->find(wanted.next()), wanted.next()); !jumped)

@@ -301,6 +301,7 @@ void Appender::place(const EntryImage& entry, Buffer& buffer, uint64_t synced_in
   header.term = entry.term, header.type = static_cast<uint8_t>(entry.type);
   header.chain = end_.chain, header.synced_index = synced_index;
   buffer.finish(seed_);
+  offsets_->note_written(header, end_.offset);
   end_.offset += round_up_to_block(header.bytes);
   end_.index = header.index, end_.chain = header.checksum, end_.term = header.term;
   end_.next_lsn = header.first_lsn + header.count;

@@ -32,6 +32,7 @@
 #include <optional>
 #include <vector>
 
+#include "journal/entry_offsets.h"
 #include "journal/format.h"
 #include "log/log_reader.h"
 
@@ -169,6 +170,7 @@ class Appender {
   const uint64_t journal_id_;
   const BookShape shape_;
   const AppenderOptions options_;
+  const std::shared_ptr<EntryOffsets> offsets_ = EntryOffsets::share(storage_.describe());
 
   // Collector's own.
   JournalEnd end_;  // behind what was taken

@@ -305,17 +305,17 @@ Result<bool> EntryReader::try_skip_entry_from(uint64_t offset, uint64_t limit, u
   return false;
 }
 
-Result<void> EntryReader::try_jump(uint64_t offset, uint64_t lsn) {
-  CASBOOK_ASSERT(offset % kBlockBytes == 0);
+Result<void> EntryReader::try_jump(EntryHint hint, uint64_t lsn) {
+  const uint64_t offset = hint.block * kBlockBytes;
   if (file_ && lsn <= end_.next_lsn) return {};
   if (auto opened = open_segment_of(lsn); !opened || !file_) return opened;
-  if (offset <= end_.offset || offset >= segments_[at_ - 1].header.bytes) return {};
-  read_ahead_bytes_ = kProbeBytes;
+  if (offset < end_.offset || offset >= segments_[at_ - 1].header.bytes) return {};
+  read_ahead_bytes_ = std::max(kBlockBytes, round_up_to_block(hint.bytes));
   const auto bytes = window(offset, sizeof(EntryHeader));
   if (!bytes) return bytes.error();
   EntryHeader header;
   std::memcpy(&header, bytes->data(), sizeof header);
-  if (is_entry(header, seed_) && header.index > end_.index && header.index < cut_index_[at_ - 1] &&
+  if (offset > end_.offset && is_entry(header, seed_) && header.index > end_.index && header.index < cut_index_[at_ - 1] &&
       header.first_lsn <= lsn)
     move_before(header, offset);
   return {};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "journal/bad_blocks.h"
+#include "journal/entry_offsets.h"
 #include "journal/format.h"
 
 namespace casbook::journal {
@@ -51,9 +52,9 @@ class EntryReader {
   // Moves forward towards the entry that holds this record, by a search over entry headers. The
   // entries that it passes are not checked. Precondition: the record is committed.
   Result<void> skip_to(uint64_t lsn);
-  // Moves forward to that offset in the record's segment, if an entry begins there at or before the
-  // record. Any other offset is ignored. Precondition: as above.
-  Result<void> try_jump(uint64_t offset, uint64_t lsn);
+  // Moves forward to that place in the record's segment, if an entry begins there at or before the
+  // record. Any other hint is ignored. Precondition: as above.
+  Result<void> try_jump(EntryHint hint, uint64_t lsn);
   // Where the journal ends, once next() returned nothing.
   const JournalEnd& end() const { return end_; }
   // Whether something unreadable stood at the end, and was taken for a torn tail.

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "journal/entry_reader.h"
+#include "journal/paced_storage.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"
 
@@ -57,6 +58,40 @@ TEST(JournalSkip, ArrivesAtTheEntryOfEachRecord) {
       ASSERT_TRUE(entry) << lsn;
       ASSERT_EQ(entry->header.checksum, checksums[lsn]) << lsn;
     }
+  }
+}
+
+TEST(JournalSkip, NeedsOneReadWithTheWritersHintAndIgnoresAWrongHint) {
+  std::mt19937_64 random(4);
+  test::FaultyStorage disk(1);
+  CopiedLog log(disk, kJournalId);
+  must(log.open(journal::kSegmentBytesMin));
+  fill(log, random);
+  const auto segments = must(journal::list_segments(disk, kJournalId));
+  const auto offsets = journal::EntryOffsets::share(disk.describe());
+  uint64_t reads = 0;
+  const journal::PacedStorage counted(disk, [&](uint64_t) {
+    ++reads;
+    return Result<void>();
+  });
+  const auto find_checksum = [&](journal::EntryHint hint, uint64_t lsn) {
+    journal::EntryReader reader(counted, segments);
+    must(reader.try_jump(hint, lsn));
+    must(reader.skip_to(lsn));
+    auto entry = must(reader.next());
+    while (entry && entry->header.count == 0) entry = must(reader.next());
+    return entry ? entry->header.checksum : 0;
+  };
+  journal::EntryReader whole(disk, segments);
+  while (const auto entry = must(whole.next())) {
+    if (entry->header.count == 0) continue;
+    const uint64_t lsn = entry->header.first_lsn + random() % entry->header.count;
+    reads = 0;
+    ASSERT_EQ(find_checksum(offsets->find(lsn), lsn), entry->header.checksum) << lsn;
+    ASSERT_EQ(reads, 1u) << lsn;
+    if (random() % 16 != 0) continue;
+    const journal::EntryHint wrong = offsets->find(random() % log.log().next_lsn());
+    ASSERT_EQ(find_checksum(wrong, lsn), entry->header.checksum) << lsn;
   }
 }
 

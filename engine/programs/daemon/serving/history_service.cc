@@ -13,7 +13,6 @@ namespace {
 
 constexpr int kHistoryConnectionsMax = 8;
 constexpr int kHistoryBacklog = 128;
-constexpr int kHistoryNice = 10;
 // For receiving a request, and for sending a reply.
 constexpr int64_t kHistoryPatienceNs = 2'000'000'000;
 
@@ -54,11 +53,11 @@ Result<void> HistoryService::listen() {
   struct stat named;
   if (lstat(path_.c_str(), &named) != 0) return arena::os_error(errno, "stat", path_);
   identity_ = arena::identity_of(named);
-  auto acceptor = Acceptor::begin(
-      std::move(*listener), {.connections_max = kHistoryConnectionsMax, .nice = kHistoryNice},
-      [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
-        serve(socket, must_stop);
-      });
+  auto acceptor =
+      Acceptor::begin(std::move(*listener), {.connections_max = kHistoryConnectionsMax},
+                      [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
+                        serve(socket, must_stop);
+                      });
   if (!acceptor) return acceptor.error();
   acceptor_ = std::move(*acceptor);
   return {};

@@ -1,6 +1,7 @@
 // Keeps the catalog of the history open. Answers requests about the history
 // (api/history_protocol.h) and for pages of ID runs, for every user who may read the book's file.
-// Requests run at a low priority, a few at a time.
+// A few requests run at a time. Refunds and retries wait for them, so they have the normal
+// priority.
 #pragma once
 
 #include "api/history_protocol.h"

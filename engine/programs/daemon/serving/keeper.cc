@@ -89,19 +89,26 @@ void Keeper::fail(const Error& error) {
 // --- collector ---
 
 void Keeper::collect() {
+  constexpr int64_t kCommitNsMin = 250;
+  const bool ring_outlasts_sleep = static_cast<int64_t>(store_.ring_slots()) * kCommitNsMin >= flush_interval_ns_;
   while (!must_stop()) {
     // Both tickets before the look: what comes after it ends the wait.
     const uint64_t demand = arena::prepare_wait(store_.own_event(arena::kDemandEvent));
     const uint64_t kick = arena::prepare_wait(kick_);
     const uint64_t first_lsn = appender_.next_lsn();
+    const uint64_t demanded_end = log::log_end(store_);
     auto taken = appender_.take(store_, choose_blocking_bytes_max());
     if (!taken) return fail(taken.error());
-    if (*taken == Appender::Taken::submitted && appender_.is_settled()) publish();
+    const bool is_synced = *taken == Appender::Taken::submitted && appender_.is_settled();
+    if (is_synced) publish();
     if (appender_.wants_spare()) wake_preparer();
     note_stuck(*taken == Appender::Taken::no_segment);
     std::this_thread::sleep_for(arena_.find_pause(appender_.next_lsn() - first_lsn));
-    if (*taken == Appender::Taken::submitted) continue;
-    wait_for_more(*taken, demand, kick);
+    // Nobody has asked for the later records yet, so they can share a sync with still later ones.
+    if (is_synced && ring_outlasts_sleep && appender_.next_lsn() >= demanded_end)
+      arena_.await_demand(demand);
+    else if (*taken != Appender::Taken::submitted)
+      wait_for_more(*taken, demand, kick);
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/inlining.h"
 #include "book/accounts/payment_record.h"
 
 namespace casbook::past {
@@ -58,7 +59,8 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
     add_keys_of_payment(tables, record, payment, keys);
 }
 
-bool try_add_keys(const commit::PaymentImage& payment, std::vector<IndexKey>& keys) {
+[[CASBOOK_FLATTEN]] bool try_add_keys(const commit::PaymentImage& payment,
+                                      std::vector<IndexKey>& keys) {
   const commit::PaymentWords& words = payment.words;
   const auto kind = static_cast<ExternalId::Kind>(commit::id_kind_of(words));
   const bool is_canonical = kind == ExternalId::Kind::number || kind == ExternalId::Kind::uuid;

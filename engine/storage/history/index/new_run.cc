@@ -6,6 +6,30 @@
 
 namespace casbook::past {
 
+namespace {
+
+// This radix sort keeps the order of equal keys, and overwrites `words`.
+void sort_by_keys(std::span<uint64_t> words, const std::span<uint64_t> result) {
+  constexpr uint32_t kDigitBits = 10;
+  constexpr uint64_t kDigits = 1 << kDigitBits;
+  CASBOOK_ASSERT(words.size() == result.size());
+  uint64_t varying_bits = 0;
+  for (const uint64_t word : words) varying_bits |= word ^ words.front();
+  std::span<uint64_t> spare = result;
+  for (uint32_t shift = NewRun::kOffsetBits; shift < 64; shift += kDigitBits) {
+    if ((varying_bits >> shift) % kDigits == 0) continue;
+    std::array<uint32_t, kDigits> counts{};
+    for (const uint64_t word : words) ++counts[(word >> shift) % kDigits];
+    std::array<uint32_t, kDigits> places{};
+    std::exclusive_scan(counts.begin(), counts.end(), places.begin(), uint32_t{0});
+    for (const uint64_t word : words) spare[places[(word >> shift) % kDigits]++] = word;
+    std::swap(words, spare);
+  }
+  if (words.data() != result.data()) std::ranges::copy(words, result.begin());
+}
+
+}  // namespace
+
 NewRun::NewRun(const book::Tables& tables, Range records, uint64_t chunk_records)
     : tables_(tables),
       chunk_records_(chunk_records),
@@ -40,19 +64,16 @@ void NewRun::end_record(size_t first_key, uint64_t lsn, int64_t time_ms) {
   header_.dates.add(lsn, time_ms);
 }
 
-// The offsets ascend already, so a stable radix sort needs to look only at the keys.
+// The offsets ascend already. The keys of accounts have few digits, so they are sorted apart.
 void NewRun::sort() {
-  constexpr uint32_t kDigitBits = 11;
-  constexpr uint64_t kDigits = 1 << kDigitBits;
-  std::vector<uint64_t> sorted(packed_.size());
-  for (uint32_t shift = kOffsetBits; shift < kOffsetBits + kIndexKeyBits; shift += kDigitBits) {
-    std::array<uint32_t, kDigits> counts{};
-    for (const uint64_t word : packed_) ++counts[(word >> shift) % kDigits];
-    std::array<uint32_t, kDigits> places{};
-    std::exclusive_scan(counts.begin(), counts.end(), places.begin(), uint32_t{0});
-    for (const uint64_t word : packed_) sorted[places[(word >> shift) % kDigits]++] = word;
-    packed_.swap(sorted);
-  }
+  const auto is_short = [](uint64_t word) {
+    return word >> (kOffsetBits + kIndexKeyBits - 1) == 0;
+  };
+  const size_t count = std::ranges::count_if(packed_, is_short);
+  std::vector<uint64_t> parted(packed_.size());
+  std::ranges::partition_copy(packed_, parted.data(), parted.data() + count, is_short);
+  sort_by_keys(std::span(parted).first(count), std::span(packed_).first(count));
+  sort_by_keys(std::span(parted).subspan(count), std::span(packed_).subspan(count));
   packed_.erase(std::unique(packed_.begin(), packed_.end()), packed_.end());
 }
 

@@ -50,10 +50,15 @@ Result<void> RunFile::read_header() {
   return {};
 }
 
-Result<std::vector<RunBlock>> RunFile::read_blocks(uint64_t first, uint64_t count) const {
+Result<std::vector<RunBlock>> RunFile::read_blocks(uint64_t first, uint64_t count,
+                                                   bool uses_cache) const {
   std::vector<RunBlock> blocks(count);
   const auto bytes = std::as_writable_bytes(std::span(blocks));
-  if (auto read = file_->read(first * sizeof(RunBlock), bytes); !read) return read.error();
+  // Whole blocks come from the disk, and anything else comes from the page cache.
+  const size_t piece = uses_cache ? sizeof(RunBlock) / 2 : bytes.size();
+  for (size_t at = 0; at < bytes.size(); at += piece)
+    if (auto read = file_->read(first * sizeof(RunBlock) + at, bytes.subspan(at, piece)); !read)
+      return read.error();
   for (uint64_t i = 0; i < count; ++i)
     if (blocks[i].checksum != header_.sum_block(blocks[i], first + i)) return damage(first + i);
   return blocks;
@@ -78,7 +83,9 @@ Result<void> RunFile::read_leaves(uint64_t first, uint64_t count,
                                   std::vector<IndexEntry>& entries) const {
   CASBOOK_ASSERT(first < header_.leaf_count && count != 0);
   entries.clear();
-  const auto leaves = read_blocks(1 + first, std::min(count, header_.leaf_count - first));
+  const bool is_search = count == 1;
+  const auto leaves =
+      read_blocks(1 + first, std::min(count, header_.leaf_count - first), is_search);
   if (!leaves) return leaves.error();
   for (uint64_t i = 0; i < leaves->size(); ++i)
     if (!decode_leaf((*leaves)[i], entries)) return damage(1 + first + i);

@@ -34,7 +34,8 @@ class RunFile {
       : file_(std::move(file)), path_(std::move(path)) {}
 
   Result<void> read_header();
-  Result<std::vector<RunBlock>> read_blocks(uint64_t first, uint64_t count) const;
+  Result<std::vector<RunBlock>> read_blocks(uint64_t first, uint64_t count,
+                                            bool uses_cache = false) const;
   Result<uint64_t> find_leaf(IndexEntry entry) const;
   bool decode_leaf(const RunBlock& leaf, std::vector<IndexEntry>& entries) const;
   Error damage(uint64_t block) const;

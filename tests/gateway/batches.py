@@ -2,7 +2,7 @@
 import signal
 from typing import Any
 
-from cases import BookCase, GroupCase, ask_once, payment
+from cases import BookCase, Case, GroupCase, Host, ask_once, payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
 from harness.wire import Refusal, encode, fields
 from scene import until
@@ -18,6 +18,25 @@ def outcomes(reply: Any) -> list[str]:
     """Returns "paid", "replayed" or the error's code for each payment."""
     assert isinstance(reply, list), reply
     return [result.split()[1 if isinstance(result, Refusal) else 0] for result in reply]
+
+
+class ManyAccounts(Case):
+    def test_more_accounts_than_the_gateway_remembers_get_their_own_amounts(self) -> None:
+        host = Host(self)
+        host.arena_limits = {**host.arena_limits, "accounts": 70_000, "payments": 200_000}
+        host.create()
+        host.open_accounts()
+        wire = host.start_gateway().connect()
+        numbers = range(1, 66_001)
+        with casbook.Book.attach("b", host.shm) as book:
+            for n in numbers:
+                book.open_account(f"a{n}", "EUR")
+            for turn, payees in ("x", numbers), ("y", numbers[::100]):
+                for first in range(0, len(payees), 250):
+                    reply = wire(batch(*(f"{turn}{n} bank a{n} {n}" for n in payees[first:first + 250])))
+                    self.assertEqual(set(outcomes(reply)), {"paid"})
+            for n in numbers:
+                self.assertEqual(book.balance(f"a{n}").available, n * (200 if n % 100 == 1 else 100))
 
 
 class Results(BookCase):

@@ -11,8 +11,8 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr uint64_t kCacheEntriesMax = 1 << 16;  // 4 MiB
-constexpr uint64_t kCacheEntriesPerAccount = 8;
+constexpr uint64_t kCacheSlotsMax = 1 << 17;  // for 4 MiB of entries
+constexpr uint64_t kCacheSlotsPerAccount = 4;
 
 // Prefetches what book::Accounts::find() reads for an ID. It repeats the directory's hash function.
 // If the two ever differ, look-ups become slower but stay correct.
@@ -57,14 +57,13 @@ class DirectoryHint {
 
 AccountCache::AccountCache(const api::Core& core)
     : core_(core),
-      entries_(std::min(std::bit_ceil(kCacheEntriesPerAccount * core.tables.account_count()),
-                        kCacheEntriesMax)) {}
+      slots_(std::min(std::bit_ceil(kCacheSlotsPerAccount * (core.tables.account_count() + 1)),
+                      kCacheSlotsMax)) {}
 
 std::optional<Account> AccountCache::find(std::string_view word) {
-  Entry& entry = entry_of(word);
-  if (entry.holds(word)) return entry.account;
+  if (const uint16_t index = find_slot(word, hash_word(word))) return entries_[index].account;
   const auto id = AccountId::parse(word);
-  return id ? find_in_book(word, *id, entry) : std::nullopt;
+  return id ? find_in_book(word, *id) : std::nullopt;
 }
 
 // Each loop reads what the loop before it has prefetched.
@@ -76,15 +75,14 @@ void AccountCache::find_all(std::span<const std::string_view> words,
     AccountId id;
     DirectoryHint hint;
   };
-  std::array<Entry*, kWordsMax> entries;
-  for (size_t i = 0; i < words.size(); ++i) {
-    entries[i] = &entry_of(words[i]);
-    base::prefetch(entries[i]);
-  }
+  std::array<size_t, kWordsMax> hashes;
+  for (size_t i = 0; i < words.size(); ++i) hashes[i] = hash_word(words[i]);
+  for (const size_t hash : std::span(hashes).first(words.size()))
+    base::prefetch(&entries_[slots_[hash & (slots_.size() - 1)]]);
   boost::container::static_vector<Miss, kWordsMax> misses;
   for (size_t i = 0; i < words.size(); ++i) {
-    if (entries[i]->holds(words[i])) {
-      accounts[i] = entries[i]->account;
+    if (const uint16_t index = find_slot(words[i], hashes[i])) {
+      accounts[i] = entries_[index].account;
       continue;
     }
     accounts[i].reset();
@@ -94,22 +92,34 @@ void AccountCache::find_all(std::span<const std::string_view> words,
     misses.back().hint.prefetch_bucket();
   }
   for (const Miss& miss : misses) miss.hint.prefetch_account();
-  for (const Miss& miss : misses)
-    accounts[miss.index] = find_in_book(words[miss.index], miss.id, *entries[miss.index]);
+  for (const Miss& miss : misses) accounts[miss.index] = find_in_book(words[miss.index], miss.id);
 }
 
-AccountCache::Entry& AccountCache::entry_of(std::string_view word) {
-  return entries_[std::hash<std::string_view>{}(word) & (entries_.size() - 1)];
+// The seed keeps a client from choosing IDs that collide.
+size_t AccountCache::hash_word(std::string_view word) const {
+  return base::hash_bytes(word.data(), word.size(), core_.store.mapping().geometry().hash_seed);
 }
 
-std::optional<Account> AccountCache::find_in_book(std::string_view word, const AccountId& id,
-                                                  Entry& entry) {
+// Returns the word's slot, or the empty one that it would get.
+uint16_t& AccountCache::find_slot(std::string_view word, size_t hash) {
+  for (;; ++hash) {
+    uint16_t& slot = slots_[hash & (slots_.size() - 1)];
+    if (slot == 0 || entries_[slot].holds(word)) return slot;
+  }
+}
+
+std::optional<Account> AccountCache::find_in_book(std::string_view word, const AccountId& id) {
   const auto found = core_.accounts.find(id);
   if (!found) return std::nullopt;
-  if (word.size() <= sizeof entry.word) {
-    entry.account = *found;
-    entry.word_bytes = static_cast<uint8_t>(word.copy(entry.word, sizeof entry.word));
+  if (word.size() > sizeof(Entry::word)) return *found;
+  if (entries_.size() == slots_.size() / 2) {
+    entries_.resize(1);
+    std::ranges::fill(slots_, 0);
   }
+  find_slot(word, hash_word(word)) = static_cast<uint16_t>(entries_.size());
+  Entry& entry = entries_.emplace_back();
+  entry.account = *found;
+  entry.word_bytes = static_cast<uint8_t>(word.copy(entry.word, sizeof entry.word));
   return *found;
 }
 

@@ -31,19 +31,22 @@ class AccountCache {
  private:
   struct alignas(64) Entry {
     Account account{};
-    uint8_t word_bytes = 0;  // 0: the entry is free
+    uint8_t word_bytes = 0;
     char word[55] = {};
 
     bool holds(std::string_view wanted) const {
-      return word_bytes != 0 && std::string_view(word, word_bytes) == wanted;
+      return std::string_view(word, word_bytes) == wanted;
     }
   };
 
-  Entry& entry_of(std::string_view word);
-  std::optional<Account> find_in_book(std::string_view word, const AccountId& id, Entry& entry);
+  size_t hash_word(std::string_view word) const;
+  uint16_t& find_slot(std::string_view word, size_t hash);
+  std::optional<Account> find_in_book(std::string_view word, const AccountId& id);
 
   const api::Core& core_;
-  std::vector<Entry> entries_;  // direct-mapped, and the size is a power of two
+  // The entries are dense, so that they occupy few pages. A slot has the index of one, or 0.
+  std::vector<Entry> entries_ = std::vector<Entry>(1);
+  std::vector<uint16_t> slots_;  // at most half full, and the size is a power of two
 };
 
 }  // namespace casbook::gateway

@@ -94,7 +94,8 @@ Result<Receipt> send_with_terms(Instruction& sent) {
   if (!checked) return checked.error();
   if (checked->first_answer) return *checked->first_answer;
   const PaymentTerms& terms = checked->terms;
-  const auto chosen = sent.position ? terms.original : std::nullopt;
+  static const std::optional<PaymentInfo> none;
+  const auto& chosen = sent.position ? terms.original : none;
   if (call.is_forwarded) {
     const auto read = [chosen, book = call.file->share_book()](const api::ForwardedCall& done) {
       auto answer = read_first_receipt(done);

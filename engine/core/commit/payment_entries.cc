@@ -163,9 +163,11 @@ uint64_t* write_id_notes(const PaymentImage& payment, uint64_t* notes) {
 
 }  // namespace
 
-bool has_places(const PaidCells& paid, const PaymentImage& payment) {
-  return has_places(paid, places_of(payment.words)) &&
-         (!is_extended(payment.words) || has_extension_places(paid, payment));
+// If it were inlined, the compiler would take the code after its many checks for rare.
+[[gnu::noinline]] bool has_places(const PaidCells& paid, const PaymentImage& payment) {
+  if (!has_places(paid, places_of(payment.words))) [[unlikely]]
+    return false;
+  return !is_extended(payment.words) || has_extension_places(paid, payment);
 }
 
 PaidCells paid_cells_of(const arena::FixedHeader& header) {
@@ -239,7 +241,9 @@ uint64_t prints_after(const IdBucket& bucket, const PaymentWords& words,
 
 [[CASBOOK_FLATTEN]] uint32_t entries_of(const PaidCells& paid, const PaymentImage& payment,
                                         uint64_t* entry_words) {
-  return has_places(paid, payment) ? EntryWriter(paid, payment, entry_words).write() : 0;
+  if (!has_places(paid, payment)) [[unlikely]]
+    return 0;
+  return EntryWriter(paid, payment, entry_words).write();
 }
 
 uint32_t notes_of(const PaymentImage& payment, uint64_t* notes) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/inlining.h"
 #include "journal/packed_record.h"
 
 namespace casbook::journal {
@@ -41,6 +42,7 @@ constexpr uint64_t xor_with(uint64_t base, uint64_t value) {
 template <size_t kCount>
 bool has_any(const std::array<uint64_t, kCount>& numbers) {
   uint64_t bits = 0;
+#pragma GCC unroll 8
   for (const uint64_t number : numbers) bits |= number;
   return bits != 0;
 }
@@ -197,8 +199,9 @@ void PaymentCoder::remember(const commit::PaymentWords& words) {
   id_[1] = words.id[1];
 }
 
-size_t PaymentCoder::encode(const commit::PaymentImage& payment, Position position,
-                            std::span<std::byte> into) {
+[[CASBOOK_FLATTEN, gnu::hot]] size_t PaymentCoder::encode(const commit::PaymentImage& payment,
+                                                          Position position,
+                                                          std::span<std::byte> into) {
   const commit::PaymentWords& words = payment.words;
   CASBOOK_ASSERT(into.size() >= packed_bytes_max(words));
   CASBOOK_ASSERT(commit::term_of(words) == position.term());
@@ -248,8 +251,9 @@ size_t PaymentCoder::encode(const commit::PaymentImage& payment, Position positi
   return static_cast<size_t>(end - into.data());
 }
 
-bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
-                          commit::PaymentImage& payment) {
+[[CASBOOK_FLATTEN, gnu::hot]] bool PaymentCoder::decode(std::span<const std::byte>& bytes,
+                                                        Position position,
+                                                        commit::PaymentImage& payment) {
   commit::PaymentWords& words = payment.words;
   if (bytes.empty() || position.term() > kTermMax) return false;
   const auto flags = static_cast<uint8_t>(bytes[0]);
@@ -273,14 +277,17 @@ bool PaymentCoder::decode(std::span<const std::byte>& bytes, Position position,
       lease_plus_1 > commit::kLeaseMask || print > UINT16_MAX || code > UINT32_MAX ||
       (gone | gone_change) > commit::kGoneMask || reserved != 0)
     return false;
+  // All fields are named, because the compiler would otherwise clear the whole struct first.
   words = {.head = commit::make_payment_head(code, position.term(), print, flags & kIsCreditFirst),
            .answer = answer ^ answer_,
            .id = {id_0 ^ id_[0], id_1 ^ id_[1]},
            .amount = amount,
+           .accounts = 0,
            .user_data = {data_0, data_1},
            .version = {subtract_from(position.value, version_0),
                        subtract_from(position.value, version_1)},
            .before = {unfold_sign(before_0), unfold_sign(before_1)},
+           .places = 0,
            .token = subtract_from(position.value, token),
            .bucket_version = subtract_from(position.value, bucket_version),
            .prints = prints,

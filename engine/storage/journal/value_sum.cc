@@ -37,7 +37,7 @@ void ValueSum::add_record(std::span<const uint64_t> words) {
   CASBOOK_ASSERT(end <= words.size());
   for (size_t at = log::kRecordHeadWords; at < end; at += kWordsPerChange) {
     const log::Change change{words[at], words[at + 1], words[at + 2], words[at + 3]};
-    if (change.writes() && !has_change(change.unit(), words[2]))
+    if (change.writes() && (late_versions_.empty() || !has_change(change.unit(), words[2])))
       sum_ += weight_of(change.unit(), change.word()) * (change.new_value - change.old_value);
   }
 }

@@ -58,12 +58,14 @@ Result<ArchiveHeader> read_any_header(const journal::Storage& storage, const std
   return header;
 }
 
-// Checks each record, but does not expand the payments, which cannot fail.
-bool has_exactly(std::span<const std::byte> body, Range lsns) {
+// It does not expand the payments, which cannot fail.
+bool passes_check(std::span<const std::byte> body, Range lsns, FrameCheck check) {
   journal::BodyReader reader(body);
   journal::BodyRecord record;
-  for (uint64_t lsn = lsns.first; lsn <= lsns.last; ++lsn)
+  for (uint64_t lsn = lsns.first; lsn <= lsns.last; ++lsn) {
     if (!reader.next(record) || record.position.lsn() != lsn) return false;
+    if (check == FrameCheck::bodies) return true;
+  }
   return reader.is_at_end();
 }
 
@@ -90,7 +92,7 @@ class FrameReader {
   }
 
   // Reads every frame from the disk.
-  Result<void> verify(bool decodes) {
+  Result<void> verify(FrameCheck check) {
     reads_ahead_ = true;
     if (auto read = read_table(); !read) return read;
     for (; lsn_ <= header_.last.lsn(); pass_frame()) {
@@ -98,10 +100,10 @@ class FrameReader {
       if (auto found = find_frame(); !found) return found;
       const auto stored = read_frame();
       if (!stored) return stored.error();
-      if (!decodes) continue;
+      if (check == FrameCheck::checksums) continue;
       const auto body = decompress(*stored);
       if (!body) return body.error();
-      if (!has_exactly(*body, frame_records())) return damage("a record");
+      if (!passes_check(*body, frame_records(), check)) return damage("a record");
     }
     return {};
   }
@@ -247,10 +249,10 @@ class FrameReader {
 };
 
 Result<void> verify_frames(const journal::Storage& storage, const std::string& name,
-                           const ArchiveHeader& header, bool decodes) {
+                           const ArchiveHeader& header, FrameCheck check) {
   const auto file = storage.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
-  return FrameReader(storage, **file, header).verify(decodes);
+  return FrameReader(storage, **file, header).verify(check);
 }
 
 }  // namespace
@@ -311,16 +313,17 @@ Result<void> read_archive_file(const journal::Storage& storage, const ArchiveHea
 }
 
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, true);
+  return verify_frames(storage, header.name(), header, FrameCheck::records);
 }
 
 Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHeader& header) {
-  return verify_frames(storage, header.name(), header, false);
+  return verify_frames(storage, header.name(), header, FrameCheck::checksums);
 }
 
-Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name) {
+Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name,
+                                 FrameCheck check) {
   const auto header = read_any_header(storage, name);
-  return header ? verify_frames(storage, name, *header, true) : header.error();
+  return header ? verify_frames(storage, name, *header, check) : header.error();
 }
 
 }  // namespace casbook::past

@@ -114,6 +114,7 @@ class ArchiveWriter {
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};
   SectionTable table_{};
+  bool has_only_copied_items_ = true;
 };
 
 }  // namespace casbook::past

@@ -68,7 +68,16 @@ inline uint64_t sum_incarnation(const ArchiveHeader& header) {
   return base::hash_bytes(&header.incarnation, sizeof header.incarnation, header.checksum);
 }
 
+enum class FrameCheck {
+  checksums,
+  // Also decompresses the frames, and checks the checksum and the first record of each body. That
+  // suffices after BodyWriter::copy(), whose bytes have just been decoded.
+  bodies,
+  records,  // Decodes everything.
+};
+
 // Reads back a file that does not have its name yet.
-Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name);
+Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name,
+                                 FrameCheck check);
 
 }  // namespace casbook::past

@@ -13,6 +13,10 @@ namespace {
 // A lookup decompresses one frame, which has about 200 payments.
 constexpr uint64_t kFrameBytes = 16 << 10;
 constexpr int kCompressionLevel = 1;
+// Packed records shrink by only a third, at 100 MB/s. A book that fills a section of 2 MiB in less
+// than this time needs the processor more than the space, so its next section is not compressed.
+// That applies only to new records, which come with their source. Any later copy is compressed.
+constexpr int64_t kHurriedSectionMs = 500;
 
 }  // namespace
 
@@ -27,10 +31,8 @@ class ArchiveWriter::Section {
       body_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
       if (directory_.count == 0) first_lsn_ = position_in(record).lsn();
     }
-    if (source && source->is_packed())
-      return body_->add(source->payment, source->position.lsn(), kFrameBytes);
-    if (source && !source->item.empty())
-      return body_->add(source->item, source->position, kFrameBytes);
+    if (source) dates_.add(position_in(record).lsn(), date_in(record));
+    if (source && !source->item.empty()) return body_->copy(*source, kFrameBytes);
     if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
       return body_->add(payment, position_in(record).lsn(), kFrameBytes);
     return body_->add(record, kFrameBytes);
@@ -43,7 +45,7 @@ class ArchiveWriter::Section {
     const size_t used = frames_.size();
     frames_.resize(used + ZSTD_compressBound(body_bytes));
     const size_t bytes = ZSTD_compressCCtx(compressor_.get(), &frames_[used], frames_.size() - used,
-                                           room_.data(), body_bytes, kCompressionLevel);
+                                           room_.data(), body_bytes, level_);
     if (ZSTD_isError(bytes)) return base::error_of(Code::no_memory, ZSTD_getErrorName(bytes));
     frames_.resize(used + bytes);
     directory_.frames[directory_.count++] = {.records = body_->count(),
@@ -68,6 +70,9 @@ class ArchiveWriter::Section {
     }
     directory_.checksum = directory_.sum(first_lsn_);
     std::memcpy(bytes.data(), &directory_, directory_.bytes());
+    const bool is_hurried = dates_.count != 0 && dates_.max_ms - dates_.min_ms < kHurriedSectionMs;
+    if (is_full()) level_ = is_hurried ? ZSTD_minCLevel() : kCompressionLevel;
+    dates_ = {};
     directory_.count = 0;
     frames_.clear();
     return bytes;
@@ -86,6 +91,8 @@ class ArchiveWriter::Section {
   FrameDirectory directory_{};
   std::vector<std::byte> frames_;
   uint64_t first_lsn_ = 0;
+  Dates dates_;
+  int level_ = kCompressionLevel;
 };
 
 ArchiveWriter::ArchiveWriter(journal::Storage& storage, const arena::FixedHeader& layout,
@@ -112,6 +119,7 @@ Result<void> ArchiveWriter::begin_file(Position first) {
              .file_bytes = journal::kBlockBytes,
              .layout = layout_};
   table_ = {};
+  has_only_copied_items_ = true;
   return {};
 }
 
@@ -127,6 +135,7 @@ Result<void> ArchiveWriter::add(std::span<const uint64_t> record,
     const bool is_added = section_->add_to_frame(record, source);
     CASBOOK_ASSERT(is_added);  // An empty frame has room for any record.
   }
+  has_only_copied_items_ &= source && !source->item.empty();
   header_.last = position_in(record);
   header_.record_bytes += record.size_bytes();
   header_.dates.add(header_.last.lsn(), date_in(record));
@@ -160,7 +169,9 @@ Result<void> ArchiveWriter::finish() {
   std::memcpy(block.data() + sizeof header_, &table_, sizeof table_);
   if (auto written = file_->write(0, block); !written) return written;
   if (auto synced = file_->sync(); !synced) return synced;
-  if (auto verified = verify_unnamed_file(storage_, temporary_name_); !verified) return verified;
+  const FrameCheck check = has_only_copied_items_ ? FrameCheck::bodies : FrameCheck::records;
+  if (auto verified = verify_unnamed_file(storage_, temporary_name_, check); !verified)
+    return verified;
   if (auto renamed = storage_.rename(temporary_name_, header_.name()); !renamed) return renamed;
   file_.reset();
   return storage_.sync_directory();

@@ -8,6 +8,7 @@
 #include <span>
 
 #include <casbook/types.h>
+#include <cstring>
 
 #include "commit/payment_entries.h"
 
@@ -29,6 +30,11 @@ class PaymentCoder {
   size_t encode(const commit::PaymentImage& payment, Position position, std::span<std::byte> into);
   // Takes a payment off the front of `bytes`, which are input. Returns false if they are invalid.
   bool decode(std::span<const std::byte>& bytes, Position position, commit::PaymentImage& payment);
+  // Returns whether the same bytes mean the same payment to both.
+  bool operator==(const PaymentCoder& other) const {
+    static_assert(std::has_unique_object_representations_v<PaymentCoder>);
+    return std::memcmp(this, &other, sizeof other) == 0;
+  }
 
  private:
   std::byte* encode_extension(const commit::PaymentImage& payment, Position position,

@@ -81,7 +81,7 @@ bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
   if (form_ == BodyForm::packed) {
     PackedRecordRoom scratch;
     const auto item = pack_record(record, scratch);
-    if (item.size() <= record.size_bytes()) return add(item, {record[2]}, bytes_max);
+    if (item.size() <= record.size_bytes()) return add_item(item, {record[2]}, bytes_max);
   }
   std::byte* const at = room_.data() + used_;
   const size_t zeros = form_ != BodyForm::plain ? count_zeros_before_record(at) : 0;
@@ -103,7 +103,25 @@ bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t b
   return true;
 }
 
-bool BodyWriter::add(std::span<const std::byte> item, Position position, size_t bytes_max) {
+bool BodyWriter::copy(const BodyRecord& record, size_t bytes_max) {
+  if (!record.is_packed()) return add_item(record.item, record.position, bytes_max);
+  if (coder_ == record.coder_before) {
+    if (!add_item(record.item, record.position, bytes_max)) return false;
+    coder_ = record.coder_after;
+    return true;
+  }
+  PaymentCoder decoder = coder_;
+  const size_t at = used_;
+  if (!add(record.payment, record.position.lsn(), bytes_max)) return false;
+  std::span<const std::byte> item = room_.subspan(at, used_ - at);
+  commit::PaymentImage payment;
+  const bool is_decoded = decoder.decode(item, record.position, payment);
+  CASBOOK_ASSERT(is_decoded && item.empty() && decoder == coder_ &&
+                 commit::has_places(paid_, payment));
+  return true;
+}
+
+bool BodyWriter::add_item(std::span<const std::byte> item, Position position, size_t bytes_max) {
   CASBOOK_ASSERT(form_ == BodyForm::packed && !item.empty());
   const size_t at = used_;
   if (!accept(position, at + item.size(), bytes_max)) return false;
@@ -194,8 +212,12 @@ bool BodyReader::take_packed(BodyRecord& record) {
   if (rest_[0] != std::byte{}) {
     record.encoded = {};
     record.position = position;
-    return coder_.decode(rest_, position, record.payment) &&
-           commit::has_places(*paid_, record.payment);
+    record.coder_before = coder_;
+    const std::byte* const begin = rest_.data();
+    if (!coder_.decode(rest_, position, record.payment)) return false;
+    record.item = {begin, rest_.data()};
+    record.coder_after = coder_;
+    return commit::has_places(*paid_, record.payment);
   }
   const size_t zeros = count_zeros_before_record(rest_.data());
   constexpr std::byte kZeros[kWordBytes] = {};

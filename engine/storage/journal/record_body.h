@@ -21,9 +21,11 @@ struct BodyRecord {
   Position position;
   std::span<const uint64_t> encoded;  // empty for a packed payment
   commit::PaymentImage payment;
-  // Of any other record that was packed: its bytes in the body, and the memory of `encoded`.
-  std::span<const std::byte> item;
-  std::vector<uint64_t> unpacked;
+  std::span<const std::byte> item;  // its bytes in the body, unless they are plain
+  std::vector<uint64_t> unpacked;   // the memory of `encoded`, if it has an item
+  // For a packed payment, these are the states of the decoder around its item.
+  PaymentCoder coder_before;
+  PaymentCoder coder_after;
 
   bool is_packed() const { return encoded.empty(); }
 };
@@ -44,8 +46,9 @@ class BodyWriter {
   bool add(std::span<const uint64_t> record, size_t bytes_max = SIZE_MAX);
   // Precondition: the form is not plain, and commit::has_places() holds for the payment.
   bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
-  // Precondition: the form is packed, and the item is that of a BodyRecord with this position.
-  bool add(std::span<const std::byte> item, Position position, size_t bytes_max);
+  // Adds only bytes that have been decoded, which mostly are a copy of the record's item.
+  // Precondition: the form is packed, and the record has an item from a body with this layout.
+  bool copy(const BodyRecord& record, size_t bytes_max);
 
   BodyForm form() const { return form_; }
   uint32_t count() const { return count_; }
@@ -54,6 +57,7 @@ class BodyWriter {
   size_t finish();
 
  private:
+  bool add_item(std::span<const std::byte> item, Position position, size_t bytes_max);
   bool accept(Position position, size_t end, size_t bytes_max);
 
   const BodyForm form_;

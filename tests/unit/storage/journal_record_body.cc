@@ -74,6 +74,25 @@ TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
   EXPECT_TRUE(extension_slots.contains(1) && extension_slots.contains(2));
 }
 
+TEST_F(RecordBody, CopiesIntoBodiesOfOtherSizesGiveTheSameRecords) {
+  for (const auto& [from_bytes, to_bytes] : {std::pair(1, 3000), {999, 5000}, {1 << 20, 1500}}) {
+    std::vector<raft::LogEntry> copies;
+    std::optional<BodyWriter> copy;
+    for (const raft::LogEntry& entry : leader_.entries(from_bytes, BodyForm::packed)) {
+      BodyReader body(entry.body);
+      for (BodyRecord record; body.next(record);) {
+        if (copy && copy->copy(record, to_bytes)) continue;
+        if (copy) copies.back().body.resize(copy->finish());
+        copies.emplace_back().body.resize(room_after(to_bytes));
+        copy.emplace(BodyForm::packed, leader_.store().paid_cells(), copies.back().body);
+        ASSERT_TRUE(copy->copy(record, to_bytes));
+      }
+    }
+    copies.back().body.resize(copy->finish());
+    EXPECT_EQ(read(copies), ring_) << from_bytes;
+  }
+}
+
 TEST_F(RecordBody, PackingSavesMoreThanHalf) {
   EXPECT_LT(2 * count_bytes(leader_.entries(1 << 20, BodyForm::packed)),
             count_bytes(leader_.entries(1 << 20, BodyForm::plain)));

@@ -14,17 +14,20 @@ namespace {
 using namespace test_support;
 using test::FaultyStorage;
 
-Result<void> write(FaultyStorage& disk, uint64_t count) {
+Result<void> write(FaultyStorage& disk, uint64_t count, uint64_t records_per_ms = 1,
+                   bool is_new = false) {
   const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
   past::ArchiveWriter writer(disk, shape.header);
   log::Record record;
   log::EncodedRecord encoded;
   record.note_count = 20;
   for (uint64_t lsn = 1; lsn <= count; ++lsn) {
-    record.position = Position::of(1, lsn), record.time_ms = static_cast<int64_t>(lsn);
+    record.position = Position::of(1, lsn);
+    record.time_ms = static_cast<int64_t>(1 + (lsn - 1) / records_per_ms);
     std::fill_n(record.notes, record.note_count, lsn);
     log::encode(log::image_of(record), encoded);
-    if (auto added = writer.add(encoded.span()); !added) return added;
+    const journal::BodyRecord source{.position = record.position, .encoded = encoded.span()};
+    if (auto added = writer.add(encoded.span(), is_new ? &source : nullptr); !added) return added;
   }
   return writer.finish();
 }
@@ -105,6 +108,19 @@ TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
   std::fill(bytes.begin() + sizeof file, bytes.begin() + journal::kBlockBytes, std::byte{});
   disk.put(file.name(), bytes);
   EXPECT_EQ(read_scattered(), expected) << "as release 0.2 wrote it";
+}
+
+TEST(ArchiveFile, IsCompressedUnlessNewRecordsComeInARush) {
+  constexpr uint64_t kCount = 150'000;
+  const auto count_bytes = [&](uint64_t records_per_ms, bool is_new) {
+    FaultyStorage disk(1);
+    must(write(disk, kCount, records_per_ms, is_new));
+    EXPECT_EQ(must(count_records(disk)), kCount);
+    return must(past::list_archive(disk)).at(0).file_bytes;
+  };
+  const uint64_t hurried_bytes = count_bytes(200, true);
+  EXPECT_LT(2 * count_bytes(20, true), hurried_bytes);
+  EXPECT_LT(2 * count_bytes(200, false), hurried_bytes);
 }
 
 TEST(ArchiveFile, EndsWhenItsTableOfSectionsIsFull) {

@@ -23,8 +23,7 @@ def outcomes(reply: Any) -> list[str]:
 class ManyAccounts(Case):
     def test_more_accounts_than_the_gateway_remembers_get_their_own_amounts(self) -> None:
         host = Host(self)
-        host.arena_limits = {**host.arena_limits, "accounts": 70_000, "payments": 200_000}
-        host.create()
+        host.casbook("create b --accounts 70000 --payments 200000 --sessions 8")
         host.open_accounts()
         wire = host.start_gateway().connect()
         numbers = range(1, 66_001)

@@ -131,7 +131,9 @@ class OldRecords(Case):
         self.assertEqual([fields(fields(each)["balances"])["alice"] for each in receipts], ["47.00", "43.00", "44.00"])
 
     def test_a_long_pipeline_gets_its_originals_in_few_reads_and_its_answers_in_order(self) -> None:
-        host = Host(self).start()
+        host = Host(self)
+        host.configure_table("arena", holds=4000)  # Otherwise, the refunds would have to wait for a spill.
+        host.start()
         host.open_accounts()
         wire = host.start_gateway().connect()
 

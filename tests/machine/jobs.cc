@@ -113,6 +113,41 @@ TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItGoesOn) {
   }
 }
 
+// Returns the virtual time that the journal needs for each record of a burst.
+int64_t measure_record_ns(Site& site) {
+  constexpr uint64_t kRecords = 4000;
+  const int64_t began_ns = scheduler().now_ns();
+  // A pause follows its entry, so only a further record shows the last one.
+  for (const uint64_t records : {kRecords, uint64_t{1}}) {
+    const uint64_t last_lsn = site.client().book().position().lsn() + records;
+    while (site.client().book().position().lsn() < last_lsn)
+      site.insist("an answer", &test::LedgerRun::step);
+    site.await_durable();
+  }
+  return (scheduler().now_ns() - began_ns) / static_cast<int64_t>(kRecords);
+}
+
+TEST(HistoryLag, SlowsTheJournalByThePauseOfEachRecord) {
+  for (const uint64_t hosts : {1, 3}) {
+    const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
+      base::tuning.file_size_divisor = 256;  // The pause reaches its limit at 7,812 records.
+      SiteOptions options = make_quiet_site(hosts);
+      options.config.create.payments = 100'000;
+      options.config.create.records = 16'384;
+      options.config.journal.segment_bytes = 8 << 20;
+      Site site(directory, options);
+      send_and_index(site, 200);
+      scheduler().pause("indexer");
+      EXPECT_LT(measure_record_ns(site), 20'000) << hosts;
+      measure_record_ns(site);
+      scheduler().sleep(kSecond);
+      EXPECT_GE(measure_record_ns(site), 20'000) << hosts;
+      scheduler().resume("indexer");
+    });
+    EXPECT_EQ(outcome.violation, "") << hosts;
+  }
+}
+
 TEST(IndexMerge, OfLargeRunsKeepsNoNewRecordWaiting) {
   const Outcome outcome = simulate(1, [](const std::string& directory) {
     base::tuning.file_size_divisor = 16'384;  // A run of 64 records is large.

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <iostream>
 
+#include <gtest/gtest.h>
 #include <malloc.h>
 #include <sched.h>
 #include <sys/prctl.h>
@@ -89,11 +90,13 @@ Outcome simulate(uint64_t seed, const std::function<void(const std::string&)>& s
   if (child == 0) {
     if (!is_traced() && std::freopen(log_path.c_str(), "w", stderr)) std::setbuf(stderr, nullptr);
     prepare_child(seed);
+    const bool had_failure = testing::Test::HasFailure();
     try {
       scene(directory.path());
     } catch (const std::exception& exception) {
       fail(exception.what());
     }
+    require(had_failure || !testing::Test::HasFailure(), "an expectation of the scene has failed");
     end_simulation({});
   }
   int status = 0;

@@ -23,10 +23,10 @@ def outcomes(reply: Any) -> list[str]:
 class ManyAccounts(Case):
     def test_more_accounts_than_the_gateway_remembers_get_their_own_amounts(self) -> None:
         host = Host(self)
-        host.casbook("create b --accounts 70000 --payments 200000 --sessions 8")
+        host.casbook("create b --accounts 140000 --payments 200000 --sessions 8")
         host.open_accounts()
         wire = host.start_gateway().connect()
-        numbers = range(1, 66_001)
+        numbers = range(1, 132_001)  # more than the slots of its cache
         with casbook.Book.attach("b", host.shm) as book:
             for n in numbers:
                 book.open_account(f"a{n}", "EUR")

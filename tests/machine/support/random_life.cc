@@ -15,7 +15,7 @@ class RandomLife {
       : options_(options), site_(directory, options.site) {}
 
   void run() {
-    for (uint64_t round = 0; round < options_.rounds; ++round) run_round();
+    for (uint64_t round = 0; round < options_.rounds; ++round) run_round(round == 0);
     site_.await_followers();
     site_.await_jobs();
     check_book(site_);
@@ -26,13 +26,14 @@ class RandomLife {
   }
 
  private:
-  void run_round() {
+  void run_round(bool is_first) {
     test::LedgerOptions& ledger = site_.client().ledger().options();
     change_mix(ledger);
     ledger.hold_ttl_max = std::chrono::seconds(10);
     const bool arms_early = random_.one_in(3);
     if (arms_early) arm_fault();
-    site_.send_requests(random_.below(100));
+    // The daemons start with the first request, and have no files before it.
+    site_.send_requests(std::max<uint64_t>(random_.below(100), is_first ? 1 : 0));
     if (!arms_early && !random_.one_in(4)) arm_fault();
     act();
     site_.faults().finish();

@@ -5,10 +5,11 @@
 
 #include <spdlog/logger.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
 
 #include "base/clock.h"
 #include "base/quote.h"
+#include "shared/log_output.h"
 
 namespace casbook::daemon {
 
@@ -25,6 +26,19 @@ constexpr Level kLevels[] = {{"debug", spdlog::level::debug},
                              {"error", spdlog::level::err}};
 
 constexpr const char* kPattern = "ts=%Y-%m-%dT%H:%M:%S.%eZ %v";
+
+void report_dropped_events(uint64_t count) {
+  log_event(Severity::error, "events_dropped", {{"count", count}});
+}
+
+class EventSink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    write_log_line({line.data(), line.size()}, report_dropped_events);
+  }
+  void flush_() override {}
+};
 
 // Null until it is opened. Under its mutex only while it is exchanged or copied.
 std::mutex logger_mutex;
@@ -86,11 +100,10 @@ Result<void> open_event_log(const std::string& level) {
   for (const Level& known : kLevels) {
     if (level != known.name) continue;
     auto opened =
-        std::make_shared<spdlog::logger>("", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+        std::make_shared<spdlog::logger>("", std::make_shared<EventSink>());
     opened->set_formatter(
         std::make_unique<spdlog::pattern_formatter>(kPattern, spdlog::pattern_time_type::utc));
     opened->set_level(known.of_spdlog);
-    opened->flush_on(spdlog::level::trace);
     const std::lock_guard lock(logger_mutex);
     logger = std::move(opened);
     return {};

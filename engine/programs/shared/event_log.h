@@ -48,8 +48,8 @@ class Field {
 // called again. bad_argument: another word.
 Result<void> open_event_log(const std::string& level);
 
-// Thread-safe; a line is written whole, at once. Does nothing before open_event_log(). May block
-// on whoever reads standard error: not for the path that callers wait for.
+// Thread-safe, and lines do not mix. Does nothing before open_event_log(). It never waits for the
+// reader of standard error (log_output.h), but a write to a file may wait for the disk.
 void log_event(Severity severity, std::string_view event, std::initializer_list<Field> fields = {});
 void log_event_of(Severity severity, std::string_view event, std::span<const Field> fields);
 // Returns the last 50 of level info and above, written or not, oldest first: date in ms, and line.

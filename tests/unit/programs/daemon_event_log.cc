@@ -106,5 +106,29 @@ TEST(DaemonEventLog, LinesOfSeveralWritersDoNotMix) {
     ASSERT_TRUE(line.starts_with("ts=") && line.ends_with(" payload=" + payload)) << line;
 }
 
+TEST(DaemonEventLog, AStalledReaderGetsTheFirstLinesInOrderAndTheCountOfTheRest) {
+  const CapturedErrors restored_at_end;
+  int ends[2];
+  ASSERT_EQ(pipe(ends), 0);
+  dup2(ends[1], STDERR_FILENO);
+  must(open_event_log("info"));
+  constexpr size_t kLines = 400;
+  const std::string payload(5000, 'x');
+  for (size_t i = 0; i < kLines; ++i) log_event(Severity::info, "e", {{"n", i}, {"p", payload}});
+  std::string text;
+  while (text.find("events_dropped") == text.npos || !text.ends_with('\n')) {
+    char piece[1 << 16];
+    const ssize_t bytes = read(ends[0], piece, sizeof piece);
+    ASSERT_GT(bytes, 0);
+    text.append(piece, static_cast<size_t>(bytes));
+  }
+  const auto lines = lines_of(text);
+  const size_t kept = lines.size() - 1;
+  for (size_t i = 0; i < kept; ++i)
+    ASSERT_TRUE(lines[i].ends_with(" n=" + std::to_string(i) + " p=" + payload)) << i;
+  EXPECT_TRUE(lines.back().ends_with(" count=" + std::to_string(kLines - kept))) << lines.back();
+  for (const int end : ends) close(end);
+}
+
 }  // namespace
 }  // namespace casbook::daemon::daemon_event_log_test

@@ -308,7 +308,7 @@ class Guarded(ClusterCase):
         for name, more in (("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost,"
                                                 f"IP:{self.one.address},IP:{self.two.address}")):
             run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem "
-                f"-addext keyUsage=keyCertSign,digitalSignature {more}".split(), cwd=self.folder)
+                f"-addext keyUsage=keyCertSign,cRLSign,digitalSignature {more}".split(), cwd=self.folder)
         (self.folder / "password").write_text("secret\r\n")
         (self.folder / "users").write_text(f"peer {hashed('secret')} cluster\ndefault nopass pay read operate\n")
         tls = ("--tls-certificate", self.folder / "host.pem", "--tls-key", self.folder / "host.key")
@@ -321,6 +321,20 @@ class Guarded(ClusterCase):
         for self.options, reason in ((trusting, "does not have the permission cluster"),
                                      (tls, "unable to get local issuer|unable to verify")):
             self.assertRegex(self.groups("plan", 3), reason)
+        (self.folder / "index").touch()
+        (self.folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=default\n")
+        for step in "-revoke host.pem", "-gencrl -crldays 1 -out crl.pem":
+            run(*f"openssl ca -config ca.cnf -cert ca.pem -keyfile ca.key {step}".split(), cwd=self.folder)
+        authority, revoked, both = (self.folder / f"{name}.pem" for name in ("ca", "crl", "both"))
+        both.write_text(authority.read_text() + revoked.read_text())
+        self.two.gateway.stop()
+        self.options = trusting
+        self.start_gateway(self.two, "--socket", self.two.shm / "s", "--tls-client-ca", authority,
+                           "--tls-client-crl", revoked)
+        self.connect(str(self.two.shm / "s"))(payment("q") + " TIMEOUT 100")
+        self.options = (*tls, "--peer-ca", both)
+        self.assertRegex(self.groups("plan", 3), "certificate revoked")
+        self.two.gateway.expect("group=1 error=.*certificate revoked")
 
 
 @needs_node

@@ -3,11 +3,12 @@ import os
 import re
 import shutil
 import signal
+import time
 import urllib.error
 from pathlib import Path
 
 from recorded_metrics import read_metric
-from scene import Group, Host, Process, Scene, issue_certificate, main, need, open_accounts, payment, until
+from scene import Group, Host, Process, Scene, issue_certificate, main, need, open_accounts, payment, run, until
 from small_table import SmallHost
 
 DAY = 86400
@@ -72,6 +73,38 @@ class Certificate(HealthScene):
         host.start_gateway("--listen", host.gateway_endpoint, *options)
         self.await_trouble(host, "certificate_expiring", "warnings")
         self.assertAlmostEqual(read_metric(host, "casbook_gateway_certificate_left_seconds") / DAY, 5, delta=0.1)
+
+    def test_a_revocation_list_is_watched(self):
+        host = self.served_host()
+        options = issue_certificate(host, 1, 89)
+
+        def publish(days_past, days_left):
+            last, next = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days * DAY))
+                          for days in (-days_past, days_left))
+            return run(*"openssl ca -config ca.cnf -cert tls.pem -keyfile tls.key -gencrl".split(),
+                       "-crl_lastupdate", last, "-crl_nextupdate", next, cwd=host.folder).stdout
+
+        (lists := host.folder / "crl.pem").write_text(publish(6, 1))
+        gateway = host.start_gateway("--listen", host.gateway_endpoint, *options,
+                                     "--tls-client-ca", host.folder / "tls.pem", "--tls-client-crl", lists)
+        self.assertEqual(self.await_trouble(host, "revocation_list_expiring", "warnings"), 0)
+        lists.write_text(publish(8, -1))
+        gateway.send_signal(signal.SIGHUP)
+        self.assertEqual(self.await_trouble(host, "revocation_list_expired", "problems"), 1)
+        lists.write_text(publish(8, -1) + publish(1, 6))
+        gateway.send_signal(signal.SIGHUP)
+        self.await_recovery(host, "revocation_list")
+
+    def test_the_authorities_of_clients_and_of_other_groups_are_watched(self):
+        host = self.served_host()
+        for option, days_left, trouble, kind in (("--tls-client-ca", 5, "authority_expiring", "warnings"),
+                                                 ("--peer-ca", -1, "authority_expired", "problems")):
+            issue_certificate(host, 360, days_left)
+            authority = shutil.copy(host.folder / "tls.pem", host.folder / "ca.pem")
+            host.start_gateway("--listen", host.gateway_endpoint, *issue_certificate(host, 1, 89), option, authority)
+            self.await_trouble(host, trouble, kind)
+            host.gateway.end()
+            self.await_recovery(host, "authority")
 
 
 class Frozen(HealthScene):

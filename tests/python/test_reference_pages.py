@@ -225,6 +225,8 @@ def find_events(source):
                               (r'standing_\.emplace\((?:is_newer \? )?"(\w+)"', "error"),
                               (r'standing_\.emplace\(is_newer \? "\w+" : "(\w+)"', "warn"),
                               (r'limits_?\.report\("(\w+)"', "warn"),
+                              (r'\.expiring = "(\w+)"', "warn"),
+                              (r'\.expired = "(\w+)"', "error"),
                               (r'kRingRefused = "(\w+)"', "warn"),
                               (r'\btell\("(keys\w*)"', "info")]:
         yield from ((name, severity) for name in re.findall(pattern, source))

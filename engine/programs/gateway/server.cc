@@ -6,6 +6,7 @@
 
 #include <sys/resource.h>
 
+#include "base/clock.h"
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
 #include "gateway/commands/commands.h"
@@ -36,15 +37,6 @@ size_t make_room_for_clients(size_t wanted) {
   limit.rlim_cur = std::clamp<rlim_t>(wanted + kOwnDescriptors, limit.rlim_cur, limit.rlim_max);
   setrlimit(RLIMIT_NOFILE, &limit);
   return std::min<size_t>(wanted, limit.rlim_cur - std::min(kOwnDescriptors, limit.rlim_cur / 2));
-}
-
-// Returns the fields of the status file from which the daemon learns when the certificate expires.
-std::string describe_certificate(const TlsContext& tls) {
-  if (!tls) return {};
-  const CertificateDates dates = find_first_to_expire(tls.get());
-  return std::string(daemon::kCertificateEndField) + ":" + std::to_string(dates.end_s) + "\n" +
-         daemon::kCertificateLifetimeField + ":" + std::to_string(dates.end_s - dates.begin_s) +
-         "\n";
 }
 
 class GatewayServer {
@@ -82,6 +74,7 @@ class GatewayServer {
   SharedBuffers buffers_{std::vector(kPrefetchedRequestsMax, RequestReader(config().request)),
                          [this] { shed_memory(); }};
   TlsContext tls_;
+  TlsDates tls_dates_;
   BookUsers book_users_;
   PeerThreads peer_threads_{config(), service_.peer_state, [this] { uv_async_send(wake_.get()); }};
   std::map<uint64_t, Connection> connections_;
@@ -140,6 +133,10 @@ Result<void> GatewayServer::load_access() {
     install_users(service_, std::move(*users));
   }
   tls_ = std::move(*tls);
+  tls_dates_ = {};
+  if (tls_) tls_dates_.add_chain(tls_.get());
+  if (tls_) tls_dates_.add_trust(tls_.get());
+  if (!config().peer_ca.empty()) tls_dates_.add_trust(peer_access->tls.get());
   service_.peer_state.with([&](auto& state) {
     state.access = std::move(*peer_access);
     ++state.access_number;
@@ -314,7 +311,8 @@ bool GatewayServer::is_open_to_tcp() const {
 // The daemon turns the fields of INFO into metrics.
 void GatewayServer::publish_status() {
   const std::string name = config().listen.empty() ? config().socket : first_address_.text();
-  status_file_.write(name, describe_server(service_) + describe_certificate(tls_) +
+  status_file_.write(name, describe_server(service_) +
+                               tls_dates_.describe(base::wall_clock_ms() / 1000) +
                                daemon::kOpenTcpField + (is_open_to_tcp() ? ":1\n" : ":0\n"));
 }
 

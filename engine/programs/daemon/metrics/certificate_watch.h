@@ -1,4 +1,5 @@
-// Raises troubles for the TLS certificates of the gateways on this host.
+// Raises troubles for the TLS certificates, authorities and revocation lists of this host's
+// gateways.
 #pragma once
 
 #include <optional>

@@ -21,9 +21,14 @@ namespace casbook::daemon {
 
 constexpr uint32_t kStatusFilesMax = 16;  // for one book; further gateways are not shown
 
-// A gateway with TLS adds these fields, of the certificate of its chain that expires first.
-constexpr const char* kCertificateEndField = "certificate_end_s";  // since 1970
-constexpr const char* kCertificateLifetimeField = "certificate_lifetime_s";
+// A gateway with TLS adds a pair of fields for the first to expire of each kind that it has loaded.
+struct ExpiryFields {
+  const char* end;  // in seconds since 1970
+  const char* lifetime;
+};
+constexpr ExpiryFields kCertificateFields{"certificate_end_s", "certificate_lifetime_s"};
+constexpr ExpiryFields kAuthorityFields{"authority_end_s", "authority_lifetime_s"};
+constexpr ExpiryFields kRevocationListFields{"revocation_list_end_s", "revocation_list_lifetime_s"};
 // This field is 1 while a TCP client needs neither a password nor a certificate.
 constexpr const char* kOpenTcpField = "tcp_without_login";
 

@@ -1,7 +1,9 @@
-// When the certificates that the gateway presents stop being valid.
+// When the gateway's certificates, authorities and revocation lists stop being valid.
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include <openssl/types.h>
 
@@ -12,8 +14,20 @@ struct CertificateDates {
   int64_t end_s = 0;
 };
 
-// Returns the dates of the certificate of the chain that expires first. Precondition: `tls` has a
-// certificate.
-CertificateDates find_first_to_expire(SSL_CTX* tls);
+class TlsDates {
+ public:
+  // Adds the chain that the gateway presents. Precondition: `tls` has a certificate.
+  void add_chain(SSL_CTX* tls);
+  // Adds the authorities and their lists. Precondition: no other thread uses `tls` yet.
+  void add_trust(SSL_CTX* tls);
+
+  // Returns the fields of the status file from which the daemon learns what expires first.
+  std::string describe(int64_t now_s) const;
+
+ private:
+  std::vector<CertificateDates> chain_;
+  std::vector<CertificateDates> revocation_lists_;
+  std::vector<std::vector<CertificateDates>> authority_files_;  // each by ascending end
+};
 
 }  // namespace casbook::gateway
